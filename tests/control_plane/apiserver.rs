@@ -8,7 +8,7 @@ use std::{
     net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use kube::{Client, Config};
@@ -227,6 +227,15 @@ impl ApiServer {
         let mut logs: Vec<_> = files.filter(|file| file.to_string_lossy().ends_with(".operator.log")).collect();
         logs.sort_by_key(|log| fs::metadata(log).and_then(|of| of.modified()).ok());
         logs.iter().map(|log| fs::read_to_string(log).unwrap_or_default()).collect()
+    }
+
+    /// Waits until an operator process has logged these words: it may do so just after the write that a test has seen.
+    pub async fn logs(&self, words: &str) {
+        let begun = Instant::now();
+        while !self.log().contains(words) {
+            assert!(begun.elapsed() < Duration::from_secs(30), "never logged {words:?}\n{}", self.log());
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
     }
 
     async fn ready(&mut self) {

@@ -219,7 +219,7 @@ async fn an_operator_that_meets_older_definitions_only_observes() {
     };
     let held = guard(true).await;
     assert!(held["guardMessage"].as_str().unwrap().contains("upgrade the chart"), "{held}");
-    assert!(server.log().contains("it only observes"));
+    server.logs("it only observes").await;
     cluster.annotate("nodehealthpolicies", &mainstay::api::SCHEMA.to_string()).await;
     guard(false).await;
 }

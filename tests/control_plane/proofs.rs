@@ -233,7 +233,7 @@ async fn a_taint_on_a_silent_node_is_proof_and_a_node_that_is_gone_is_none() {
     assert_eq!(proof, Proof::NodeOff(group.pods[0].clone().into()));
     assert!(begun.elapsed() + Duration::from_millis(200) > WAIT, "{:?}", begun.elapsed());
     println!("off: {:?} from the taint to the proof", begun.elapsed());
-    assert!(group.stage.server.log().contains("NodeOff"), "NodeOff is the proof");
+    group.stage.server.logs("NodeOff").await;
     group.claims("b", 2).await;
     group.is_gone("a").await;
 
