@@ -186,7 +186,7 @@ async fn serve(served: Arc<AtomicU64>) -> u16 {
 }
 
 fn source(client: &Client, kind: SourceKind, base: &str) -> AnySource {
-    let asked = Asked { name: "x".into(), kind, every: 5_000, timeout: 5_000 };
+    let asked = Asked::new("x", kind, 5_000, 5_000);
     let family = mainstay::api::Family::Other;
     AnySource::with(&asked, client, family, &[], Expected::any(), &|_: &PortName| Ok(base.to_owned())).unwrap()
 }
@@ -220,12 +220,7 @@ async fn probe(port: u16, way: &str) {
     let client = Client::new(Reach::Anywhere, &[]).unwrap();
     let done = Arc::new(AtomicU64::new(0));
     for index in 0..32 {
-        let pick = mainstay::core::policy::Pick {
-            signal: Signal::Head,
-            at: "/height".into(),
-            labels: Vec::new(),
-            combine: None,
-        };
+        let pick = mainstay::core::policy::Pick::new(Signal::Head, "/height");
         let kind = SourceKind::HttpJson { port: PortName::Number(1), path: format!("/{way}"), picks: vec![pick] };
         let mut source = source(&client, kind, &format!("http://{}:{port}", address(index)));
         let (done, clock) = (Arc::clone(&done), SystemClock::start());

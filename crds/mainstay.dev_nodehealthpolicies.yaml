@@ -655,8 +655,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute
-                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute']
+                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated']
                     severity:
                       default: Critical
                       description: Effect of a firing rule.
@@ -671,8 +671,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue), or custom/ and a name of a-z, 0-9 and _
-                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue']
+                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated), or custom/ and a name of a-z, 0-9 and _
+                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated']
                     stalled:
                       description: The rule is breached while the head does not rise although the network's head is ahead and rises.
                       type: object
@@ -708,7 +708,7 @@ spec:
                     message: 'inverted hysteresis: clear.above must be at least below, and written in the same unit'
                     rule: '!has(self.below) || !has(self.clear) || !has(self.clear.above) || (string(self.below).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && string(self.clear.above).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && double(string(self.clear.above)) >= double(string(self.below))) || (string(self.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && string(self.clear.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && duration(string(self.clear.above)) >= duration(string(self.below)))'
                   - message: 'this signal is not a time: write a plain number'
-                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !string(self.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')) && (!has(self.below) || !string(self.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')))'
+                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age'', ''sync_remaining''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !string(self.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')) && (!has(self.below) || !string(self.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')))'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -765,6 +765,11 @@ spec:
                     chainlink:
                       description: The HTTP API of a Chainlink node.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -781,6 +786,11 @@ spec:
                     cometbft:
                       description: The RPC of a `CometBFT` node, and optionally its Cosmos REST API.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -807,6 +817,11 @@ spec:
                     consensus:
                       description: The Beacon API of an Ethereum consensus client.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -830,6 +845,11 @@ spec:
                     execution:
                       description: The JSON-RPC of an Ethereum execution client.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -868,6 +888,11 @@ spec:
                     hermes:
                       description: The REST API of a Hermes relayer.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -882,8 +907,21 @@ spec:
                       - port
                       type: object
                     httpJson:
-                      description: A JSON document.
+                      description: A JSON document, or the answer to a JSON-RPC call.
                       properties:
+                        chainId:
+                          description: A JSON pointer to the chain id. The values of a node of another chain are ignored.
+                          maxLength: 200
+                          type: string
+                        method:
+                          description: A JSON-RPC method to call at the path, instead of a GET. Pointers then begin with `/result`.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        params:
+                          description: 'The parameters of the method: a JSON list or object in a string. Default: `"[]"`.'
+                          maxLength: 1024
+                          type: string
                         path:
                           description: Path of the document.
                           maxLength: 256
@@ -990,6 +1028,16 @@ spec:
                             - Min
                             - Max
                             type: string
+                          decimals:
+                            description: 'The value is in smallest units, with this many decimal places: 18 for wei.'
+                            format: int32
+                            maximum: 30
+                            minimum: 0
+                            type: integer
+                          equals:
+                            description: 'For `httpJson`: the signal is 1 if the value is this text, else 0.'
+                            maxLength: 200
+                            type: string
                           labels:
                             additionalProperties:
                               maxLength: 200
@@ -1001,6 +1049,10 @@ spec:
                             description: 'For `scrape`: the name of the metric.'
                             maxLength: 200
                             minLength: 1
+                            type: string
+                          notEquals:
+                            description: 'For `httpJson`: the signal is 0 if the value is this text, else 1.'
+                            maxLength: 200
                             type: string
                           pointer:
                             description: 'For `httpJson`: where the value is, as a JSON pointer such as `/result/height`.'
@@ -1015,8 +1067,16 @@ spec:
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue), or custom/ and a name of a-z, 0-9 and _
-                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue']
+                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated), or custom/ and a name of a-z, 0-9 and _
+                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated']
+                          unit:
+                            description: What a value in a response is.
+                            enum:
+                            - Milliseconds
+                            - Percent
+                            - Timestamp
+                            - Length
+                            type: string
                         required:
                         - signal
                         type: object
@@ -1025,6 +1085,11 @@ spec:
                     solana:
                       description: The JSON-RPC of a Solana validator.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -1049,6 +1114,11 @@ spec:
                     substrate:
                       description: The JSON-RPC of a Substrate node.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer
@@ -1069,6 +1139,14 @@ spec:
                       x-kubernetes-validations:
                       - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                         rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    validators:
+                      description: 'For `consensus`: indices or public keys of the validators whose status is read.'
+                      items:
+                        maxLength: 98
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
                     wallet:
                       description: The balance of a wallet, read from the network's references.
                       properties:
@@ -1100,6 +1178,11 @@ spec:
                     web3signer:
                       description: The HTTP API of a Web3Signer.
                       properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
                         port:
                           anyOf:
                           - type: integer

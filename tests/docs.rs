@@ -155,16 +155,21 @@ fn metrics() -> String {
             text,
             "\n## {exporter:?}\n\n| signal | metric | labels | several series | meaning |\n|---|---|---|---|---|\n"
         );
-        for Metric { signal, name, labels, combine, how, own } in known(exporter) {
+        for Metric { signal, name, labels, without, combine, how, own } in known(exporter) {
             let mut labels: Vec<_> =
                 labels.iter().map(|(label, value)| format!("`{label}=\"{value}\"`")).collect();
+            labels.extend(without.map(|(label, value)| format!("`{label}!=\"{value}\"`")));
             labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
             let how = match how {
                 How::AsIs => "the value".to_owned(),
                 How::Is(number) => format!("1 if it is {number}"),
                 How::IsNot(number) => format!("1 unless it is {number}"),
                 How::SinceUnix => "seconds since that time".to_owned(),
-                How::UntilUnix => "seconds until that time".to_owned(),
+                How::PendingSince => "seconds since that time, unless it is 0".to_owned(),
+                How::Pending => "seconds for which it has not changed, unless it is 0".to_owned(),
+                How::Was(number) => format!("1 once it was {number}"),
+                How::Decimals(places) => format!("the value with {places} decimal places"),
+                How::Denominated => "coins, by the unit in the label `denom`".to_owned(),
                 How::Unchanged => "seconds for which it has not changed".to_owned(),
                 How::NotZero => "seconds for which it has not been 0".to_owned(),
                 How::Progress => "shows progress whenever it changes".to_owned(),

@@ -83,7 +83,7 @@ impl Terminal {
 
 /// Runs a session of commands while the demonstration runs in another thread.
 async fn with(session: impl FnOnce(&Terminal, &Stage) + Send + 'static) {
-    let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all()).await.expect("a stage");
+    let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all(), None).await.expect("a stage");
     stage.healthy().await.expect("healthy nodes");
     let terminal = Terminal(stage.kubeconfig());
     tokio::task::block_in_place(|| session(&terminal, &stage));

@@ -51,7 +51,7 @@ fn are_healthy(server: &ApiServer) -> bool {
 /// Hangs a node while these faults occur, and waits until it is healthy again. With `dies`, the operator is killed after the
 /// last fault. Returns whether all faults occurred.
 async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
-    let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all()).await.expect("a stage");
+    let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all(), None).await.expect("a stage");
     let server = stage.server.clone();
     // The operator lists objects and starts its watches at its start; all other faults are injected later.
     let starts = |fault: &Fault| fault.method == "WATCH" || matches!(fault.effect, Effect::Stale(_));
@@ -90,9 +90,10 @@ async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
 #[tokio::test]
 #[ignore = "takes two minutes: make scenarios"]
 async fn every_scenario_ends_as_documented() {
-    let runs = demo::NAMES.map(|name| async move {
+    let scenarios = demo::NAMES.into_iter().map(|name| ("--scenario", name));
+    let runs = scenarios.chain([("--node", "examples/near/near.yaml")]).map(|(flag, name)| async move {
         let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_mainstay"));
-        let output = command.args(["demo", "--once", "--scenario", name]).output().await.expect("a program");
+        let output = command.args(["demo", "--once", flag, name]).output().await.expect("a program");
         let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
         println!("{name}: {}", said.lines().last().unwrap_or_default());
         assert!(output.status.success(), "{name}: {said}");

@@ -1,10 +1,13 @@
 //! `mainstay explain`: a policy with every default filled in, in plain words.
 
-mod filled;
+pub(super) mod filled;
 mod live;
 mod words;
 
-use std::{collections::BTreeSet, process::ExitCode};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::ExitCode,
+};
 
 use clap::ValueEnum;
 use serde_json::Value;
@@ -16,8 +19,8 @@ use super::{
     terminal::{CliError, in_lines, print, warn},
 };
 use crate::{
-    api::{Family, NodeHealthPolicy},
-    core::policy,
+    api::{Family, Network, NodeHealthPolicy},
+    core::policy::{self, ChainKind},
 };
 
 /// Arguments of `mainstay explain`.
@@ -65,15 +68,15 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         return Ok(ExitCode::from(1));
     }
-    let families = check::families(&text);
+    let networks = networks(&text);
     let mut missing = BTreeSet::new();
     let explained = policies.iter().map(|object| {
         let network = &object.spec.network;
-        let family = families.get(network).copied().or(args.family);
-        if family.is_none() && missing.insert(network) {
+        let chain = networks.get(network).map(|of| ChainKind::from(&of.spec)).or(args.family.map(Into::into));
+        if chain.is_none() && missing.insert(network) {
             warn(&format!("{} has no Network {network}: assuming --family CometBFT", args.file));
         }
-        explain(object, family.unwrap_or(Family::CometBFT), args.output)
+        explain(object, chain.unwrap_or(Family::CometBFT.into()), args.output)
     });
     let separator = if args.output == Output::Yaml { "---\n" } else { "\n" };
     print(&explained.collect::<Result<Vec<_>, _>>()?.join(separator))?;
@@ -81,9 +84,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 /// Explains one policy in which `check` found no error.
-pub fn explain(object: &NodeHealthPolicy, family: Family, output: Output) -> Result<String, serde_yaml::Error> {
-    match policy::validate(object, family) {
-        Ok(policy) if output == Output::Text => Ok(words::explain(object, &policy)),
+pub fn explain(object: &NodeHealthPolicy, chain: ChainKind, output: Output) -> Result<String, serde_yaml::Error> {
+    match policy::validate(object, chain) {
+        Ok(policy) if output == Output::Text => Ok(words::explain(object, &policy, chain)),
         Ok(policy) => serde_yaml::to_string(&filled::object(object, &policy)),
         Err(problem) => Ok(format!("{problem}\n")),
     }
@@ -91,9 +94,23 @@ pub fn explain(object: &NodeHealthPolicy, family: Family, output: Output) -> Res
 
 /// The readable policies of a YAML text.
 pub fn policies(text: &str) -> Vec<NodeHealthPolicy> {
+    objects(text, "NodeHealthPolicy")
+}
+
+/// The readable networks of a YAML text, by name.
+pub fn networks(text: &str) -> BTreeMap<String, Network> {
+    objects::<Network>(text, "Network")
+        .into_iter()
+        .filter_map(|of| Some((of.metadata.name.clone()?, of)))
+        .collect()
+}
+
+fn objects<T: serde::de::DeserializeOwned>(text: &str, kind: &str) -> Vec<T> {
     let documents = check::documents(text).0.into_iter().map(|document| check::without_nulls(document.value));
-    let policies = documents.filter(|value: &Value| value["kind"] == "NodeHealthPolicy");
-    policies.filter_map(|value| serde_json::from_value(value).ok()).collect()
+    documents
+        .filter(|value: &Value| value["kind"] == kind)
+        .filter_map(|value| serde_json::from_value(value).ok())
+        .collect()
 }
 
 #[cfg(test)]
@@ -106,7 +123,7 @@ mod tests {
     fn explained(text: &str, output: Output) -> String {
         let report = check::check(&[("policy.yaml".into(), text.into())], None);
         assert_eq!(report.errors(), 0, "{report}");
-        explain(&policies(text)[0], Family::CometBFT, output).unwrap()
+        explain(&policies(text)[0], Family::CometBFT.into(), output).unwrap()
     }
 
     #[test]

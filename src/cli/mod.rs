@@ -22,6 +22,7 @@ pub mod run;
 mod signer;
 mod simulate;
 mod solana;
+mod spec;
 mod status;
 pub mod stop;
 mod terminal;

@@ -27,16 +27,20 @@ use crate::{
 
 /// Arguments of `mainstay probe`.
 #[derive(Debug, clap::Args)]
+#[command(allow_missing_positional = true)]
 pub struct Args {
     /// The kind of endpoint: FAMILY, FAMILY/ROLE, or metrics/EXPORTER for a page of metrics. Families: `CometBFT`,
     /// `EthereumExecution`, `EthereumConsensus`, `Substrate`, `Solana`; roles: `FullNode`, `Sentry`, `Validator`,
     /// `Signer`, `Relayer`, `Oracle`; exporters: a family's name, `Hermes`, `Rly`, `Hyperlane`, `Chainlink`, `Pyth`,
     /// `Machine`, `EthereumValidator`
-    #[arg(value_name = "FAMILY[/ROLE]")]
-    what: String,
+    #[arg(value_name = "FAMILY[/ROLE]", required_unless_present = "spec")]
+    what: Option<String>,
     /// Its address, such as <http://10.0.0.7:26657>
     #[arg(value_name = "ADDRESS")]
     address: String,
+    /// Query the sources of the policy in this file, which also has its Network, instead of those of a family
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["what", "vote_account"])]
+    spec: Option<String>,
     /// The Cosmos REST API of the same node, such as <http://10.0.0.7:1317>
     #[arg(long, value_name = "ADDRESS")]
     rest: Option<String>,
@@ -81,38 +85,51 @@ pub enum ProbeError {
 struct Subject {
     family: Family,
     source: Source,
+    chain: Option<String>,
     /// Base address of the endpoint.
     base: String,
     /// Base address of the REST API.
     rest: Option<String>,
 }
 
-/// Exit code 0: the endpoint answered, for the right chain; 1: it did not.
+/// Exit code 0: the endpoint answered, for the right chain and with every value that `--spec` names; else 1.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    let subject = subject(args)?;
+    let subjects = match &args.spec {
+        Some(file) => specified(args, file)?,
+        None => vec![subject(args)?],
+    };
     // It runs as the caller, so it may connect wherever the caller may.
     let client = Client::new(Reach::Anywhere, &[]).map_err(ProbeError::from)?;
-    block_on(watch(args, &subject, &client))?
+    block_on(watch(args, &subjects, &client))?
 }
 
-async fn watch(args: &Args, subject: &Subject, client: &Client) -> Result<ExitCode, CliError> {
+async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<ExitCode, CliError> {
     let clock = SystemClock::start();
-    let mut source = source(subject, client, args.chain.as_deref())
-        .ok_or_else(|| ProbeError::What("this source has no endpoint to query".into()))?;
-    // Kept between polls, for signals that are derived over time.
-    let mut state = LatestValues::default();
+    // Values are kept between polls, for signals that are derived over time.
+    let probe = |subject| Some((subject, source(subject, client)?, LatestValues::default()));
+    let mut probes: Vec<_> = subjects.iter().filter_map(probe).collect();
+    if probes.is_empty() {
+        return Err(ProbeError::What("no source has a port to query: add one to spec.telemetry".into()).into());
+    }
     loop {
-        let poll = source.poll(&clock, &[]).await;
-        let silent = poll.whole(Signal::Reachable) == Some(0);
-        let answered = poll.values.iter().any(|(_, value)| value.is_ok()) && !silent;
-        state.file(&poll, 0, u64::MAX);
-        if args.watch.is_some() && matches!(args.output, Output::Table) {
+        let (mut answered, mut texts) = (true, Vec::new());
+        for (subject, source, state) in &mut probes {
+            let poll = source.poll(&clock, &[]).await;
+            let silent = poll.whole(Signal::Reachable) == Some(0);
+            answered &= poll.values.iter().any(|(_, value)| value.is_ok()) && !silent;
+            answered &=
+                subject.source.kind.picks().iter().all(|of| poll.value(of.signal).is_some_and(Result::is_ok));
+            state.file(&poll, 0, u64::MAX);
+            texts.push(match args.output {
+                Output::Table => table::table(subject, &poll, state, clock.mono()),
+                Output::Json => table::json(subject, &poll, state, clock.mono(), clock.wall()),
+            });
+        }
+        let table = args.output == Output::Table;
+        if args.watch.is_some() && table {
             clear()?;
         }
-        print(&match args.output {
-            Output::Table => table::table(subject, &poll, &state, clock.mono()),
-            Output::Json => table::json(subject, &poll, &state, clock.mono(), clock.wall()),
-        })?;
+        print(&texts.join(if table { "\n" } else { "" }))?;
         let Some(seconds) = args.watch else {
             return Ok(if answered { ExitCode::SUCCESS } else { ExitCode::from(1) });
         };
@@ -120,8 +137,35 @@ async fn watch(args: &Args, subject: &Subject, client: &Client) -> Result<ExitCo
     }
 }
 
+/// The sources of a policy that poll the node itself. A port in the address replaces theirs.
+fn specified(args: &Args, file: &str) -> Result<Vec<Subject>, CliError> {
+    let (policy, network) = super::spec::read(file)?;
+    let (given, rest) = (address(&args.address)?, args.rest.as_deref().map(address).transpose()?);
+    let chain = args.chain.clone().or(Some(network.chain_id));
+    let mut subjects = Vec::new();
+    for mut source in policy.sources {
+        let base = match port(&source.kind) {
+            None => continue,
+            Some(_) if !is_a_host_alone(&bracketed(&args.address)) => given.clone(),
+            Some(PortName::Number(number)) => format!("{given}:{number}"),
+            Some(PortName::Name(name)) => {
+                return Err(
+                    ProbeError::What(format!("the port {name} is a name: add its number to the address")).into()
+                );
+            }
+        };
+        if let SourceKind::CometBft { rest: port, .. } = &mut source.kind {
+            *port = rest.as_ref().map(|_| REST);
+        }
+        source.timeout = args.timeout.clamp(1, 60) * 1000;
+        subjects.push(Subject { family: network.family, source, chain: chain.clone(), base, rest: rest.clone() });
+    }
+    Ok(subjects)
+}
+
 fn subject(args: &Args) -> Result<Subject, ProbeError> {
-    let (of, role) = args.what.split_once('/').unwrap_or((&args.what, ""));
+    let what = args.what.as_deref().unwrap_or_default();
+    let (of, role) = what.split_once('/').unwrap_or((what, ""));
     let mut base = address(&args.address)?;
     let (family, mut source) = if plain(of) == "metrics" {
         let reads = named(role, &EXPORTERS).ok_or_else(|| {
@@ -138,12 +182,12 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
         })?;
         let preset = preset(family, role).sources.into_iter().next();
         let source = preset.ok_or_else(|| {
-            ProbeError::What(format!("{} cannot be probed: its preset names no source", args.what))
+            ProbeError::What(format!("{what} cannot be probed: its preset names no source; use --spec FILE"))
         })?;
         (family, source)
     };
     // A host without a port means the default port of the software.
-    if let Some(port) = usual_port(&source.kind)
+    if let Some(PortName::Number(port @ 1..)) = port(&source.kind)
         && is_a_host_alone(&bracketed(&args.address))
     {
         base = format!("{base}:{port}");
@@ -155,7 +199,13 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
         _ => {}
     }
     source.timeout = args.timeout.clamp(1, 60) * 1000;
-    Ok(Subject { family, source, base, rest: args.rest.as_deref().map(address).transpose()? })
+    Ok(Subject {
+        family,
+        source,
+        chain: args.chain.clone(),
+        base,
+        rest: args.rest.as_deref().map(address).transpose()?,
+    })
 }
 
 /// Placeholder port for the REST API: addresses come from the command line.
@@ -169,11 +219,11 @@ fn page(base: &mut String, reads: Option<Exporter>) -> Source {
     };
     *base = origin;
     let kind = SourceKind::Scrape { port: PortName::Number(0), path, reads, picks: Vec::new() };
-    Source { name: "metrics".into(), kind, every: 5_000, timeout: 5_000 }
+    Source::new("metrics", kind, 5_000, 5_000)
 }
 
-fn source(subject: &Subject, client: &Client, chain: Option<&str>) -> Option<AnySource> {
-    let chain = chain.map_or_else(Expected::any, Expected::exactly);
+fn source(subject: &Subject, client: &Client) -> Option<AnySource> {
+    let chain = subject.chain.as_deref().map_or_else(Expected::any, Expected::exactly);
     let base = |port: &PortName| {
         let of = if *port == REST { subject.rest.as_ref() } else { Some(&subject.base) };
         of.cloned().ok_or_else(|| Unknown::OurSide("no address was given".into()))
@@ -181,10 +231,11 @@ fn source(subject: &Subject, client: &Client, chain: Option<&str>) -> Option<Any
     AnySource::with(&subject.source, client, subject.family, &[] as &[Reference], chain, &base)
 }
 
-fn usual_port(kind: &SourceKind) -> Option<u16> {
+const fn port(kind: &SourceKind) -> Option<&PortName> {
     let (SourceKind::CometBft { port, .. }
     | SourceKind::Solana { port, .. }
     | SourceKind::Scrape { port, .. }
+    | SourceKind::HttpJson { port, .. }
     | SourceKind::Execution(port)
     | SourceKind::Consensus(port)
     | SourceKind::Substrate(port)
@@ -194,7 +245,7 @@ fn usual_port(kind: &SourceKind) -> Option<u16> {
     else {
         return None;
     };
-    if let PortName::Number(number) = port { Some(*number).filter(|number| *number > 0) } else { None }
+    Some(port)
 }
 
 /// Adds the brackets of a URL to an IPv6 address, which `kubectl get pod -o wide` prints without them.

@@ -101,7 +101,7 @@ async fn ask(args: &Args) -> Result<String, RequestError> {
     let namespace = args.namespace.clone().unwrap_or(namespace);
     let object = Api::<NodeHealthPolicy>::namespaced(client.clone(), &namespace).get(&args.policy).await?;
     let network = Api::<Network>::all(client.clone()).get(&object.spec.network).await?;
-    let policy = policy::validate(&object, network.spec.family)?;
+    let policy = policy::validate(&object, &network.spec)?;
     let pod = Api::<Pod>::namespaced(client.clone(), &namespace).get(&args.pod).await?;
     let pod: PodView = serde_json::to_value(&pod)
         .and_then(serde_json::from_value::<PodView>)

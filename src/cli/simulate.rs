@@ -26,7 +26,7 @@ use super::{
 };
 use crate::{
     api::{
-        Duration, Family, Network,
+        Duration, Family,
         policy::{Mode, Role},
     },
     core::{
@@ -145,17 +145,15 @@ fn subject(args: &Args, text: &str) -> Result<(Policy, NetworkPlan), SimulateErr
     let object = explain::policies(text).into_iter().find(|object| wanted(object.metadata.name.as_deref()));
     let object =
         object.ok_or_else(|| SimulateError::Policy(format!("policy not found in {}", args.files.join(", "))))?;
-    let documents = check::documents(text).0.into_iter().map(|document| check::without_nulls(document.value));
-    let networks = documents.filter(|value| value["kind"] == "Network");
-    let mut networks = networks.filter_map(|value| serde_json::from_value::<Network>(value).ok());
-    let network = networks.find(|network| network.metadata.name.as_deref() == Some(&object.spec.network));
+    let network = explain::networks(text).remove(&object.spec.network);
     let family = network.as_ref().map(|network| network.spec.family).or(args.family);
     if family.is_none() {
         warn(&format!("no file has the Network {}: assuming --family CometBFT", line(&object.spec.network)));
     }
     let family = family.unwrap_or(Family::CometBFT);
     let problem = |problem: &dyn std::fmt::Display| SimulateError::Policy(problem.to_string());
-    let mut policy = policy::validate(&object, family).map_err(|error| problem(&error))?;
+    let chain = network.as_ref().map_or(family.into(), |network| policy::ChainKind::from(&network.spec));
+    let mut policy = policy::validate(&object, chain).map_err(|error| problem(&error))?;
     // As in the operator: without a sink there are no alerts.
     policy.escalation.page &= !policy.sinks.is_empty();
     let mut plan = match network {

@@ -19,10 +19,11 @@ use crate::{
 };
 
 /// The signals that are exported for each target, as far as it has them.
-pub const SIGNALS: [Signal; 14] = [
+pub const SIGNALS: [Signal; 15] = [
     Signal::HeadLag,
     Signal::FinalityLag,
     Signal::Syncing,
+    Signal::Outdated,
     Signal::Peers,
     Signal::MissedRatio,
     Signal::Jailed,

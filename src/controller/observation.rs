@@ -119,7 +119,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .iter()
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
-            validate(policy, network.family).ok()
+            validate(policy, network).ok()
         })
         .collect();
     let now = ctx.clock.mono();

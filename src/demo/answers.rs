@@ -40,6 +40,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
             let (field, value) = result.map_or(("error", unknown), |result| ("result", result));
             json(&json!({"jsonrpc": "2.0", "id": id, field: value}))
         }
+        Software::Described => None,
         Software::Hermes => (path == "/metrics").then(|| ("text/plain; version=0.0.4", hermes(node))),
     }
 }
@@ -56,7 +57,7 @@ fn hash_of(key: &[u8]) -> String {
 }
 
 impl Node {
-    fn time(&self, height: u64) -> Timestamp {
+    pub fn time(&self, height: u64) -> Timestamp {
         let since = i64::try_from(height * self.software.block_time()).unwrap_or(0);
         self.genesis.checked_add(SignedDuration::from_millis(since)).unwrap_or(self.genesis)
     }

@@ -14,6 +14,8 @@ pub(super) enum Software {
     Signer,
     Geth,
     Hermes,
+    /// That of `--node FILE`.
+    Described,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +55,7 @@ impl Software {
     pub const fn block_time(self) -> u64 {
         match self {
             Self::Geth => 2_000,
-            Self::CometBft { .. } | Self::Signer | Self::Hermes => 1_000,
+            Self::CometBft { .. } | Self::Signer | Self::Hermes | Self::Described => 1_000,
         }
     }
 }

@@ -22,6 +22,7 @@ use tokio::task::AbortHandle;
 use super::{
     answers::{Node, answer},
     chain::{Chain, Condition, Software},
+    described::{self, Described},
     signer::{self, Signature},
     votes::Votes,
 };
@@ -50,6 +51,7 @@ struct Shared {
     began: Instant,
     genesis: Timestamp,
     client: Client,
+    described: Option<Described>,
     state: Mutex<Running>,
 }
 
@@ -82,10 +84,10 @@ impl Drop for Process {
 
 impl Machines {
     /// `client`: for the signers' access to the API server.
-    pub(super) fn new(client: Client) -> Self {
+    pub(super) fn new(client: Client, described: Option<Described>) -> Self {
         let genesis =
             Timestamp::now().checked_sub(SignedDuration::from_secs(AGE)).unwrap_or(Timestamp::UNIX_EPOCH);
-        Self(Arc::new(Shared { began: Instant::now(), genesis, client, state: Mutex::default() }))
+        Self(Arc::new(Shared { began: Instant::now(), genesis, client, described, state: Mutex::default() }))
     }
 
     fn now(&self) -> u64 {
@@ -161,7 +163,12 @@ impl Machines {
 
     async fn serve(State((machines, uid)): State<(Self, String)>, uri: Uri, body: Bytes) -> Response {
         let Some(node) = machines.look(&uid) else { return std::future::pending().await };
-        respond(&node, &uri, &body)
+        match machines.0.described.as_ref().filter(|_| node.software == Software::Described) {
+            Some(described) => {
+                described.answer(&node, uri.path(), &body).ok_or(StatusCode::NOT_FOUND).into_response()
+            }
+            None => respond(&node, &uri, &body),
+        }
     }
 
     /// The remote signer beside a validator.
@@ -223,7 +230,11 @@ fn uid(pod: &Value) -> String {
 
 impl Runtime for Machines {
     fn place(&self, pod: &mut Value) {
-        let software = Software::of(&text(&pod["metadata"]["labels"]["app"]));
+        let software = if pod["spec"]["containers"][0]["image"] == described::NAME {
+            Software::Described
+        } else {
+            Software::of(&text(&pod["metadata"]["labels"]["app"]))
+        };
         let (name, machine) = (text(&pod["metadata"]["name"]), text(&pod["spec"]["nodeName"]));
         let (uid, mut listeners) = (uid(pod), Vec::new());
         let containers = pod["spec"]["containers"].as_array_mut().into_iter().flatten();

@@ -2,6 +2,7 @@
 
 mod answers;
 mod chain;
+mod described;
 mod machine;
 mod scenario;
 pub mod signer;
@@ -15,6 +16,7 @@ use serde_json::Value;
 use tokio::{signal::unix, sync::mpsc::unbounded_channel};
 
 use crate::apiserver::Refusal;
+pub use described::Described;
 pub use machine::{Machines, serve_node};
 use scenario::{End, HELP, SCENARIOS, Scenario, Typed};
 pub use stage::Stage;
@@ -45,6 +47,8 @@ pub enum DemoError {
     Manifests(#[from] serde_yaml::Error),
     #[error("the operator process ended ({0}); its log ends with:\n{1}")]
     Operator(String, String),
+    #[error("these nodes cannot be simulated: {0}")]
+    Described(String),
     /// A timeout.
     #[error("{0}; the log of the operator process ends with:\n{1}")]
     Late(String, String),
@@ -57,12 +61,17 @@ pub enum DemoError {
 
 /// Runs a scenario, and then, unless `once` is set, continues until the user quits. `definitions`: the custom resource
 /// definitions.
-pub async fn run(scenario: &str, once: bool, definitions: Vec<Value>) -> Result<(), DemoError> {
+pub async fn run(
+    scenario: &str,
+    once: bool,
+    definitions: Vec<Value>,
+    described: Option<Described>,
+) -> Result<(), DemoError> {
     let mut terminated = unix::signal(unix::SignalKind::terminate())?;
     let mut hung_up = unix::signal(unix::SignalKind::hangup())?;
     // Handles signals, so that the operator process and all files are removed.
     tokio::select! {
-        ended = tell(scenario, once, definitions) => return ended,
+        ended = tell(scenario, once, definitions, described) => return ended,
         _ = tokio::signal::ctrl_c() => {}
         _ = terminated.recv() => {}
         _ = hung_up.recv() => {}
@@ -70,12 +79,20 @@ pub async fn run(scenario: &str, once: bool, definitions: Vec<Value>) -> Result<
     if once { Err(DemoError::Interrupted) } else { Ok(()) }
 }
 
-async fn tell(scenario: &str, once: bool, definitions: Vec<Value>) -> Result<(), DemoError> {
+async fn tell(
+    scenario: &str,
+    once: bool,
+    definitions: Vec<Value>,
+    described: Option<Described>,
+) -> Result<(), DemoError> {
     print(
         "Mainstay repairs simulated blockchain nodes on this machine. It installs nothing and needs no network.",
     );
+    if described.is_some() {
+        print("The full nodes answer the requests in your file. Rules and times are those of the demonstration.");
+    }
     let scenario = Scenario::find(scenario).unwrap_or(&SCENARIOS[0]);
-    let mut stage = Stage::set(env::current_exe()?, definitions).await?;
+    let mut stage = Stage::set(env::current_exe()?, definitions, described).await?;
     if !once {
         let at = stage.addresses().await?;
         print(&format!("\nIn a browser: http://{}   for Prometheus: http://{}/metrics", at.dashboard, at.http));

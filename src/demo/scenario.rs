@@ -205,7 +205,7 @@ mod tests {
     #[tokio::test]
     async fn invalid_command_returns_help() {
         let client = kube::Client::try_from(kube::Config::new("http://localhost".parse().unwrap())).unwrap();
-        let machines = Machines::new(client);
+        let machines = Machines::new(client, None);
         assert_eq!(command(&machines, "quit"), Typed::Quit);
         assert_eq!(command(&machines, "dance"), Typed::Answer(HELP.into()));
         assert_eq!(command(&machines, "hang x"), Typed::Answer("unknown node \"x\"; the nodes are ".into()));

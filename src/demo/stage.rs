@@ -20,7 +20,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{DemoError, machine::Machines, story::Story};
+use super::{DemoError, Described, machine::Machines, story::Story};
 use crate::apiserver::{ApiServer, controllers};
 
 const LOG: &str = "operator.log";
@@ -47,16 +47,24 @@ pub struct Stage {
 
 impl Stage {
     /// `program`: the path of `mainstay`; `definitions`: the custom resource definitions.
-    pub async fn set(program: PathBuf, definitions: Vec<Value>) -> Result<Self, DemoError> {
+    pub async fn set(
+        program: PathBuf,
+        definitions: Vec<Value>,
+        described: Option<Described>,
+    ) -> Result<Self, DemoError> {
         let server = ApiServer::default();
-        for object in definitions.into_iter().map(Ok).chain(documents(FLEET)) {
-            server.create(object?).map_err(|refusal| DemoError::Refused(Box::new(refusal)))?;
+        let mut objects = documents(FLEET).collect::<Result<_, _>>()?;
+        if let Some(described) = &described {
+            described.adopt(&mut objects);
+        }
+        for object in definitions.into_iter().chain(objects) {
+            server.create(object).map_err(|refusal| DemoError::Refused(Box::new(refusal)))?;
         }
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         // By name, not address: Mainstay never probes the address of the API server, and here all nodes share that address.
         let url = format!("http://localhost:{}", listener.local_addr()?.port());
         tokio::spawn(server.clone().serve(listener));
-        let machines = Machines::new(connect(&url)?);
+        let machines = Machines::new(connect(&url)?, described);
         tokio::spawn(controllers::run(server.clone(), Arc::new(machines.clone())));
 
         let folder = tempfile::Builder::new().prefix("mainstay-demo-").tempdir()?;

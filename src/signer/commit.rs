@@ -35,8 +35,19 @@ pub enum Nothing {
 }
 
 #[derive(Deserialize)]
-struct Answer<T> {
-    result: T,
+#[serde(untagged)]
+enum Answer<T> {
+    Enveloped {
+        result: T,
+    },
+    /// As Sei sends it.
+    Bare(T),
+}
+
+fn result<T: serde::de::DeserializeOwned>(body: &[u8], what: &'static str) -> Result<T, Nothing> {
+    let (Answer::Enveloped { result } | Answer::Bare(result)) =
+        serde_json::from_slice(body).map_err(|_| Nothing::Missing(what))?;
+    Ok(result)
 }
 
 #[derive(Deserialize)]
@@ -95,8 +106,7 @@ struct CommitSig {
 
 /// The height of the latest block, from the `/status` of a node of `chain`.
 pub fn head(chain: &str, body: &[u8]) -> Result<u64, Nothing> {
-    let answer: Answer<StatusResult> = serde_json::from_slice(body).map_err(|_| Nothing::Missing("status"))?;
-    let StatusResult { node_info, sync_info } = answer.result;
+    let StatusResult { node_info, sync_info } = result(body, "status")?;
     if node_info.network != chain {
         return Err(Nothing::OtherChain(node_info.network));
     }
@@ -105,8 +115,7 @@ pub fn head(chain: &str, body: &[u8]) -> Result<u64, Nothing> {
 
 /// The precommit of the key `public`, from the `/commit` of a node of `chain`; none if the commit has no vote of this key.
 pub fn precommit(chain: &str, public: &[u8; 32], body: &[u8]) -> Result<Option<Precommit>, Nothing> {
-    let answer: Answer<CommitResult> = serde_json::from_slice(body).map_err(|_| Nothing::Missing("commit"))?;
-    let commit = answer.result.signed_header.commit;
+    let commit = result::<CommitResult>(body, "commit")?.signed_header.commit;
     let digest = Sha256::digest(public);
     let address = to_hex(&digest[..ADDRESS]);
     let ours = commit.signatures.iter().find(|one| one.validator_address.eq_ignore_ascii_case(&address));

@@ -68,7 +68,9 @@ impl AnySource {
         base: &dyn Fn(&PortName) -> Result<String, Unknown>,
     ) -> Option<Self> {
         let timeout = Duration::from_millis(source.timeout);
-        let endpoint = |port: &PortName| Endpoint::new(client.clone(), base(port), timeout);
+        let url = |port: &PortName, path: &str| base(port).map(|base| base + path);
+        let at = |port: &PortName, path: &str| Endpoint::new(client.clone(), url(port, path), timeout);
+        let endpoint = |port: &PortName| at(port, &source.options.path);
         let on_chain = |matter| {
             Self::OnChain(Box::new(OnChain::new(client, family, references, chain.clone(), matter, timeout)))
         };
@@ -77,12 +79,14 @@ impl AnySource {
             SourceKind::CometBft { port, rest } => {
                 let others = references.iter().filter_map(|reference| reference.rest.clone());
                 let others = others.map(|url| Endpoint::new(client.clone(), Ok(url), timeout));
-                let asked: Vec<_> = rest.as_ref().map(&endpoint).into_iter().chain(others).collect();
+                let asked: Vec<_> = rest.as_ref().map(|port| at(port, "")).into_iter().chain(others).collect();
                 let rest = (!asked.is_empty()).then(|| Rest::new(asked, chain.clone()));
                 Self::CometBft(Box::new(CometBft::new(endpoint(port), chain, rest)))
             }
             SourceKind::Execution(port) => Self::Execution(Box::new(Execution::new(endpoint(port), chain))),
-            SourceKind::Consensus(port) => Self::Consensus(Box::new(Consensus::new(endpoint(port), chain))),
+            SourceKind::Consensus(port) => {
+                Self::Consensus(Box::new(Consensus::new(endpoint(port), chain, source.options.validators.clone())))
+            }
             SourceKind::Substrate(port) => Self::Substrate(Box::new(Substrate::new(endpoint(port), chain))),
             SourceKind::Solana { port, vote_account } => {
                 Self::Solana(Box::new(Solana::new(endpoint(port), chain, vote_account.clone())))
@@ -100,12 +104,19 @@ impl AnySource {
             }),
             SourceKind::Scrape { port, path, reads, picks } => {
                 let signals = source.kind.signals();
-                let base = base(port);
-                Self::Scrape(Box::new(Scrape::new(client.clone(), base, path, timeout, *reads, picks, signals)))
+                Self::Scrape(Box::new(Scrape::new(
+                    client.clone(),
+                    url(port, path),
+                    chain,
+                    timeout,
+                    *reads,
+                    picks,
+                    signals,
+                )))
             }
             SourceKind::HttpJson { port, path, picks } => {
                 let signals = source.kind.signals();
-                Self::HttpJson(Box::new(HttpJson::new(endpoint(port), path, picks, signals)))
+                Self::HttpJson(Box::new(HttpJson::new(at(port, path), chain, &source.options, picks, signals)))
             }
             SourceKind::Prometheus { .. } => return None,
         })
@@ -128,7 +139,7 @@ impl AnySource {
                 Self::CometBft(Box::new(CometBft::new(rpc, chain, rest)))
             }
             Family::EthereumExecution => Self::Execution(Box::new(Execution::new(rpc, chain))),
-            Family::EthereumConsensus => Self::Consensus(Box::new(Consensus::new(rpc, chain))),
+            Family::EthereumConsensus => Self::Consensus(Box::new(Consensus::new(rpc, chain, Vec::new()))),
             Family::Substrate => Self::Substrate(Box::new(Substrate::new(rpc, chain))),
             Family::Solana => Self::Solana(Box::new(Solana::new(rpc, chain, None))),
             Family::Other => return None,

@@ -11,6 +11,9 @@ use serde_json::{Value as Json, json};
 use super::client::{Answer, BODY_CAP, Client, Deadline, Failure};
 use crate::core::signal::{Unknown, text::excerpt};
 
+/// The largest answer of which only the beginning is needed (bytes).
+const LIST_CAP: usize = 16 * BODY_CAP;
+
 /// A base URL, and how long one poll may take.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
@@ -59,6 +62,36 @@ impl Session<'_> {
     pub async fn fetch(&self, path: &str) -> Result<Answer, AskError> {
         let url = format!("{}{path}", self.base);
         self.client.get(&url, self.deadline, BODY_CAP).await.map_err(AskError::Failed)
+    }
+
+    /// The same with a header that is no secret.
+    pub async fn fetch_with(
+        &self,
+        path: &str,
+        name: &'static str,
+        value: &'static str,
+    ) -> Result<Answer, AskError> {
+        let mut headers = http::HeaderMap::new();
+        headers.insert(name, http::HeaderValue::from_static(value));
+        let url = format!("{}{path}", self.base);
+        self.client.get_as(&url, &headers, self.deadline, BODY_CAP).await.map_err(AskError::Failed)
+    }
+
+    /// The answer to a GET of nested JSON objects. If it is too large to keep, it ends before the field `list`.
+    pub async fn fetch_before(&self, path: &str, list: &str) -> Result<Answer, AskError> {
+        let url = format!("{}{path}", self.base);
+        let mut answer =
+            self.client.get_beginning(&url, self.deadline, LIST_CAP).await.map_err(AskError::Failed)?;
+        if answer.body.len() == BODY_CAP {
+            let (body, key) = (&mut answer.body, format!("\"{list}\""));
+            let at =
+                memchr::memmem::find(body, key.as_bytes()).ok_or(AskError::Failed(Failure::TooLarge(BODY_CAP)))?;
+            body.truncate(at + key.len());
+            let count = |brace| memchr::memchr_iter(brace, body).count();
+            let end = format!(":null{}", "}".repeat(count(b'{').saturating_sub(count(b'}'))));
+            body.extend_from_slice(end.as_bytes());
+        }
+        Ok(answer)
     }
 
     /// The JSON document at a path. HTTP 404, 405 and 501 mean that it is not supported.
@@ -127,7 +160,7 @@ impl From<Unknown> for AskError {
 pub(super) fn document<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
     // Checked as a whole, because serde does not check the fields that it skips.
     let text = std::str::from_utf8(body).map_err(|error| AskError::invalid(&format!("not UTF-8: {error}")))?;
-    serde_json::from_str(text).map_err(|error| {
+    serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| {
         if error.is_data() {
             AskError::invalid(&error.to_string())
         } else {
@@ -166,6 +199,11 @@ pub(super) fn outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
     }
     let envelope: Envelope<T> = document(body)?;
     envelope.result.ok_or_else(|| AskError::invalid("neither result nor error"))
+}
+
+/// The result of a GET of a `CometBFT` RPC. Sei sends it without the JSON-RPC envelope.
+pub(super) fn uri_outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
+    outcome(body).or_else(|error| document(body).map_err(|_| error))
 }
 
 #[derive(Deserialize)]

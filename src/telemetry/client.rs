@@ -144,7 +144,7 @@ impl Client {
         self.send(self.http.get(url), deadline, cap).await
     }
 
-    /// The same with further headers: for servers in Mainstay's own configuration, never for a target.
+    /// The same with further headers: credentials are for servers in Mainstay's own configuration, never for a target.
     pub(super) async fn get_as(
         &self,
         url: &str,
@@ -154,6 +154,24 @@ impl Client {
     ) -> Result<Answer, Failure> {
         let url = address::parse(url, self.reach, &self.denied)?;
         self.send(self.http.get(url).headers(headers.clone()), deadline, cap).await
+    }
+
+    /// Sends a GET whose answer may be as large as `cap`, and keeps its first [`BODY_CAP`] bytes.
+    pub(super) async fn get_beginning(
+        &self,
+        url: &str,
+        deadline: Deadline,
+        cap: usize,
+    ) -> Result<Answer, Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        let mut body = Vec::new();
+        let mut keep = |piece: Piece<'_>| {
+            if let Piece::Body(bytes) = piece {
+                body.extend_from_slice(&bytes[..bytes.len().min(BODY_CAP - body.len())]);
+            }
+        };
+        let (status, latency) = self.receive(self.http.get(url), deadline, cap, &mut keep).await?;
+        Ok(Answer { status, body, latency })
     }
 
     /// Sends a POST with a JSON document.

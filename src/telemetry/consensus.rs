@@ -8,10 +8,12 @@ use serde::Deserialize;
 
 use super::{
     ask::{AskError, Endpoint, Session},
-    number::{self, Decimal},
+    forks,
+    number::{self, Decimal, Quantity},
     report::{Report, flag},
     source::{Asked, Expected, Node},
-    support::{Support, ask},
+    support::Support,
+    validators::Validators,
 };
 use crate::core::{
     policy::CONSENSUS,
@@ -24,6 +26,9 @@ pub struct Consensus {
     chain: Expected,
     support: Support,
     spec: Option<Spec>,
+    validators: Validators,
+    /// The epoch of the last fork that the node knows.
+    fork: Option<u64>,
 }
 
 /// Constants of the chain.
@@ -31,7 +36,7 @@ pub struct Consensus {
 struct Spec {
     names: [String; 2],
     genesis: i64,
-    seconds_per_slot: u64,
+    slot_millis: u64,
     slots_per_epoch: u64,
 }
 
@@ -45,7 +50,10 @@ struct Config {
     #[serde(rename = "CONFIG_NAME", default)]
     name: String,
     #[serde(rename = "SECONDS_PER_SLOT")]
-    seconds_per_slot: Decimal,
+    seconds_per_slot: Option<Decimal>,
+    /// Replaces `SECONDS_PER_SLOT` (consensus-specs, pull request 4926).
+    #[serde(rename = "SLOT_DURATION_MS")]
+    slot_millis: Option<Decimal>,
     #[serde(rename = "SLOTS_PER_EPOCH")]
     slots_per_epoch: Decimal,
 }
@@ -60,20 +68,20 @@ struct Genesis {
 struct Sync {
     head_slot: Decimal,
     is_syncing: bool,
-    #[serde(default)]
-    is_optimistic: bool,
-    #[serde(default)]
-    el_offline: bool,
+    is_optimistic: Option<bool>,
+    el_offline: Option<bool>,
 }
 
 #[derive(Deserialize)]
 struct Peers {
-    connected: Decimal,
+    connected: Quantity,
 }
 
 #[derive(Deserialize)]
 struct Header {
     root: String,
+    #[serde(default, rename = "header")]
+    signed: serde_json::Value,
 }
 
 #[derive(Deserialize)]
@@ -95,8 +103,15 @@ struct Version {
 
 impl Consensus {
     /// `chain` is the configuration's name or the genesis validators root.
-    pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self { endpoint, chain, support: Support::new(), spec: None }
+    pub const fn new(endpoint: Endpoint, chain: Expected, validators: Vec<String>) -> Self {
+        Self {
+            endpoint,
+            chain,
+            support: Support::new(),
+            spec: None,
+            validators: Validators::new(validators),
+            fork: None,
+        }
     }
 
     /// The chain's constants. Read once, and again after a failed poll, because another node may have replaced this one.
@@ -107,24 +122,25 @@ impl Consensus {
         let Data { data: config } = session.get::<Data<Config>>("/eth/v1/config/spec").await?;
         let Data { data: genesis } = session.get::<Data<Genesis>>("/eth/v1/beacon/genesis").await?;
         let seconds = i64::try_from(genesis.genesis_time.0).unwrap_or(i64::MAX);
+        let in_seconds = config.seconds_per_slot.map_or(0, |seconds| seconds.0.saturating_mul(1000));
         let spec = Spec {
             names: [excerpt(config.name.as_bytes()), excerpt(genesis.genesis_validators_root.as_bytes())],
             genesis: seconds.saturating_mul(1_000_000),
-            seconds_per_slot: config.seconds_per_slot.0,
+            slot_millis: config.slot_millis.map_or(in_seconds, |millis| millis.0),
             slots_per_epoch: config.slots_per_epoch.0,
         };
-        if spec.seconds_per_slot == 0 || spec.slots_per_epoch == 0 {
-            return Err(AskError::invalid("SECONDS_PER_SLOT or SLOTS_PER_EPOCH is 0"));
+        if spec.slot_millis == 0 || spec.slots_per_epoch == 0 {
+            return Err(AskError::invalid("the length of a slot or of an epoch is missing or 0"));
         }
         self.chain.check(&[&spec.names[0], &spec.names[1]])?;
         self.spec = Some(spec.clone());
         Ok(spec)
     }
 
-    async fn finality(&mut self, session: &Session<'_>, epoch: u64, report: &mut Report<'_>) {
+    async fn finality(session: &Session<'_>, epoch: u64, report: &mut Report<'_>) {
         const PATH: &str = "/eth/v1/beacon/states/head/finality_checkpoints";
-        let reported = ask!(self.support, "finality", session.get::<Data<Checkpoints>>(PATH));
-        match reported {
+        // Every client has this path: 404 means that it has no state yet.
+        match session.get::<Data<Checkpoints>>(PATH).await {
             Ok(Data { data: Checkpoints { finalized } }) => {
                 report.set(Signal::Finalized, Value::Whole(finalized.epoch.0));
                 report.set(Signal::FinalityLag, Value::of_whole(epoch.saturating_sub(finalized.epoch.0)));
@@ -160,30 +176,45 @@ impl Node for Consensus {
             status => return Err(AskError::invalid(&format!("HTTP {status} to /eth/v1/node/syncing"))),
         };
         report.answered(latency);
-        if self.support.wants_version()
-            && let Ok(Data { data: Version { name } }) = session.get("/eth/v1/node/version").await
-        {
+        let refresh = self.support.wants_version();
+        if refresh && let Ok(Data { data: Version { name } }) = session.get("/eth/v1/node/version").await {
             self.support.version(&excerpt(name.as_bytes()));
         }
         let version = self.support.known_version().to_owned();
         report.reported.identity = Some(Identity { chain: spec.names[0].clone(), version });
-        let head = syncing.head_slot.0;
+        let header = session.get::<Data<Header>>("/eth/v1/beacon/headers/head").await;
+        // By the specification, `head_slot` of a syncing node may be the slot that it tries to reach.
+        let reached =
+            header.as_ref().ok().and_then(|header| number::whole(&header.data.signed["message"]["slot"]));
+        let head = reached.filter(|_| syncing.is_syncing).unwrap_or(syncing.head_slot.0);
         report.set(Signal::Head, Value::Whole(head));
         // Without its execution client, or with blocks that the execution client has not validated, the head is unverified.
-        report.set(Signal::Syncing, flag(syncing.is_syncing || syncing.is_optimistic || syncing.el_offline));
+        report.set(
+            Signal::Syncing,
+            flag(syncing.is_syncing || syncing.is_optimistic == Some(true) || syncing.el_offline == Some(true)),
+        );
+        report.tell(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
         let slot_at = |slot: u64| {
-            let into = i64::try_from(slot.saturating_mul(spec.seconds_per_slot)).unwrap_or(i64::MAX);
-            spec.genesis.saturating_add(into.saturating_mul(1_000_000))
+            let into = i64::try_from(slot.saturating_mul(spec.slot_millis)).unwrap_or(i64::MAX);
+            spec.genesis.saturating_add(into.saturating_mul(1000))
         };
         report.put(Signal::BlockTimeSkew, number::since(slot_at(head), clock.wall()));
-        let peers = ask!(self.support, "peers", session.get::<Data<Peers>>("/eth/v1/node/peer_count"));
+        let peers = session.get::<Data<Peers>>("/eth/v1/node/peer_count").await;
         report.tell(Signal::Peers, peers, |peers| Value::Whole(peers.data.connected.0));
-        let header = ask!(self.support, "header", session.get::<Data<Header>>("/eth/v1/beacon/headers/head"));
         report.tell(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
         // By the clock, not by the head: finality also lags when the chain stands still.
         let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis).max(0);
-        let slots = u64::try_from(now / 1_000_000).unwrap_or(0) / spec.seconds_per_slot;
-        self.finality(session, slots / spec.slots_per_epoch, report).await;
+        let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;
+        Self::finality(session, slots / spec.slots_per_epoch, report).await;
+        if refresh {
+            self.fork = forks::of_consensus(session).await;
+        }
+        let begins = |epoch: u64| slot_at(epoch.saturating_mul(spec.slots_per_epoch)).unsigned_abs() / 1_000_000;
+        forks::report(self.fork.map(begins), report);
+        // The state of a node that catches up is old.
+        if !syncing.is_syncing {
+            self.validators.poll(session, report).await;
+        }
         Ok(())
     }
 }

@@ -11,8 +11,10 @@ use serde_json::{Value as Json, json};
 use super::{
     ask::{AskError, Endpoint, Session},
     clock::Clock,
+    forks,
     heights::Heights,
-    number::{self, Hex},
+    number::{self, Hex, Quantity},
+    readiness,
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::{Support, ask},
@@ -31,6 +33,8 @@ pub struct Execution {
     /// The last known head.
     last: Option<Header>,
     heights: Heights,
+    /// The Unix time of the last fork that the node knows.
+    fork: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -39,7 +43,7 @@ pub(super) struct Header {
     pub number: Hex,
     pub hash: String,
     pub timestamp: Hex,
-    pub gas_limit: Hex,
+    pub gas_limit: Option<Hex>,
     pub gas_used: Hex,
     /// Transaction hashes; only their number is used.
     #[serde(default)]
@@ -59,13 +63,13 @@ impl<'de> Deserialize<'de> for Count {
 
 #[derive(Deserialize)]
 struct Pool {
-    pending: Hex,
+    pending: Quantity,
 }
 
 impl Execution {
     /// `chain` is the chain ID in decimal digits.
     pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self { endpoint, chain, support: Support::new(), last: None, heights: Heights::new() }
+        Self { endpoint, chain, support: Support::new(), last: None, heights: Heights::new(), fork: None }
     }
 
     async fn head(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
@@ -82,7 +86,7 @@ impl Execution {
         report.set(Signal::Head, Value::Whole(head.number.0));
         report.put(Signal::BlockHash, Ok(Value::Text(excerpt(head.hash.as_bytes()))));
         report.put(Signal::BlockTimeSkew, skew(head.timestamp.0, clock));
-        if let Some(share) = share(head.gas_used.0, head.gas_limit.0) {
+        if let Some(share) = head.gas_limit.and_then(|limit| share(head.gas_used.0, limit.0)) {
             report.set(Signal::GasUtilisation, share);
         }
         self.pace(&head, report);
@@ -100,7 +104,10 @@ impl Execution {
             return;
         };
         let blocks = head.number.0 - last.number.0;
-        let seconds = head.timestamp.0.saturating_sub(last.timestamp.0);
+        let seconds = u64::try_from(
+            (number::unix_micros(head.timestamp.0) - number::unix_micros(last.timestamp.0)) / 1_000_000,
+        )
+        .unwrap_or(0);
         report.set(Signal::BlockInterval, ratio(seconds, blocks));
         if seconds > 0 {
             report.set(Signal::TxThroughput, ratio(head.transactions.0.saturating_mul(blocks), seconds));
@@ -133,7 +140,7 @@ impl Execution {
             report.set(SYNC_PROGRESS, Value::Whole(progress));
         }
         report.tell(Signal::Syncing, syncing, |syncing| flag(syncing.holds()));
-        let peers = ask!(self.support, "net_peerCount", session.call::<Hex>("net_peerCount", json!([])));
+        let peers = ask!(self.support, "net_peerCount", session.call::<Quantity>("net_peerCount", json!([])));
         report.tell(Signal::Peers, peers, |peers| Value::Whole(peers.0));
         let pool = ask!(self.support, "txpool_status", session.call::<Pool>("txpool_status", json!([])));
         report.tell(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
@@ -169,12 +176,11 @@ impl Node for Execution {
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
         // The cheapest call, and it shows whether the node is of the right chain.
         let (chain, latency) = session.timed::<Hex>("eth_chainId", json!([])).await?;
-        let chain = chain.0.to_string();
-        self.chain.check(&[&chain])?;
+        let (chain, hexadecimal) = (chain.0.to_string(), format!("{:#x}", chain.0));
+        self.chain.check(&[&chain, &hexadecimal])?;
         report.answered(latency);
-        if self.support.wants_version()
-            && let Ok(version) = session.call::<String>("web3_clientVersion", json!([])).await
-        {
+        let refresh = self.support.wants_version();
+        if refresh && let Ok(version) = session.call::<String>("web3_clientVersion", json!([])).await {
             self.support.version(&excerpt(version.as_bytes()));
         }
         let version = self.support.known_version().to_owned();
@@ -183,13 +189,18 @@ impl Node for Execution {
         self.others(session, report).await;
         self.finality(session, report).await;
         self.blocks(session, asks, report).await;
+        let ready = ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
+        report.tell(Signal::ClientReady, ready, flag);
+        if refresh {
+            self.fork = forks::of_execution(session).await;
+        }
+        forks::report(self.fork, report);
         Ok(())
     }
 }
 
-pub(super) fn skew(seconds: u64, clock: &dyn Clock) -> Result<Value, Unknown> {
-    let micros = i64::try_from(seconds).ok().and_then(|seconds| seconds.checked_mul(1_000_000));
-    match micros.filter(|micros| *micros > 0) {
+pub(super) fn skew(time: u64, clock: &dyn Clock) -> Result<Value, Unknown> {
+    match Some(number::unix_micros(time)).filter(|micros| *micros > 0) {
         Some(micros) => number::since(micros, clock.wall()),
         None => Err(Unknown::Invalid("the latest block has no time".into())),
     }

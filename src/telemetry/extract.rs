@@ -5,11 +5,12 @@ use std::collections::HashMap;
 use super::{
     exposition::{Series, Sink},
     number,
+    source::Expected,
 };
 use crate::{
     api::policy::{Combine, Exporter},
     core::{
-        policy::Pick,
+        policy::{Conversion, Pick},
         signal::{
             Mono, Signal, Unit, Unknown, Value, Wall,
             metrics::{How, Own, known},
@@ -25,10 +26,14 @@ const OLDEST: i64 = 300_000;
 /// A series with a timestamp further in the future (milliseconds) is invalid: T21.
 const FURTHEST: i64 = 60_000;
 
+/// The labels by which Substrate, `CometBFT` and Chainlink name the chain of a height.
+const CHAIN_LABELS: [&str; 3] = ["chain", "chain_id", "evmChainID"];
+
 /// The metrics to read. Built once per source.
 #[derive(Clone, Debug)]
 pub(super) struct Extract {
     wants: Vec<Want>,
+    chain: Expected,
     /// For each metric name, the wants that use it, and their part in it.
     by_name: HashMap<String, Vec<(usize, Part)>>,
     /// A bit set of the hashes of all wanted names. It rejects most names on a page cheaply.
@@ -41,6 +46,9 @@ struct Want {
     signal: Signal,
     name: String,
     labels: Vec<(String, String)>,
+    without: Option<(&'static str, &'static str)>,
+    /// Whether it is a known height, which must not be combined across chains.
+    of_one_chain: bool,
     /// `None`: more than one series is an error.
     combine: Option<Combine>,
     how: How,
@@ -76,21 +84,27 @@ struct Found {
     /// A hash of the labels of each series, and its value.
     series: Vec<(u64, f64)>,
     wholes: Vec<(u64, f64)>,
-    /// Hashes of the polled node's identities.
+    /// Hashes of the polled node's identities, or of its chain.
     identities: Vec<u64>,
-    /// For each series, a hash of the node that it describes, where that matters.
+    /// For each series, a hash of the node or chain that it describes, where that matters.
     about: Vec<u64>,
     trouble: Option<String>,
 }
 
 impl Extract {
-    pub fn new(reads: Option<Exporter>, picks: &[Pick]) -> Self {
+    pub fn new(reads: Option<Exporter>, picks: &[Pick], chain: Expected) -> Self {
         let own = picks.iter().map(|pick| Want {
             signal: pick.signal,
             name: pick.at.clone(),
             labels: pick.labels.clone(),
             combine: pick.combine,
-            how: How::AsIs,
+            without: None,
+            of_one_chain: false,
+            how: if let Conversion::Decimals(places) = pick.conversion {
+                How::Decimals(places)
+            } else {
+                How::AsIs
+            },
             own: None,
         });
         let text = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
@@ -99,6 +113,8 @@ impl Extract {
             name: metric.name.to_owned(),
             labels: metric.labels.iter().map(text).collect(),
             combine: Some(metric.combine),
+            without: metric.without,
+            of_one_chain: metric.signal.unit() == Unit::Height,
             how: metric.how,
             own: metric.own,
         });
@@ -118,7 +134,7 @@ impl Extract {
             let (place, bit) = mark(name);
             filter[place] |= bit;
         }
-        Self { wants, by_name, filter }
+        Self { wants, chain, by_name, filter }
     }
 
     pub fn nothing_kept(&self) -> Kept {
@@ -178,11 +194,15 @@ impl Page<'_> {
             }
             let carries =
                 |(label, value): &(String, String)| series.labels.get(label).is_some_and(|is| is == *value);
-            if !want.labels.iter().all(carries) {
+            let excluded = |(label, value)| series.labels.get(label).is_some_and(|is| is == value);
+            if !want.labels.iter().all(carries) || want.without.is_some_and(excluded) {
                 continue;
             }
             let found = &mut self.found[*index];
-            let value = series.value();
+            let denomination = (want.how == How::Denominated).then(|| series.labels.get("denom")).flatten();
+            let Some(value) = number::of_series(want.how, series.value(), denomination.as_deref()) else {
+                continue;
+            };
             if let Some(trouble) = out_of_time(series.time(), self.wall) {
                 found.trouble = Some(trouble);
             }
@@ -200,6 +220,12 @@ impl Page<'_> {
                 None => {
                     known.push((key, value));
                     found.about.extend(want.own.map(|own| named(own.label).unwrap_or(0)));
+                    if want.of_one_chain && want.own.is_none() {
+                        let chain =
+                            CHAIN_LABELS.iter().find_map(|label| series.labels.get(label)).unwrap_or_default();
+                        found.about.push(hash(&chain));
+                        found.identities.extend(extract.chain.is_named(&chain).then(|| hash(&chain)));
+                    }
                 }
             }
         }
@@ -209,8 +235,10 @@ impl Page<'_> {
     pub fn values(self, kept: &mut Kept, now: Mono, wall: Wall) -> Values {
         let mut values = Vec::<(Signal, Result<Value, Unknown>)>::new();
         for ((want, mut found), kept) in self.extract.wants.iter().zip(self.found).zip(kept) {
-            if want.own.is_some() {
+            if want.own.is_some() || !found.identities.is_empty() {
                 found.leave_own();
+            } else if found.about.windows(2).any(|pair| pair[0] != pair[1]) {
+                found.trouble = Some("heights of several chains: select one by labels".into());
             }
             if found.series.is_empty() && found.trouble.is_none() {
                 continue;
@@ -220,7 +248,7 @@ impl Page<'_> {
                 continue;
             }
             let value = found
-                .value(want, kept, now)
+                .value(want, kept, now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
             let value = value.and_then(|value| convert(want, value, wall));
             match before {
@@ -241,7 +269,13 @@ impl Found {
         self.series = series.filter_map(|(series, own)| own.then_some(series)).collect();
     }
 
-    fn value(&self, want: &Want, kept: &mut HashMap<u64, (f64, Mono)>, now: Mono) -> Result<f64, String> {
+    fn value(
+        &self,
+        want: &Want,
+        kept: &mut HashMap<u64, (f64, Mono)>,
+        now: Mono,
+        wall: Wall,
+    ) -> Result<f64, String> {
         if let Some(trouble) = &self.trouble {
             return Err(trouble.clone());
         }
@@ -259,9 +293,26 @@ impl Found {
             }
             How::Unchanged => self.ages(kept, now, |before, value| before.to_bits() == value.to_bits()),
             How::NotZero => self.ages(kept, now, |before, value| before > 0.0 && value > 0.0),
-            How::AsIs | How::Is(_) | How::IsNot(_) | How::SinceUnix | How::UntilUnix | How::Progress => {
-                self.series.iter().map(|(_, value)| *value).collect()
+            How::Pending => {
+                self.ages(kept, now, |before, value| value > 0.0 && before.to_bits() == value.to_bits())
             }
+            How::PendingSince => {
+                let age = |since: f64| if since > 0.0 { (unix(wall) - since).max(0.0) } else { 0.0 };
+                self.series.iter().map(|(_, since)| age(*since)).collect()
+            }
+            How::Was(_) => {
+                let ever =
+                    |(key, is): &(u64, f64)| (*key, (kept.get(key).map_or(*is, |(was, _)| is.max(*was)), now));
+                *kept = self.series.iter().map(ever).collect();
+                kept.values().map(|(was, _)| *was).collect()
+            }
+            How::AsIs
+            | How::Decimals(_)
+            | How::Denominated
+            | How::Is(_)
+            | How::IsNot(_)
+            | How::SinceUnix
+            | How::Progress => self.series.iter().map(|(_, value)| *value).collect(),
         };
         match want.combine {
             None if values.len() > 1 => {
@@ -295,19 +346,17 @@ impl Found {
 /// Converts a metric's value into the unit of its signal.
 fn convert(want: &Want, value: f64, wall: Wall) -> Result<Value, Unknown> {
     let unit = want.signal.unit();
-    // A float holds seconds since the Unix epoch with fractions.
-    #[expect(clippy::cast_precision_loss)]
-    let wall = wall.0 as f64 / 1000.0;
-    let flag = |holds: bool| Ok(Value::Whole(u64::from(holds)));
     match want.how {
-        How::AsIs | How::UsedOf(_) | How::Unchanged | How::NotZero => number::value(value, unit),
-        How::Is(number) => flag(value.to_bits() == f64::from(number).to_bits()),
-        How::IsNot(number) => flag(value.to_bits() != f64::from(number).to_bits()),
-        How::SinceUnix if value > 0.0 => number::value(wall - value, unit),
-        How::UntilUnix if value > 0.0 => number::value(value - wall, unit),
-        How::SinceUnix | How::UntilUnix => Err(Unknown::Invalid(format!("{}: not a timestamp", want.name))),
+        How::SinceUnix if value > 0.0 => number::value(unix(wall) - value, unit),
+        How::SinceUnix => Err(Unknown::Invalid(format!("{}: not a timestamp", want.name))),
         How::Progress => number::value(value, Unit::Count),
+        _ => number::value(value, unit),
     }
+}
+
+#[expect(clippy::cast_precision_loss, reason = "a float holds seconds since the Unix epoch with fractions")]
+fn unix(wall: Wall) -> f64 {
+    wall.0 as f64 / 1000.0
 }
 
 /// The sum of two progress metrics. An invalid one does not invalidate the other, and a metric that the policy picks is not

@@ -1,33 +1,67 @@
 //! Values from any JSON document, selected by JSON pointers (RFC 6901).
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::{
-    ask::{AskError, Endpoint, document},
+    ask::{AskError, Endpoint, Session, document},
     clock::Clock,
     number,
-    report::Report,
-    source::Source,
+    report::{Report, flag},
+    source::{Expected, Source},
 };
 use crate::core::{
-    policy::Pick,
-    signal::{Poll, Signal, Unit, Unknown, Value, text::excerpt},
+    policy::{Conversion, Options, Pick},
+    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, text::excerpt},
 };
 
 /// A JSON document of one target.
 #[derive(Clone, Debug)]
 pub struct HttpJson {
     endpoint: Endpoint,
-    path: String,
+    chain: Expected,
+    options: Options,
     picks: Vec<Pick>,
     signals: Arc<[Signal]>,
 }
 
 impl HttpJson {
-    pub fn new(endpoint: Endpoint, path: &str, picks: &[Pick], signals: Vec<Signal>) -> Self {
-        Self { endpoint, path: path.to_owned(), picks: picks.to_vec(), signals: signals.into() }
+    pub fn new(
+        endpoint: Endpoint,
+        chain: Expected,
+        options: &Options,
+        picks: &[Pick],
+        signals: Vec<Signal>,
+    ) -> Self {
+        Self { endpoint, chain, options: options.clone(), picks: picks.to_vec(), signals: signals.into() }
+    }
+
+    async fn fetch(&self, session: &Session<'_>) -> Result<(Json, Duration), AskError> {
+        let Some(call) = &self.options.call else {
+            let answer = session.fetch("").await?;
+            return match answer.status {
+                200..=299 => Ok((document(&answer.body)?, answer.latency)),
+                status => Err(AskError::invalid(&format!("HTTP {status}"))),
+            };
+        };
+        match session.timed::<Json>(&call.method, document(call.params.as_bytes())?).await {
+            Ok((result, latency)) => Ok((json!({"result": result}), latency)),
+            // Rules of presets ignore unsupported signals, so a misspelled method would look healthy.
+            Err(AskError::Unusable(Unknown::Unsupported)) => {
+                Err(AskError::invalid(&format!("no method {} at this path", call.method)))
+            }
+            Err(trouble) => Err(trouble),
+        }
+    }
+
+    fn identity(&self, document: &Json) -> Result<Option<Identity>, AskError> {
+        let Some(pointer) = &self.options.chain_id else { return Ok(None) };
+        let chain = document.pointer(pointer).and_then(text);
+        let chain = chain.ok_or_else(|| AskError::invalid(&format!("{pointer}: no chain id in the document")))?;
+        let chain = excerpt(chain.as_bytes());
+        self.chain.check(&[&chain])?;
+        Ok(Some(Identity { chain, version: String::new() }))
     }
 }
 
@@ -43,19 +77,57 @@ impl Source for HttpJson {
             Ok(session) => session,
             Err(why) => return report.unasked(&why),
         };
-        let reported = session.fetch(&self.path).await.and_then(|answer| match answer.status {
-            200..=299 => Ok((document::<Json>(&answer.body)?, answer.latency)),
-            status => Err(AskError::invalid(&format!("HTTP {status}"))),
+        let reported = self.fetch(&session).await.and_then(|(document, latency)| {
+            report.reported.identity = self.identity(&document)?;
+            Ok((document, latency))
         });
         let (document, latency) = match reported {
             Ok(reported) => reported,
             Err(trouble) => return report.failed(&trouble),
         };
         report.answered(latency);
-        for Pick { signal, at, .. } in &self.picks {
-            report.put(*signal, pick(&document, at, signal.unit()));
+        for of in &self.picks {
+            report.put(of.signal, converted(&document, of, clock.wall()));
         }
         report.end()
+    }
+}
+
+/// A string, a number or a flag as text.
+fn text(json: &Json) -> Option<String> {
+    match json {
+        Json::String(text) => Some(text.clone()),
+        Json::Number(_) | Json::Bool(_) => Some(json.to_string()),
+        Json::Null | Json::Array(_) | Json::Object(_) => None,
+    }
+}
+
+#[expect(clippy::cast_precision_loss, reason = "only millionths of the result are kept")]
+fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
+    let invalid = |what: &str| Unknown::Invalid(excerpt(format!("{}: {what}", of.at).as_bytes()));
+    let found = document.pointer(&of.at).ok_or_else(|| invalid("not in the document"))?;
+    let unit = of.signal.unit();
+    match &of.conversion {
+        Conversion::AsIs => pick(document, &of.at, unit),
+        Conversion::Decimals(places) => {
+            let read =
+                |text: String| number::wide_hex(&text).map(|wide| wide as f64).or_else(|| text.parse().ok());
+            let amount = text(found).and_then(read).ok_or_else(|| invalid("not a number"))?;
+            number::value(number::shifted(amount, *places), unit)
+        }
+        Conversion::Timestamp => {
+            let text = text(found).unwrap_or_default();
+            let unix = number::whole(found).or_else(|| number::decimal(text.split_once('.')?.0));
+            let time = unix.map(number::unix_micros).or_else(|| number::time(&text).ok());
+            number::since(time.filter(|time| *time > 0).ok_or_else(|| invalid("not a time"))?, wall)
+        }
+        Conversion::Length => {
+            let length = found.as_array().map(Vec::len).or_else(|| found.as_object().map(serde_json::Map::len));
+            number::value(length.ok_or_else(|| invalid("not a list"))? as f64, unit)
+        }
+        Conversion::Equals(_) | Conversion::NotEquals(_) if found.is_null() => Err(invalid("null")),
+        Conversion::Equals(wanted) => Ok(flag(text(found).as_ref() == Some(wanted))),
+        Conversion::NotEquals(wanted) => Ok(flag(text(found).as_ref() != Some(wanted))),
     }
 }
 
@@ -90,8 +162,6 @@ pub(super) fn pick(document: &Json, pointer: &str, unit: Unit) -> Result<Value, 
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

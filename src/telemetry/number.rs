@@ -4,7 +4,10 @@ use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, de};
 
 use super::ask::AskError;
-use crate::core::signal::{Unit, Unknown, Value, Wall};
+use crate::core::signal::{
+    Unit, Unknown, Value, Wall,
+    metrics::{How, decimals},
+};
 
 /// A non-negative int64 as Go's JSON writes it: decimal digits in a string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,6 +16,17 @@ pub(super) struct Decimal(pub u64);
 /// An unsigned integer as Ethereum writes it: `0x` and hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Hex(pub u64);
+
+/// A count that should be [`Hex`], but is a JSON number in some clients (Frontier, pull request 377).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Quantity(pub u64);
+
+impl<'de> Deserialize<'de> for Quantity {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let json = serde_json::Value::deserialize(deserializer)?;
+        whole(&json).map(Self).ok_or_else(|| de::Error::custom("not a non-negative integer"))
+    }
+}
 
 impl<'de> Deserialize<'de> for Decimal {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -62,6 +76,40 @@ pub(super) fn coins(smallest: u128, decimals: u32) -> Option<Value> {
         smallest.checked_mul(10_u128.checked_pow(6 - decimals)?)?
     };
     i64::try_from(micros).ok().map(Value::Micros)
+}
+
+/// Converts the value of one series, as far as that needs neither a clock nor other series. `None`: it is left out.
+pub fn of_series(how: How, number: f64, denomination: Option<&str>) -> Option<f64> {
+    let is = |wanted: u32| (number - f64::from(wanted)).abs() < f64::EPSILON;
+    Some(match how {
+        _ if number.is_nan() => number,
+        How::Decimals(places) => shifted(number, places),
+        How::Denominated => shifted(number, decimals(denomination?)?),
+        How::Is(wanted) | How::Was(wanted) => f64::from(is(wanted)),
+        How::IsNot(wanted) => f64::from(!is(wanted)),
+        _ => number,
+    })
+}
+
+pub(super) fn shifted(number: f64, places: u32) -> f64 {
+    number / 10_f64.powf(f64::from(places))
+}
+
+/// A Unix time in seconds, milliseconds, microseconds or nanoseconds, as microseconds. The size shows the unit for all
+/// times between 1973 and 5138.
+pub(super) const fn unix_micros(time: u64) -> i64 {
+    match time {
+        ..100_000_000_000 => time * 1_000_000,
+        100_000_000_000..100_000_000_000_000 => time * 1000,
+        100_000_000_000_000..100_000_000_000_000_000 => time,
+        _ => time / 1000,
+    }
+    .cast_signed()
+}
+
+/// An unsigned integer as a JSON number, or in a string of decimal or hexadecimal digits.
+pub(super) fn whole(json: &serde_json::Value) -> Option<u64> {
+    json.as_u64().or_else(|| json.as_str().and_then(|text| decimal(text).or_else(|| hex(text))))
 }
 
 /// A number from metrics or from a JSON document as a value of the given unit. Invalid: not a number, not finite, or

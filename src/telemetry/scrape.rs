@@ -13,7 +13,7 @@ use super::{
     exposition::{self, Format, LONGEST_LINE, Reader, Sink, Summary},
     extract::{Extract, Kept},
     report::Report,
-    source::Source,
+    source::{Expected, Source},
 };
 use crate::{
     api::policy::Exporter,
@@ -50,7 +50,7 @@ pub struct PageParser {
 
 impl PageParser {
     pub fn new(reads: Exporter) -> Self {
-        let extract = Extract::new(Some(reads), &[]);
+        let extract = Extract::new(Some(reads), &[], Expected::any());
         let kept = extract.nothing_kept();
         Self { extract: Arc::new(extract), kept }
     }
@@ -77,24 +77,16 @@ pub(super) struct Lines<'a, S> {
 impl Scrape {
     pub fn new(
         client: Client,
-        base: Result<String, Unknown>,
-        path: &str,
+        url: Result<String, Unknown>,
+        chain: Expected,
         timeout: Duration,
         reads: Option<Exporter>,
         picks: &[Pick],
         signals: Vec<Signal>,
     ) -> Self {
-        let extract = Extract::new(reads, picks);
+        let extract = Extract::new(reads, picks, chain);
         let kept = extract.nothing_kept();
-        Self {
-            client,
-            url: base.map(|base| format!("{base}{path}")),
-            timeout,
-            signals: signals.into(),
-            reads,
-            extract: Arc::new(extract),
-            kept,
-        }
+        Self { client, url, timeout, signals: signals.into(), reads, extract: Arc::new(extract), kept }
     }
 }
 

@@ -91,8 +91,8 @@ impl Simple {
                 let packets = state.result.workers.get("Packet").map_or(0, Vec::len);
                 Ok(Some((Signal::RelayWorkers, Value::Whole(packets as u64))))
             }
-            // HTTP 503 means that a check fails; the document says which.
-            Api::Chainlink if matches!(answer.status, 200 | 503) => {
+            // HTTP 207 (503 before 2.8) means that a check fails; the document says which.
+            Api::Chainlink if matches!(answer.status, 200 | 207 | 503) => {
                 let checks: Checks = document(&answer.body)?;
                 let failing = checks.data.iter().filter(|check| check.attributes.status != "passing").count();
                 Ok(Some((FAILING_CHECKS, Value::Whole(failing as u64))))

@@ -95,9 +95,16 @@ impl Expected {
         Self(Some(chain.to_owned()))
     }
 
+    /// Whether a label names this chain. Substrate writes `polkadot` in labels and `Polkadot` elsewhere.
+    pub(super) fn is_named(&self, label: &str) -> bool {
+        self.0.as_ref().is_some_and(|chain| chain.eq_ignore_ascii_case(label))
+    }
+
     /// Checks the names that a node reports for its chain. The first is shown in the error.
     pub(super) fn check(&self, names: &[&str]) -> Result<(), AskError> {
-        let fits = self.0.as_ref().is_none_or(|chain| names.contains(&chain.as_str()));
+        let hexadecimal = |name: &&str| name.starts_with("0x") && self.is_named(name);
+        let fits =
+            self.0.as_ref().is_none_or(|chain| names.contains(&chain.as_str()) || names.iter().any(hexadecimal));
         if fits {
             return Ok(());
         }

@@ -1,6 +1,7 @@
-//! Remembers which methods a node does not support. They are tried again when the node's version changes.
+//! Remembers which methods a node does not support. They are tried again when the node's version changes, and from time
+//! to time: a node that starts, or a proxy before it, may deny a method that exists.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::ask::AskError;
 use crate::core::signal::Unknown;
@@ -9,7 +10,8 @@ use crate::core::signal::Unknown;
 #[derive(Clone, Debug)]
 pub(super) struct Support {
     version: String,
-    missing: BTreeSet<&'static str>,
+    /// For how many more polls each method is left out.
+    missing: BTreeMap<&'static str, u32>,
     polls: u32,
 }
 
@@ -19,7 +21,7 @@ const VERSION_EVERY: u32 = 60;
 impl Support {
     /// The state before the first poll.
     pub const fn new() -> Self {
-        Self { version: String::new(), missing: BTreeSet::new(), polls: 0 }
+        Self { version: String::new(), missing: BTreeMap::new(), polls: 0 }
     }
 
     /// Whether this poll must read the version. True after a failed poll, because the node may have been replaced.
@@ -47,14 +49,16 @@ impl Support {
     }
 
     /// Whether the method may exist.
-    pub fn offers(&self, method: &'static str) -> bool {
-        !self.missing.contains(method)
+    pub fn offers(&mut self, method: &'static str) -> bool {
+        let Some(left @ 1..) = self.missing.get_mut(method) else { return true };
+        *left -= 1;
+        false
     }
 
     /// Remembers the method as missing if the answer says so.
     pub fn learn<T>(&mut self, method: &'static str, answer: Result<T, AskError>) -> Result<T, AskError> {
         if matches!(answer, Err(AskError::Unusable(Unknown::Unsupported))) {
-            self.missing.insert(method);
+            self.missing.insert(method, VERSION_EVERY);
         }
         answer
     }
@@ -76,6 +80,13 @@ pub(super) use ask;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_method_is_retried_from_time_to_time() {
+        let mut support = Support::new();
+        assert!(support.learn("txpool_status", Err::<(), _>(AskError::unsupported())).is_err());
+        assert_eq!((0..100).position(|_| support.offers("txpool_status")), Some(60));
+    }
 
     #[test]
     fn missing_method_is_retried_after_a_version_change() {

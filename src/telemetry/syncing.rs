@@ -31,7 +31,7 @@ impl Syncing {
             Self::Other(_) => return true,
             Self::Object(object) => object,
         };
-        let block = |name: &str| object.get(name).and_then(quantity);
+        let block = |name: &str| object.get(name).and_then(number::whole);
         match (block("currentBlock"), block("highestBlock")) {
             (Some(current), Some(highest)) if !object.contains_key("stages") => highest == 0 || current < highest,
             _ => true,
@@ -43,7 +43,7 @@ impl Syncing {
     pub fn progress(&self) -> Option<u64> {
         let Self::Object(object) = self else { return None };
         let own = |name: &str| {
-            ["currentBlock", "pulledStates"].contains(&name)
+            ["currentBlock", "pulledStates", "messageOfLastBlock"].contains(&name)
                 || name.starts_with("synced")
                 || name.starts_with("healed")
         };
@@ -51,12 +51,8 @@ impl Syncing {
         // `block` in reth, `block_number` in Erigon, next to the stage's name.
         let stages = object.get("stages").and_then(Json::as_array).into_iter().flatten();
         let fields = stages.filter_map(Json::as_object).flat_map(serde_json::Map::values);
-        numbers.chain(fields).filter_map(quantity).reduce(u64::saturating_add)
+        numbers.chain(fields).filter_map(number::whole).reduce(u64::saturating_add)
     }
-}
-
-fn quantity(value: &Json) -> Option<u64> {
-    value.as_str().and_then(number::hex)
 }
 
 #[cfg(test)]
@@ -103,7 +99,7 @@ mod tests {
 
     #[test]
     fn unknown_object_means_syncing() {
-        assert_eq!(syncing(r#"{"messageOfLastBlock":12,"syncTargetMsgCount":40}"#), (true, None));
+        assert_eq!(syncing(r#"{"messageOfLastBlock":12,"syncTargetMsgCount":40}"#), (true, Some(12)));
         assert_eq!(syncing(r#"{"currentBlock":"0x0","highestBlock":"0x0"}"#), (true, Some(0)));
         assert_eq!(syncing("\"soon\""), (true, None));
     }

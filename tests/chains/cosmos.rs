@@ -289,7 +289,7 @@ async fn a_wallet_is_read_from_the_chain() {
     let chain = Chain::start("wallet-1", 1, |_| {}).await;
     let address = chain.address(0);
     let kind = SourceKind::Wallet { address, denom: "stake".into(), decimals: 6 };
-    let asked = Asked { name: "wallet".into(), kind, every: 10_000, timeout: 5_000 };
+    let asked = Asked::new("wallet", kind, 10_000, 5_000);
     let node = &chain.nodes[0];
     let references = [Reference {
         name: "outside".into(),

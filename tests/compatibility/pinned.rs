@@ -7,6 +7,7 @@ pub fn pinned(name: &str, today: &BTreeSet<String>) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/compatibility/pinned/{name}.txt"));
     let mut kept: BTreeSet<String> =
         fs::read_to_string(&path).unwrap_or_default().lines().map(str::to_owned).collect();
+    kept.retain(|line| today.contains(line) || !today.iter().any(|new| allows_more(new, line)));
     let gone: Vec<_> = kept.difference(today).cloned().collect();
     assert!(gone.is_empty(), "users rely on these, but they are missing in {name}:\n{}", gone.join("\n"));
     if env::var_os("UPDATE_PINNED").is_some() {
@@ -20,4 +21,15 @@ pub fn pinned(name: &str, today: &BTreeSet<String>) {
         "new in {name}, pin them with UPDATE_PINNED=1 cargo test --test compatibility\n{}",
         new.join("\n")
     );
+}
+
+/// Whether a required argument became optional, or a validation rule is an older one with further names
+/// at the end of its list of allowed names.
+fn allows_more(new: &str, old: &str) -> bool {
+    if old.starts_with("mainstay ") && old.strip_suffix(" required") == Some(new) {
+        return true;
+    }
+    let Some((before, after)) = old.rsplit_once("']").filter(|_| old.contains(" in ['")) else { return false };
+    let added = new.strip_prefix(before).and_then(|rest| rest.strip_suffix(after)?.strip_suffix("']"));
+    added.is_some_and(|added| added.starts_with("', '") && !added.contains(']'))
 }

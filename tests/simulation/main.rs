@@ -46,12 +46,12 @@ fn policy(dice: &mut Dice) -> Policy {
     };
     let mut policy = Policy {
         selector: serde_json::from_str(r#"{"terms": [{"in": ["app", ["node"]]}]}"#).expect("a selector"),
-        sources: vec![Source {
-            name: "rpc".into(),
-            kind: SourceKind::CometBft { port: mainstay::api::policy::PortName::Number(26657), rest: None },
-            every: 2 * SECOND,
-            timeout: SECOND,
-        }],
+        sources: vec![Source::new(
+            "rpc",
+            SourceKind::CometBft { port: mainstay::api::policy::PortName::Number(26657), rest: None },
+            2 * SECOND,
+            SECOND,
+        )],
         rules: vec![
             rule("silent", Signal::Reachable, Breach::Below(1_000_000), 10 * SECOND),
             rule("stalled", Signal::Head, Breach::Stalled, 20 * SECOND),

@@ -80,11 +80,13 @@ async fn source_polls_the_declared_port_or_gives_a_reason() {
         family: Family::CometBFT,
         references: &[],
     };
-    let source = |port: &str| policy::Source {
-        name: "rpc".into(),
-        kind: SourceKind::CometBft { port: PortName::Name(port.into()), rest: None },
-        every: 5_000,
-        timeout: 20_000,
+    let source = |port: &str| {
+        policy::Source::new(
+            "rpc",
+            SourceKind::CometBft { port: PortName::Name(port.into()), rest: None },
+            5_000,
+            20_000,
+        )
     };
     let poll = AnySource::at(target, &source("rpc"), &client()).unwrap().poll(&clock(), &[]).await;
     assert_eq!(of(&poll, Signal::Head), &Ok(Value::Whole(1_262_196)));

@@ -45,7 +45,6 @@ impl Clock for At {
 
 /// Every kind of source that polls a target and needs only one endpoint.
 pub fn kinds() -> Vec<SourceKind> {
-    let pick = |signal, at: &str| Pick { signal, at: at.into(), labels: Vec::new(), combine: None };
     vec![
         SourceKind::CometBft { port: PORT, rest: None },
         SourceKind::Execution(PORT),
@@ -64,7 +63,7 @@ pub fn kinds() -> Vec<SourceKind> {
             reads: Some(mainstay::api::policy::Exporter::Hermes),
             picks: Vec::new(),
         },
-        SourceKind::HttpJson { port: PORT, path: "/x".into(), picks: vec![pick(Signal::Head, "/height")] },
+        SourceKind::HttpJson { port: PORT, path: "/x".into(), picks: vec![Pick::new(Signal::Head, "/height")] },
     ]
 }
 
@@ -81,7 +80,7 @@ pub fn through(
     chain: Option<&str>,
 ) -> AnySource {
     let millis = u64::try_from(timeout.as_millis()).unwrap();
-    let asked = Asked { name: "x".into(), kind: kind.clone(), every: 5_000, timeout: millis };
+    let asked = Asked::new("x", kind.clone(), 5_000, millis);
     let chain = chain.map_or_else(Expected::any, Expected::exactly);
     let base = |_: &PortName| Ok(format!("http://{address}"));
     AnySource::with(&asked, client, Family::Other, &[], chain, &base).unwrap()
@@ -308,7 +307,7 @@ async fn feed_and_wallet_are_read_through_references() {
     let reference = |name: &str, url: String| Reference { name: name.into(), url, rest: None };
     let references = [reference("dead", "http://127.0.0.1:1".into()), reference("good", server.url(""))];
     let of_kind = |kind| {
-        let asked = Asked { name: "x".into(), kind, every: 20_000, timeout: 5_000 };
+        let asked = Asked::new("x", kind, 20_000, 5_000);
         let base = |_: &PortName| panic!("no target is polled");
         let family = Family::EthereumExecution;
         AnySource::with(&asked, &client(), family, &references, Expected::exactly("1"), &base).unwrap()

@@ -213,7 +213,7 @@ fn sound(signal: Signal, value: &Result<Value, Unknown>) {
 async fn fuzz(Parser { name, family, kind, page }: Parser, answers: u64) {
     let of = kind.clone();
     let liar = liar(move |question| page.map(str::to_owned).or_else(|| honest(&of, family, question)));
-    let asked = Asked { name: "x".into(), kind, every: 5_000, timeout: 30_000 };
+    let asked = Asked::new("x", kind, 5_000, 30_000);
     let reference = Reference { name: "x".into(), url: BASE.into(), rest: Some(BASE.into()) };
     let base = |_: &PortName| Ok(BASE.to_owned());
     let mut source = AnySource::with(&asked, &liar.client, family, &[reference], Expected::any(), &base).unwrap();

@@ -5,9 +5,11 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod client;
+mod clients;
 mod cometbft;
 mod contracts;
 mod decode;
+mod described;
 #[expect(dead_code, reason = "the other tests use the rest of it")]
 #[path = "../dice.rs"]
 mod dice;

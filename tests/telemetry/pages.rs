@@ -26,10 +26,6 @@ async fn page(text: impl AsRef<[u8]>, reads: Option<Exporter>, picks: Vec<Pick>)
     contracts::source(&kind, server.address, LONG, None).poll(&clock(), &[]).await
 }
 
-fn pick(signal: Signal, metric: &str) -> Pick {
-    Pick { signal, at: metric.into(), labels: Vec::new(), combine: None }
-}
-
 fn invalid(poll: &Poll, signal: Signal) -> String {
     match of(poll, signal) {
         Err(Unknown::Invalid(why)) => why.clone(),
@@ -57,7 +53,7 @@ async fn hermes_page_is_read() {
 
 /// Polls this page with a policy that picks the metric `x`.
 async fn picked(text: &str, combine: Option<Combine>) -> Poll {
-    page(text, None, vec![Pick { combine, ..pick(Signal::Peers, "x") }]).await
+    page(text, None, vec![Pick { combine, ..Pick::new(Signal::Peers, "x") }]).await
 }
 
 #[tokio::test]
@@ -91,7 +87,7 @@ async fn t10_several_series_need_labels_or_combine() {
     for (combine, expected) in [(Combine::Sum, 3), (Combine::Min, 1), (Combine::Max, 2)] {
         assert_eq!(of(&picked(many, Some(combine)).await, Signal::Peers), &Ok(Value::Whole(expected)));
     }
-    let named = Pick { labels: vec![("a".into(), "2".into())], ..pick(Signal::Peers, "x") };
+    let named = Pick { labels: vec![("a".into(), "2".into())], ..Pick::new(Signal::Peers, "x") };
     assert_eq!(of(&page(many, None, vec![named]).await, Signal::Peers), &Ok(Value::Whole(2)));
 }
 
@@ -110,7 +106,7 @@ async fn t12_endless_page_is_cut_off() {
         port: PortName::Number(1),
         path: "/".into(),
         reads: None,
-        picks: vec![pick(Signal::Peers, "x")],
+        picks: vec![Pick::new(Signal::Peers, "x")],
     };
     let poll = contracts::source(&kind, server.address, LONG, None).poll(&clock(), &[]).await;
     assert!(invalid(&poll, Signal::Peers).contains("larger than"));
@@ -119,9 +115,12 @@ async fn t12_endless_page_is_cut_off() {
 
 #[tokio::test]
 async fn t17_invalid_utf8_affects_only_its_own_line() {
-    let poll =
-        page(b"x 1\ny{a=\"\xff\"} 2\n\0\n", None, vec![pick(Signal::Peers, "x"), pick(Signal::Mempool, "y")])
-            .await;
+    let poll = page(
+        b"x 1\ny{a=\"\xff\"} 2\n\0\n",
+        None,
+        vec![Pick::new(Signal::Peers, "x"), Pick::new(Signal::Mempool, "y")],
+    )
+    .await;
     assert_eq!(of(&poll, Signal::Peers), &Ok(Value::Whole(1)));
     assert!(invalid(&poll, Signal::Mempool).contains("not UTF-8"), "an invalid line is reported");
 }

@@ -112,3 +112,69 @@ fn first_sync_progress_is_read_from_metrics() {
     let blocks = "tendermint_state_block_processing_time_count{chain_id=\"hub\"} 12\n".to_owned();
     assert_eq!(known(&last(Exporter::CometBFT, &[blocks]), SYNC_PROGRESS), Some(Value::Whole(12)));
 }
+
+fn read(reads: Exporter, page: &str, signal: Signal) -> Option<String> {
+    known(&last(reads, &[page.to_owned()]), signal).map(|value| value.to_string())
+}
+
+#[test]
+fn balances_of_relayers_are_compared_in_coins() {
+    let wallets = |series: &[&str]| {
+        let lines: Vec<_> = series.iter().map(|of| format!("wallet_balance{{denom={of}\n")).collect();
+        read(Exporter::Hermes, &lines.concat(), Signal::WalletBalance)
+    };
+    assert_eq!(wallets(&[r#""uatom"} 7000000"#, r#""aevmos"} 2500000000000000000"#]).unwrap(), "2.5");
+    assert_eq!(wallets(&[r#""inj"} 4e19"#]).unwrap(), "40");
+    assert_eq!(wallets(&[r#""ibc/27394F"} 12"#]), None);
+}
+
+#[test]
+fn backlog_of_a_busy_channel_is_as_old_as_its_oldest_packet() {
+    let age = |sequences: [u64; 3]| {
+        let pages = sequences.map(|oldest| format!("backlog_size 3\nbacklog_oldest_sequence {oldest}\n"));
+        known(&last(Exporter::Hermes, &pages), Signal::RelayBacklogAge).unwrap().to_string()
+    };
+    assert_eq!([age([4, 9, 15]), age([4, 4, 4]), age([0, 0, 0])], ["0", "120", "0"]);
+    let times = "backlog_oldest_timestamp{channel=\"1\"} 1765999993\nbacklog_oldest_timestamp{channel=\"2\"} 0\n";
+    assert_eq!(read(Exporter::Hermes, times, Signal::RelayBacklogAge).unwrap(), "7");
+}
+
+#[test]
+fn slashed_key_is_seen_beside_an_exited_one_and_after_its_own_exit() {
+    let tombstoned = |states: &[u8]| {
+        let page =
+            |state| format!("validator_statuses{{pubkey=\"1\"}} 6\nvalidator_statuses{{pubkey=\"2\"}} {state}\n");
+        let pages: Vec<_> = states.iter().map(page).collect();
+        known(&last(Exporter::EthereumValidator, &pages), Signal::Tombstoned).unwrap().to_string()
+    };
+    assert_eq!([tombstoned(&[3, 6]), tombstoned(&[5]), tombstoned(&[5, 6])], ["0", "1", "1"]);
+}
+
+#[test]
+fn late_head_votes_are_no_missed_attestations() {
+    for (missed, late) in
+        [("attester_miss", "head_attester_miss"), ("source_attester_miss_total", "head_attester_miss_total")]
+    {
+        let prefix = "validator_monitor_prev_epoch_on_chain";
+        let page = format!("{prefix}_{missed} 2\n{prefix}_{late} 9\n");
+        assert_eq!(read(Exporter::EthereumConsensus, &page, Signal::MissedBlocks).unwrap(), "2");
+    }
+}
+
+#[test]
+fn names_of_single_clients_are_known() {
+    for (reads, page, signal, expected) in [
+        (
+            Exporter::EthereumExecution,
+            "sync{stage=\"headers\"} 90\nsync{stage=\"finish\"} 70\n",
+            Signal::Head,
+            "70",
+        ),
+        (Exporter::EthereumValidator, "vc_beacon_health 0\n", Signal::Peers, "1"),
+        (Exporter::EthereumValidator, "vc_beacon_health 2\n", Signal::Peers, "0"),
+        (Exporter::CometBFT, "cometbft_consensus_fast_syncing{chain_id=\"hub\"} 1\n", Signal::Syncing, "1"),
+        (Exporter::Solana, "solana_node_slot_height 500\n", Signal::Finalized, "500"),
+    ] {
+        assert_eq!(read(reads, page, signal).as_deref(), Some(expected), "{page}");
+    }
+}

@@ -51,6 +51,11 @@ pub const SIGNAL_NAMES: &[&str] = &[
     "wallet_runway",
     "feed_age",
     "feed_overdue",
+    "sync_remaining",
+    "client_ready",
+    "execution_offline",
+    "scheduled_fork",
+    "outdated",
 ];
 
 /// Signals in seconds, whose thresholds may be written as durations.
@@ -67,6 +72,7 @@ pub const TIME_SIGNALS: &[&str] = &[
     "client_expiry",
     "wallet_runway",
     "feed_age",
+    "sync_remaining",
 ];
 
 /// Rules of all presets, without `preset/`. Each preset has some of them.
@@ -91,6 +97,7 @@ pub const PRESET_RULES: &[&str] = &[
     "overdue",
     "unwell",
     "mute",
+    "outdated",
 ];
 
 /// The name of a signal: one of the standard ones, or `custom/NAME`.
@@ -121,6 +128,30 @@ pub struct SignalSource {
     #[schemars(length(max = 200))]
     #[x_kube(validation = Rule::new("self == '' || self.startsWith('/')").message("a JSON pointer begins with a slash, such as /result/height"))]
     pub pointer: Option<String>,
+    /// What the value is, if it is not in the unit of the signal.
+    pub unit: Option<ValueUnit>,
+    /// The value is in smallest units, with this many decimal places: 18 for wei.
+    #[schemars(range(min = 0, max = 30))]
+    pub decimals: Option<i32>,
+    /// For `httpJson`: the signal is 1 if the value is this text, else 0.
+    #[schemars(length(max = 200))]
+    pub equals: Option<String>,
+    /// For `httpJson`: the signal is 0 if the value is this text, else 1.
+    #[schemars(length(max = 200))]
+    pub not_equals: Option<String>,
+}
+
+/// What a value in a response is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub enum ValueUnit {
+    /// A duration in milliseconds.
+    Milliseconds,
+    /// A share from 0 to 100.
+    Percent,
+    /// For `httpJson`: a time in RFC 3339, or a Unix time in seconds to nanoseconds. The signal is its age.
+    Timestamp,
+    /// For `httpJson`: a list or an object. The signal is the number of its entries.
+    Length,
 }
 
 /// How several series of one metric are combined.

@@ -63,7 +63,7 @@ pub struct TelemetrySource {
     pub wallet: Option<WalletSource>,
     /// A page of metrics in the Prometheus or `OpenMetrics` text format.
     pub scrape: Option<ScrapeSource>,
-    /// A JSON document.
+    /// A JSON document, or the answer to a JSON-RPC call.
     pub http_json: Option<HttpJsonSource>,
     /// A query from the operator's configuration, executed once for all targets.
     pub prometheus: Option<PrometheusSource>,
@@ -71,6 +71,10 @@ pub struct TelemetrySource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub signals: Vec<SignalSource>,
+    /// For `consensus`: indices or public keys of the validators whose status is read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 98)))]
+    pub validators: Vec<String>,
     /// Interval between queries; 500ms to 5m. Default: the preset's.
     pub every: Option<Duration>,
     /// Timeout of a query, from the first byte sent to the last received; 100ms to 30s. Default: the preset's.
@@ -83,6 +87,10 @@ pub struct TelemetrySource {
 pub struct PortSource {
     /// A container port of the target, by name or number.
     pub port: PortName,
+    /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
+    pub path: Option<String>,
 }
 
 /// The RPC of a `CometBFT` node: `/status`, `/net_info` and more.
@@ -91,6 +99,10 @@ pub struct PortSource {
 pub struct CometBftSource {
     /// A container port of the target, by name or number.
     pub port: PortName,
+    /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
+    pub path: Option<String>,
     /// The container port of the Cosmos REST API, for missed blocks, jail and planned upgrades.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rest: Option<PortName>,
@@ -102,6 +114,10 @@ pub struct CometBftSource {
 pub struct SolanaSource {
     /// A container port of the target, by name or number.
     pub port: PortName,
+    /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
+    pub path: Option<String>,
     /// The vote account of a validator, for its last vote and delinquency.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 32, max = 44))]
@@ -184,7 +200,8 @@ pub enum Exporter {
     Machine,
 }
 
-/// A JSON document.
+/// A JSON document, or the answer to a JSON-RPC call.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HttpJsonSource {
@@ -194,6 +211,15 @@ pub struct HttpJsonSource {
     #[schemars(length(max = 256))]
     #[x_kube(validation = Rule::new("self.matches('^/[^# ]*$')").message("a path begins with a slash, such as /status"))]
     pub path: String,
+    /// A JSON-RPC method to call at the path, instead of a GET. Pointers then begin with `/result`.
+    #[schemars(length(min = 1, max = 128))]
+    pub method: Option<String>,
+    /// The parameters of the method: a JSON list or object in a string. Default: `"[]"`.
+    #[schemars(length(max = 1024))]
+    pub params: Option<String>,
+    /// A JSON pointer to the chain id. The values of a node of another chain are ignored.
+    #[schemars(length(max = 200))]
+    pub chain_id: Option<String>,
 }
 
 /// A named query.

@@ -78,12 +78,6 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     Ok(if report.errors() == 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }
 
-/// The families of the networks that are defined in a text.
-pub fn families(text: &str) -> BTreeMap<String, Family> {
-    let objects = documents(text).0.into_iter().filter_map(|document| Object::new("", document).ok());
-    objects.filter_map(|object| object.network_family()).collect()
-}
-
 /// Checks pairs of file name and text. Networks and policies may be in different files.
 pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
     let kinds = Kinds::new();

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use crate::{
     api::{GROUP, NodeHealthPolicy, VERSION, policy::Guard},
     core::policy::{
-        BudgetLimit, Condition, FailoverStep, JobStep, Limits, Pick, Policy, RerouteStep, RestartStep, Rule,
-        Source, SourceKind, StormLimit, Trigger, preset,
+        BudgetLimit, Condition, Conversion, FailoverStep, JobStep, Limits, Pick, Policy, RerouteStep, RestartStep,
+        Rule, Source, SourceKind, StormLimit, Trigger, preset,
         words::{duration, threshold},
     },
 };
@@ -76,10 +76,10 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     })
 }
 
-fn source(source: &Source) -> Value {
-    let Source { name, kind, every, timeout } = source;
+pub fn source(source: &Source) -> Value {
+    let Source { name, kind, options, every, timeout } = source;
     let mut signals = Vec::new();
-    let body = match kind {
+    let mut body = match kind {
         SourceKind::CometBft { port, rest: None }
         | SourceKind::Execution(port)
         | SourceKind::Consensus(port)
@@ -118,6 +118,18 @@ fn source(source: &Source) -> Value {
         }
     };
     let mut source = json!({"name": name, "every": duration(*every), "timeout": duration(*timeout)});
+    if !options.path.is_empty() {
+        body["path"] = json!(options.path);
+    }
+    if let Some(call) = &options.call {
+        (body["method"], body["params"]) = (json!(call.method), json!(call.params));
+    }
+    if let Some(pointer) = &options.chain_id {
+        body["chainId"] = json!(pointer);
+    }
+    if !options.validators.is_empty() {
+        source["validators"] = json!(options.validators);
+    }
     source[kind.name()] = body;
     if !signals.is_empty() {
         source["signals"] = json!(signals);
@@ -126,10 +138,18 @@ fn source(source: &Source) -> Value {
 }
 
 fn pick(pick: &Pick, place: &str) -> Value {
-    let Pick { signal, at, labels, combine } = pick;
+    let Pick { signal, at, labels, combine, conversion } = pick;
     let mut value = json!({"signal": signal, place: at});
     if !labels.is_empty() {
         value["labels"] = labels.iter().map(|(name, is)| (name.clone(), json!(is))).collect();
+    }
+    match conversion {
+        Conversion::AsIs => {}
+        Conversion::Decimals(places) => value["decimals"] = json!(places),
+        Conversion::Timestamp => value["unit"] = json!("Timestamp"),
+        Conversion::Length => value["unit"] = json!("Length"),
+        Conversion::Equals(text) => value["equals"] = json!(text),
+        Conversion::NotEquals(text) => value["notEquals"] = json!(text),
     }
     if let Some(combine) = combine {
         value["combine"] = json!(combine);

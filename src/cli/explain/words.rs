@@ -8,16 +8,16 @@ use crate::{
         policy::{Mode, PortName, Role, Severity},
     },
     core::policy::{
-        Policy, Source, SourceKind, preset, required_healthy,
+        ChainKind, Policy, Source, SourceKind, preset, required_healthy,
         words::{duration, sentence},
     },
 };
 
-pub fn explain(object: &NodeHealthPolicy, policy: &Policy) -> String {
+pub fn explain(object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) -> String {
     let mut page = Page(String::new());
     page.head(policy);
     page.sources(object, policy);
-    page.rules(object, policy);
+    page.rules(object, policy, chain);
     page.escalation(object, policy);
     page.guards(object, policy);
     page.0
@@ -83,11 +83,14 @@ impl Page {
     fn sources(&mut self, object: &NodeHealthPolicy, policy: &Policy) {
         self.title("Telemetry");
         for source in &policy.sources {
-            let Source { name, kind, every, timeout } = source;
+            let Source { name, kind, options, every, timeout } = source;
+            let method =
+                options.call.as_ref().map(|call| format!(", method {},", call.method)).unwrap_or_default();
             let own = object.spec.telemetry.iter().any(|written| written.name == *name);
             let text = format!(
-                "{name}: {} every {}, timeout {}; stale after {}",
+                "{name}: {}{} every {}, timeout {}; stale after {}",
                 asked(kind),
+                crate::core::signal::text::line(&format!("{}{method}", options.path)),
                 duration(*every),
                 duration(*timeout),
                 duration(source.stale_after())
@@ -96,10 +99,10 @@ impl Page {
         }
     }
 
-    fn rules(&mut self, object: &NodeHealthPolicy, policy: &Policy) {
+    fn rules(&mut self, object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) {
         self.title("Health rules");
         let own = |name: &str| object.spec.rules.iter().any(|rule| rule.name == name);
-        let preset = preset(policy.family, policy.role).rules;
+        let preset = preset(chain, policy.role).rules;
         for severity in [Severity::Critical, Severity::Quarantine, Severity::Warning] {
             for rule in policy.rules.iter().filter(|rule| rule.severity == severity) {
                 match preset.iter().find(|(of, _)| of.name == rule.name && !own(&rule.name)) {

@@ -40,7 +40,7 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
     let _ = writeln!(
         text,
         "{} at {}: chain {chain}{}{version}",
-        family(subject),
+        if subject.source.kind.picks().is_empty() { family(subject) } else { &subject.source.name },
         subject.base,
         if version.is_empty() { "" } else { ", version " }
     );
@@ -79,6 +79,7 @@ pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wal
     let document = json!({
         "family": family(subject),
         "source": subject.source.kind.name(),
+        "name": subject.source.name,
         "address": subject.base,
         "time": Timestamp::from_millisecond(wall.0).map(|time| time.to_string()).unwrap_or_default(),
         "chain": identity.map(|identity| &identity.chain),

@@ -2,7 +2,8 @@ use super::*;
 
 fn args(what: &str, address: &str) -> Args {
     Args {
-        what: what.into(),
+        what: Some(what.into()),
+        spec: None,
         address: address.into(),
         rest: None,
         chain: None,

@@ -13,7 +13,7 @@ use crate::{
     cli::terminal,
     core::{
         signal::{
-            Signal, Value,
+            Signal, Unit, Value,
             metrics::{EXPORTERS, How, Metric, known},
             text::line,
         },
@@ -44,12 +44,17 @@ pub enum RecordingError {
     },
     #[error("{file}: a series has none of the labels {labels}: name the label of the target with --label")]
     NoTarget { file: String, labels: String },
+    #[error("{file}: {target} has two heights at once, {one} and {other}: select one chain or stage in the query")]
+    Heights { file: String, target: String, one: f64, other: f64 },
     #[error("the recording has no data of any target")]
     Empty,
 }
 
 /// The most targets of a recording.
 const MOST_TARGETS: usize = 1_000;
+
+/// Series of one height that differ by more blocks are not of the same chain or stage.
+const HEIGHTS_APART: f64 = 1_000.0;
 
 /// One point: target, signal, time (Unix milliseconds), value.
 pub type Point = (String, Signal, i64, Value);
@@ -140,9 +145,9 @@ pub fn answer(
         terminal::warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
     }
     let labels: Vec<&str> = label.map_or_else(|| vec!["pod", "instance"], |label| vec![label]);
-    let mut found = BTreeMap::<(String, Signal), BTreeMap<i64, f64>>::new();
+    let mut found = BTreeMap::<(String, Signal), BTreeMap<i64, (f64, Option<&String>)>>::new();
     let mut strange = BTreeSet::new();
-    for series in data.result {
+    for series in &data.result {
         let Some((reported, how, combine)) = meaning(&series.metric, signal) else {
             strange.extend(series.metric.get("__name__").map(|name| line(name)));
             continue;
@@ -151,10 +156,23 @@ pub fn answer(
         let target =
             target.ok_or_else(|| RecordingError::NoTarget { file: file.to_owned(), labels: labels.join(", ") })?;
         let values = found.entry((line(target), reported)).or_default();
-        for (seconds, Number(value)) in series.values {
+        let (name, denomination) = (series.metric.get("__name__"), series.metric.get("denom").map(String::as_str));
+        for &(seconds, Number(value)) in &series.values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;
-            let number = meant(how, value);
-            values.entry(at).and_modify(|before| *before = combined(combine, *before, number)).or_insert(number);
+            let Some(number) = telemetry::series_value(how, value, denomination) else { continue };
+            let Some((before, named)) = values.get_mut(&at) else {
+                values.insert(at, (number, name));
+                continue;
+            };
+            if reported.unit() == Unit::Height && *named == name && (*before - number).abs() > HEIGHTS_APART {
+                return Err(RecordingError::Heights {
+                    file: file.to_owned(),
+                    target: line(target),
+                    one: *before,
+                    other: number,
+                });
+            }
+            *before = combined(combine, *before, number);
         }
     }
     if found.is_empty() {
@@ -164,7 +182,7 @@ pub fn answer(
     let points = found.into_iter().flat_map(|((target, signal), values)| {
         // An invalid value, such as NaN, means unknown.
         let valid = move |number| telemetry::signal_value(number, signal.unit()).ok();
-        values.into_iter().filter_map(move |(at, number)| Some((target.clone(), signal, at, valid(number)?)))
+        values.into_iter().filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
     });
     Ok(points.collect())
 }
@@ -178,29 +196,26 @@ fn join(names: &BTreeSet<String>) -> String {
 /// The signal of a series.
 fn meaning(labels: &BTreeMap<String, String>, signal: Option<Signal>) -> Option<(Signal, How, Combine)> {
     if let Some(signal) = signal {
-        return Some((signal, How::AsIs, Combine::Sum));
+        let combine = match signal.unit() {
+            Unit::Count | Unit::PerSecond | Unit::Number => Combine::Sum,
+            Unit::Coins => Combine::Min,
+            _ => Combine::Max,
+        };
+        return Some((signal, How::AsIs, combine));
     }
     let name = labels.get("__name__")?;
     if name == "up" {
         return Some((Signal::Reachable, How::AsIs, Combine::Min));
     }
-    let carries = |metric: &&Metric| {
-        metric.labels.iter().all(|(label, value)| labels.get(*label).is_some_and(|found| found == value))
-    };
+    let has = |(label, value): (&str, &str)| labels.get(label).is_some_and(|found| found == value);
+    let carries = |metric: &&Metric| metric.labels.iter().copied().all(has) && !metric.without.is_some_and(has);
     let all = EXPORTERS.iter().flat_map(|exporter| known(*exporter));
     // The others need the local time at which they were read, which the recording does not have.
-    let tellable = |metric: &&Metric| matches!(metric.how, How::AsIs | How::Is(_) | How::IsNot(_));
+    let tellable = |metric: &&Metric| {
+        matches!(metric.how, How::AsIs | How::Denominated | How::Is(_) | How::Was(_) | How::IsNot(_))
+    };
     let found = all.filter(tellable).filter(|metric| metric.name == name).find(carries)?;
     Some((found.signal, found.how, found.combine))
-}
-
-fn meant(how: How, number: f64) -> f64 {
-    let is = |wanted: u32| (number - f64::from(wanted)).abs() < f64::EPSILON;
-    match how {
-        How::Is(wanted) => f64::from(u8::from(is(wanted))),
-        How::IsNot(wanted) => f64::from(u8::from(!is(wanted))),
-        _ => number,
-    }
 }
 
 fn combined(how: Combine, first: f64, second: f64) -> f64 {
@@ -208,5 +223,22 @@ fn combined(how: Combine, first: f64, second: f64) -> f64 {
         Combine::Sum => first + second,
         Combine::Min => first.min(second),
         Combine::Max => first.max(second),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heights_of_one_target_are_never_added_and_must_be_of_one_chain() {
+        let head = |heights: [&str; 2]| {
+            let series =
+                heights.map(|height| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, height]]}));
+            let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
+            answer("f", &text, Some(Signal::Head), None).map(|points| points[0].3.clone())
+        };
+        assert_eq!(head(["700", "699"]).unwrap(), Value::Whole(700));
+        assert!(matches!(head(["700", "90000"]), Err(RecordingError::Heights { .. })));
     }
 }

@@ -62,6 +62,8 @@ pub struct NetworkView {
     pub upgrade: Option<Upgrade>,
     /// Voters disagree about the chain, and no majority shows which side is right.
     pub split: bool,
+    /// The Unix time of the last fork that any voter has scheduled; 0 if none. The first upgraded client is a minority.
+    pub fork: u64,
 }
 
 /// The network's head according to a quorum.

@@ -45,6 +45,9 @@ pub struct Chain {
     stalled: bool,
     upgrade: Option<Upgrade>,
     split: Option<Split>,
+    fork: u64,
+    /// The last height after which the network needed unusually long for a block.
+    paused_at: Option<u64>,
 }
 
 /// A successful probe: evidence that Mainstay can reach nodes of this network.
@@ -82,6 +85,8 @@ impl Chain {
             stalled: false,
             upgrade: None,
             split: None,
+            fork: 0,
+            paused_at: None,
         };
         chain.adopt(plan);
         chain
@@ -181,7 +186,11 @@ impl Chain {
             note(record, quorum);
         }
         let quorum = ballot.count(None);
+        if now.since(self.whole.stands_since()) >= self.block_time.saturating_mul(10).max(60_000) {
+            self.paused_at = self.head.map(|head| head.height).or(self.paused_at);
+        }
         note(&mut self.whole, quorum);
+        self.fork = self.votes().filter(|vote| vote.counted.is_some()).map(|vote| vote.fork).max().unwrap_or(0);
 
         self.references.values_mut().for_each(|(_, vote)| vote.settle());
         self.own.values_mut().for_each(Vote::settle);
@@ -255,6 +264,12 @@ impl Chain {
         self.head
     }
 
+    /// Whether a node at this height is at a block that took the whole network long. Only on `CometBFT` does the next block
+    /// wait for the execution of the last, and a node there reports a block before it has executed it.
+    pub fn is_heavy(&self, height: u64) -> bool {
+        self.family == Family::CometBFT && self.paused_at.is_some_and(|paused| paused.abs_diff(height) <= 1)
+    }
+
     /// Heights at which every voter should report its block.
     pub fn asks(&self) -> &[u64] {
         self.blocks.asked()
@@ -324,6 +339,7 @@ impl Chain {
                 .and_then(Clone::clone)
                 .or_else(|| self.upgrade.clone()),
             split: self.split.as_ref().is_some_and(|split| !split.decided),
+            fork: self.fork,
         }
     }
 

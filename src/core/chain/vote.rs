@@ -37,6 +37,7 @@ pub(super) struct Vote {
     finalized: Option<u64>,
     skew: Option<i64>,
     upgrade: Option<(Option<Upgrade>, Mono)>,
+    pub fork: u64,
     /// When a poll last succeeded.
     answered_at: Option<Mono>,
     /// The head that counted at the last refresh.
@@ -57,6 +58,7 @@ impl Vote {
             finalized: None,
             skew: None,
             upgrade: None,
+            fork: 0,
             answered_at: None,
             counted: None,
             elsewhere: false,
@@ -88,6 +90,7 @@ impl Vote {
         self.reported.clone_from(head);
         self.finalized = finalized.or(self.finalized);
         self.skew = *skew;
+        self.fork = reported.fork;
         if let Some(upgrade) = &reported.upgrade {
             self.upgrade = Some((upgrade.clone(), *observed_at));
         }

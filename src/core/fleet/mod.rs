@@ -270,12 +270,15 @@ impl Fleet {
             sharing.map(|(policy, source)| (policy.clone(), source.to_owned())).collect()
         };
         for (policy, source) in readers {
-            self.file_for(&TargetKey { policy, uid: key.uid.clone() }, &source, poll, now, &mut touched);
+            let key = TargetKey { policy, uid: key.uid.clone() };
+            self.store(&key, &source, poll, now, &mut touched);
+            self.judge(&key.policy, &key.uid, now, &mut touched);
         }
         touched
     }
 
-    fn file_for(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono, touched: &mut Touched) {
+    /// The same for one policy, without evaluating health.
+    pub fn store(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono, touched: &mut Touched) {
         let Some(entry) = self.policies.get_mut(&key.policy) else { return };
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
@@ -295,7 +298,6 @@ impl Fleet {
                 }
             }
         }
-        self.judge(&key.policy, &key.uid, now, touched);
     }
 
     /// Stores the result of polling a reference outside the cluster.

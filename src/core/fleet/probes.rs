@@ -64,7 +64,8 @@ impl Fleet {
         uid: &str,
     ) -> impl Iterator<Item = (&'a Key, &'a str)> {
         let same = |other: &&Source| {
-            (&other.kind, other.every, other.timeout) == (&source.kind, source.every, source.timeout)
+            (&other.kind, &other.options, other.every, other.timeout)
+                == (&source.kind, &source.options, source.every, source.timeout)
         };
         let selecting = self.selecting.get(uid).into_iter().flatten();
         let entries = selecting.filter_map(|key| Some((key, self.policies.get(key)?)));

@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of, view};
 use crate::core::{
-    chain::{ReferenceHead, Split, Voter},
+    chain::{Chain, ReferenceHead, Split, Voter},
     health::HealthState,
     plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Stop,
-        TargetFacts, WorkloadFacts,
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
+        Stop, TargetFacts, WorkloadFacts,
     },
     policy::{NetworkPlan, Policy},
     remediation::Observation,
@@ -71,7 +71,7 @@ impl Fleet {
             .targets
             .values()
             .map(|target| TargetSnapshot {
-                facts: target_facts(entry, target, now),
+                facts: target_facts(entry, target, &network.chain, now),
                 live: cached(&target.pod, server),
                 chain: chain_facts(&self.networks, &entry.policy, &target.voter, now),
                 joined: joined(&self.networks, &entry.policy, now),
@@ -185,12 +185,15 @@ fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
     plan.upgrades && head.saturating_add(ahead) >= upgrade.height
 }
 
-fn target_facts(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> TargetFacts {
+fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: Mono) -> TargetFacts {
     let policy = &entry.policy;
     let slot = slot_of(&target.pod);
     let health = entry.health.get(&slot).copied();
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
+    let values = &target.state.latest_values;
+    let heavy = values.read(Signal::Head, now).whole().is_some_and(|head| chain.is_heavy(head));
     TargetFacts {
+        pace: if heavy { Some(Pace::HeavyBlock) } else { values.lag.growing_since().map(Pace::FallsBehind) },
         pod: target.pod.name.clone(),
         uid: target.pod.uid.clone(),
         verdict: target.state.verdict().clone(),

@@ -1,7 +1,7 @@
 //! What a signal shows over time: derived signals, confirmation of missing answers, and ageing.
 
 use crate::core::chain::{Comparison, NetworkView};
-use crate::core::signal::{Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value};
+use crate::core::signal::{LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value};
 
 /// A sample and how time alone changes it: it goes stale, and an age grows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -34,10 +34,10 @@ impl AgingSample {
 
     /// What the newest sample of a signal shows; `None` before the first.
     pub fn of(signal: Signal, seen: &LatestValues, view: &NetworkView) -> Option<Self> {
-        let latest = seen.latest(if signal.is_derived() { Signal::Head } else { signal })?;
+        let latest = seen.latest(signal.input())?;
         let Latest { value, asked_at, observed_at, stale_after, .. } = latest;
         let (asked_at, shows) = match value {
-            Ok(value) => (asked_at, derive(signal, value, &latest, view)),
+            Ok(value) => (asked_at, derive(signal, value, &latest, &seen.lag, view)),
             Err(why) => (observed_at, Err(why.clone())),
         };
         Some(Self { asked_at, observed_at, stale_after, shows })
@@ -107,7 +107,13 @@ impl AgingValue {
     }
 }
 
-fn derive(signal: Signal, value: &Value, latest: &Latest<'_>, view: &NetworkView) -> Result<AgingValue, Unknown> {
+fn derive(
+    signal: Signal,
+    value: &Value,
+    latest: &Latest<'_>,
+    trend: &LagTrend,
+    view: &NetworkView,
+) -> Result<AgingValue, Unknown> {
     match signal {
         Signal::HeadAge => latest.peak.map(|(_, at)| AgingValue::AgeOf(at)).ok_or(Unknown::NotYet),
         Signal::SyncRate => {
@@ -124,11 +130,57 @@ fn derive(signal: Signal, value: &Value, latest: &Latest<'_>, view: &NetworkView
             let most = if lag < 0 { i64::MIN } else { i64::MAX };
             Ok(AgingValue::Value(Value::Micros(i64::try_from(lag).unwrap_or(most))))
         }
+        Signal::SyncRemaining => {
+            let reference = view.reference.ok_or(Unknown::NoReference)?;
+            let lag = reference.height.saturating_sub(value.whole().ok_or(Unknown::Unsupported)?);
+            let remaining = trend.remaining(lag, latest.observed_at).ok_or(Unknown::NotYet)?;
+            Ok(AgingValue::Value(Value::of_millis(remaining)))
+        }
+        Signal::Outdated => Ok(AgingValue::Value(Value::Whole(u64::from(value.whole() < Some(view.fork))))),
         // A missing answer counts against the node only if another probe on the network succeeded: else the fault may be
         // Mainstay's.
         Signal::Reachable if *value == Value::Whole(0) && !view.witnessed(latest.asked_at) => {
             Err(Unknown::NoWitness)
         }
         _ => Ok(AgingValue::Value(value.clone())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::core::{
+        chain::{Chain, Seen, Voter},
+        policy::validate_network,
+        signal::{Poll, Reported},
+    };
+
+    #[test]
+    fn client_is_outdated_if_another_knows_a_later_fork() {
+        let network = serde_json::json!({"metadata": {}, "spec": {"family": "EthereumExecution", "chainId": "1"}});
+        let mut chain = Chain::new(&validate_network(&serde_json::from_value(network).unwrap()).unwrap());
+        let (voter, now) = (|target: &str| Voter { policy: "p".into(), target: target.into() }, Mono(0));
+        let reported = &Reported { fork: 1_900, ..Reported::default() };
+        let seen = Seen {
+            head: Ok(7),
+            answered: true,
+            finalized: None,
+            skew: None,
+            reported,
+            observed_at: now,
+            stale_after: 9,
+        };
+        chain.own(&voter("upgraded"), &seen);
+        chain.refresh(now);
+        let outdated = |fork: Result<u64, Unknown>| {
+            let mut values = LatestValues::default();
+            values.file(
+                &Poll { values: vec![(Signal::ScheduledFork, fork.map(Value::Whole))], ..Poll::default() },
+                1,
+                9,
+            );
+            AgingSample::of(Signal::Outdated, &values, &chain.view(&voter("a"), now))?.reading(now).whole()
+        };
+        assert_eq!([Ok(0), Ok(1_900), Err(Unknown::Unsupported)].map(outdated), [Some(1), Some(0), None]);
     }
 }

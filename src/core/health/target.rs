@@ -55,6 +55,10 @@ impl TargetState {
     /// Evaluates health up to now. Returns whether the health state or the set of breaching or firing rules changed.
     pub fn judge(&mut self, view: &NetworkView, now: Mono) -> bool {
         let before = self.outline();
+        if let (Some((head, risen_at)), Some(reference)) = (self.latest_values.peak(Signal::Head), view.reference)
+        {
+            self.latest_values.lag.note(reference.height.saturating_sub(head), risen_at);
+        }
         let mut arrivals: Vec<_> =
             self.rules.iter().map(|rule| rule.look(&self.latest_values, view, now)).collect();
         while let Some(at) = self.next_event(&arrivals).filter(|at| *at <= now) {

@@ -11,7 +11,13 @@ use crate::{
     },
 };
 
-use super::{Switch, budget::Spending, failover::GroupFacts, peers::PeerView, sync::SyncFacts};
+use super::{
+    Switch,
+    budget::Spending,
+    failover::GroupFacts,
+    peers::PeerView,
+    sync::{Pace, SyncFacts},
+};
 
 #[derive(Clone, Debug)]
 pub struct Facts<'a> {
@@ -47,6 +53,8 @@ pub struct TargetFacts {
     pub head_risen_at: Mono,
     #[serde(default, skip_serializing_if = "SyncFacts::is_head")]
     pub sync: SyncFacts,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace: Option<Pace>,
     /// When it was first seen with this uid.
     pub first_seen: Mono,
     /// How long it had been healthy before (milliseconds), across pods of the slot; 0 if it never was.

@@ -102,7 +102,7 @@ guards! {
     /// The pod has started a short time ago.
     WarmUp Waits { Restart Job Failover => guards::warm_up }
     /// The node is catching up and makes progress.
-    Progress Waits { Restart Job => guards::progress }
+    Progress Waits { Restart Job => super::progress::progress }
     /// The pod left its Services a short time ago, and may recover by itself.
     Rerouted Waits { Restart Job Page => rotation::settling }
     /// No Service selects the pod, it is the last ready pod of one, or it was moved a short time ago.

@@ -9,8 +9,7 @@ use crate::{
 };
 
 use super::{
-    Facts, Hours, NodeFacts, PodFacts, Stop, SyncFacts, WorkloadFacts, budget::Reached, facts::GROWTH,
-    guard::Blocked, ledger,
+    Facts, Hours, NodeFacts, PodFacts, Stop, WorkloadFacts, budget::Reached, facts::GROWTH, guard::Blocked, ledger,
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.
@@ -245,35 +244,6 @@ pub(super) fn warm_up(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let left = warm_up - pod.age;
     Blocked::until(facts.now.mono.plus(left), format!("the pod is new: warmUp ends in {} s", left / 1000))
-}
-
-/// A restart would discard the progress of a sync. A node that reports that it is catching up has `progress.within` to make
-/// progress; any other must have made some since the breach began. During a first sync, which takes days, some clients
-/// report no progress at all: then only an operator can decide.
-pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
-    let target = facts.target;
-    let moved_at = match target.sync {
-        SyncFacts::Head => target.head_risen_at,
-        SyncFacts::MovedAt(moved_at) => moved_at.max(target.head_risen_at),
-        SyncFacts::Nothing => {
-            return Blocked::because(
-                "the node reports no progress of its first sync: delete the pod yourself if its log shows that it is stuck",
-            );
-        }
-    };
-    let since = if target.syncing {
-        moved_at.max(target.first_seen)
-    } else if moved_at > facts.breach_since() {
-        moved_at
-    } else {
-        return None;
-    };
-    let end = since.plus(facts.policy.limits.progress_within);
-    if facts.now.mono >= end {
-        return None;
-    }
-    let what = if target.syncing { "the node is catching up" } else { "the node makes progress" };
-    Blocked::until(end, format!("{what}: the last progress was {} s ago", facts.now.mono.since(moved_at) / 1000))
 }
 
 pub(super) fn budget(facts: &Facts<'_>) -> Option<Blocked> {

@@ -22,3 +22,13 @@ impl SyncFacts {
         *self == Self::Head
     }
 }
+
+/// How a node's head moves compared with the network's, where that changes what counts as progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Pace {
+    /// Since then its head rises more slowly than the network's.
+    FallsBehind(Mono),
+    /// It answers, and stands at a block that took the whole network long.
+    HeavyBlock,
+}

@@ -69,6 +69,7 @@ pub fn facts() -> Given {
             syncing: false,
             head_risen_at: ago(11 * MINUTE),
             sync: SyncFacts::Head,
+            pace: None,
             first_seen: ago(10 * HOUR),
             health_before: 0,
             healthy_since: Mono(0),

@@ -2,6 +2,7 @@
 
 mod escalation;
 mod network;
+mod options;
 mod preset;
 mod selector;
 mod share;
@@ -12,12 +13,12 @@ mod window;
 pub mod words;
 
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
-pub use preset::{Preset, preset};
+pub use preset::{ChainKind, Preset, preset};
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{
-    CHAINLINK, COMETBFT, CONSENSUS, EXECUTION, FAILING_CHECKS, FEED, HERMES, Pick, SOLANA, SUBSTRATE,
-    SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER,
+    CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, Options, Pick,
+    SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER,
 };
 pub use validate::{Problem, validate};
 pub use window::{Window, closed};

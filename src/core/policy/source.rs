@@ -13,6 +13,8 @@ use crate::{
 pub struct Source {
     pub name: String,
     pub kind: SourceKind,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub options: Options,
     /// Polling interval (milliseconds).
     pub every: u64,
     /// Timeout of a whole poll (milliseconds).
@@ -102,6 +104,48 @@ pub struct Pick {
     pub labels: Vec<(String, String)>,
     /// How to combine several series; `None`: more than one is an error.
     pub combine: Option<Combine>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub conversion: Conversion,
+}
+
+/// Not a part of `SourceKind`, whose form is fixed by recorded decisions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Options {
+    /// The path of a known API, without a trailing slash.
+    pub path: String,
+    /// Indices or public keys of Ethereum validators.
+    pub validators: Vec<String>,
+    pub call: Option<Call>,
+    /// A JSON pointer to the chain id.
+    pub chain_id: Option<String>,
+}
+
+/// A JSON-RPC call.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Call {
+    pub method: String,
+    /// A JSON list or object.
+    pub params: String,
+}
+
+/// How a value in an answer becomes that of a signal.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Conversion {
+    #[default]
+    AsIs,
+    /// Divided by ten to this power.
+    Decimals(u32),
+    /// The time since then.
+    Timestamp,
+    Length,
+    Equals(String),
+    NotEquals(String),
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Signals from the RPC of a `CometBFT` node.
@@ -143,6 +187,8 @@ pub const EXECUTION: &[Signal] = &[
     Signal::TxThroughput,
     Signal::GasThroughput,
     Signal::GasUtilisation,
+    Signal::ClientReady,
+    Signal::ScheduledFork,
     SYNC_PROGRESS,
 ];
 
@@ -157,6 +203,10 @@ pub const CONSENSUS: &[Signal] = &[
     Signal::FinalityLag,
     Signal::Syncing,
     Signal::Peers,
+    Signal::ExecutionOffline,
+    Signal::ScheduledFork,
+    Signal::Signing,
+    Signal::Tombstoned,
 ];
 
 /// Signals from the JSON-RPC of a Substrate node.
@@ -209,7 +259,18 @@ pub const FAILING_CHECKS: Signal = metrics::FAILING_CHECKS;
 /// The progress of a node's sync, in numbers of its own.
 pub const SYNC_PROGRESS: Signal = metrics::SYNC_PROGRESS;
 
+impl Pick {
+    /// One value, without a conversion.
+    pub fn new(signal: Signal, at: &str) -> Self {
+        Self { signal, at: at.into(), labels: Vec::new(), combine: None, conversion: Conversion::AsIs }
+    }
+}
+
 impl Source {
+    pub fn new(name: &str, kind: SourceKind, every: u64, timeout: u64) -> Self {
+        Self { name: name.into(), kind, options: Options::default(), every, timeout }
+    }
+
     /// How long a sample is valid (milliseconds): three intervals, and at least one whole poll. The samples of a query are
     /// older, because another program took them.
     pub fn stale_after(&self) -> u64 {
@@ -245,6 +306,14 @@ impl SourceKind {
                 distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(picked))
             }
             Self::Prometheus { signal, .. } => vec![*signal],
+        }
+    }
+
+    /// The values that the policy names itself.
+    pub fn picks(&self) -> &[Pick] {
+        match self {
+            Self::Scrape { picks, .. } | Self::HttpJson { picks, .. } => picks,
+            _ => &[],
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Pick, Problem, Source, SourceKind};
+use super::{Conversion, Options, Pick, Problem, Source, SourceKind};
 use crate::{
     api::{
         Duration, Family,
@@ -32,6 +32,7 @@ pub(super) fn compile(
         let made = Source {
             name: source.name.clone(),
             kind: kind(source, family, role, &place)?,
+            options: Options::of(source, &place)?,
             every: source.every.map_or(every, Duration::as_millis),
             timeout: source.timeout.map_or(timeout, Duration::as_millis),
         };
@@ -67,6 +68,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         http_json,
         prometheus,
         signals,
+        validators: _,
         every: _,
         timeout: _,
     } = source;
@@ -125,10 +127,11 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         kinds.push(SourceKind::HttpJson { port: of.port.clone(), path: path(&of.path, place)?, picks });
     }
     if let Some(of) = prometheus {
-        let [signal] = signals.as_slice() else {
+        let [written] = signals.as_slice() else {
             return Err(Problem::new(format!("{place}.signals"), "name the one signal for the query's value"));
         };
-        let signal = offered(signal, place)?;
+        let signal = offered(written, place)?;
+        Conversion::of(written, signal, place)?;
         // A late head would be compared with the network's current one.
         let usual = if signal == Signal::Head { 0 } else { SCRAPED_WITHIN };
         let max_age = of.max_age.map_or(usual, Duration::as_millis);
@@ -158,8 +161,10 @@ fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {
                 let help = "name the metric (scrape) or the pointer (httpJson) to read";
                 Problem::new(format!("{place}.signals[{}]", of.signal.0), help)
             })?;
+            let signal = offered(of, place)?;
             Ok(Pick {
-                signal: offered(of, place)?,
+                signal,
+                conversion: Conversion::of(of, signal, place)?,
                 at: at.clone(),
                 labels: of.labels.clone().into_iter().collect(),
                 combine: of.combine,
@@ -176,7 +181,7 @@ fn offered(of: &SignalSource, place: &str) -> Result<Signal, Problem> {
     })
 }
 
-fn path(path: &str, place: &str) -> Result<String, Problem> {
+pub(super) fn path(path: &str, place: &str) -> Result<String, Problem> {
     if path.starts_with('/') && !path.contains(['#', ' ']) && !path.contains(char::is_control) {
         return Ok(path.to_owned());
     }

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::api::{
-    Duration, Family, NodeHealthPolicy, PolicyRef, Threshold,
+    Duration, NodeHealthPolicy, PolicyRef, Threshold,
     policy::{Budget, Guard, HealthRule, Severity},
 };
 use crate::core::signal::{Signal, Unit, text::line};
 
 use super::{
-    BudgetLimit, Condition, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
+    BudgetLimit, ChainKind, Condition, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
     escalation::escalation, preset, selector::Term, sources,
 };
 
@@ -33,10 +33,12 @@ impl Problem {
     }
 }
 
-/// Validates a policy against the family of its network and fills in every default.
-pub fn validate(object: &NodeHealthPolicy, family: Family) -> Result<Policy, Problem> {
+/// Validates a policy against its network and fills in every default.
+pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Result<Policy, Problem> {
     let spec = &object.spec;
-    let base = preset(family, spec.role);
+    let chain = chain.into();
+    let family = chain.family;
+    let base = preset(chain, spec.role);
     let sources = sources::compile(&spec.telemetry, base.sources, family, spec.role)?;
     let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, spec.role)?;
@@ -129,7 +131,7 @@ fn rules(written: &[HealthRule], mut rules: Vec<Rule>, sources: &[Source]) -> Re
 
 /// Whether a source of the policy, or the kubelet, provides the signal.
 fn offered(signal: Signal, sources: &[Source]) -> bool {
-    let of = if signal.is_derived() { Signal::Head } else { signal };
+    let of = signal.input();
     POD_SIGNALS.contains(&of) || sources.iter().any(|source| source.kind.signals().contains(&of))
 }
 

@@ -128,7 +128,7 @@ catalogue! {
     Jailed = "jailed", Flag;
     /// 1: the key was punished for a double signature, and can never sign again.
     Tombstoned = "tombstoned", Flag;
-    /// 1: the remote signer answers.
+    /// 1: the signer answers. On a `CometBFT` validator, 0 means that its signer or its application blocks consensus.
     SignerAnswers = "signer_answers", Flag;
     /// Time since the last signature, vote or attestation.
     LastSignedAge = "last_signed_age", Seconds;
@@ -140,7 +140,7 @@ catalogue! {
     ClockOffset = "clock_offset", Seconds;
     /// Packets or messages that wait to be relayed.
     RelayBacklog = "relay_backlog", Count;
-    /// Time since the backlog was last empty.
+    /// How long the oldest packet has waited; where that is unknown, the time since the backlog was empty.
     RelayBacklogAge = "relay_backlog_age", Seconds;
     /// Time since the relayer last received an event from a chain.
     RelayEventsAge = "relay_events_age", Seconds;
@@ -156,6 +156,16 @@ catalogue! {
     FeedAge = "feed_age", Seconds;
     /// `feed_age` as a share of the feed's heartbeat; above 1 the feed is late.
     FeedOverdue = "feed_overdue", Ratio;
+    /// Time until the node has caught up, at the rate at which `head_lag` fell in the last minutes. Derived.
+    SyncRemaining = "sync_remaining", Seconds;
+    /// 1: the client's own readiness check passes.
+    ClientReady = "client_ready", Flag;
+    /// 1: the consensus client reports that its execution client is offline.
+    ExecutionOffline = "execution_offline", Flag;
+    /// Unix time of the last future fork that the client knows; 0 if it knows none.
+    ScheduledFork = "scheduled_fork", Count;
+    /// 1: another node or a reference has scheduled a fork that this client does not know. Derived.
+    Outdated = "outdated", Flag;
 }
 
 /// The longest name after `custom/`.
@@ -215,8 +225,18 @@ impl Signal {
     }
 
     /// Whether it is computed from other signals and time, so that no source provides it.
-    pub const fn is_derived(self) -> bool {
-        matches!(self, Self::HeadAge | Self::HeadLag | Self::SyncRate)
+    pub fn is_derived(self) -> bool {
+        self.input() != self
+    }
+
+    /// The signal that a source has to provide for this one.
+    #[must_use]
+    pub const fn input(self) -> Self {
+        match self {
+            Self::HeadAge | Self::HeadLag | Self::SyncRate | Self::SyncRemaining => Self::Head,
+            Self::Outdated => Self::ScheduledFork,
+            polled => polled,
+        }
     }
 }
 

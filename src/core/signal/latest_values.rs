@@ -1,6 +1,6 @@
 //! The latest values of one target: one record per signal and source. No clock, no I/O.
 
-use super::{Mono, Poll, Reading, Sample, Signal, Unit, Unknown, Value};
+use super::{LagTrend, Mono, Poll, Reading, Sample, Signal, Unit, Unknown, Value};
 
 /// A head may fall by this many blocks, because chains reorganise. Ethereum's deepest reorganisation under proof of stake
 /// was 7 blocks; Polygon's, the deepest of a large chain, 157. A deeper fall counts once it is seen twice.
@@ -18,6 +18,7 @@ const HEADS_APART: u64 = 100;
 pub struct LatestValues {
     /// Sorted by signal, then by rank.
     records: Vec<Record>,
+    pub lag: LagTrend,
 }
 
 /// The latest observation of one signal by one source.

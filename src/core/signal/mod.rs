@@ -2,6 +2,7 @@
 
 mod catalogue;
 pub mod kubernetes;
+mod lag_trend;
 mod latest_values;
 pub mod metrics;
 mod peer_observation;
@@ -11,6 +12,7 @@ pub mod text;
 mod time;
 
 pub use catalogue::{CustomName, SIGNALS, Signal, Unit};
+pub use lag_trend::LagTrend;
 pub use latest_values::{LastKnown, Latest, LatestValues};
 pub use peer_observation::PeerObservation;
 pub use reported::{AppState, Block, Hash, Identity, Reported, Upgrade};

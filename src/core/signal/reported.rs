@@ -12,6 +12,8 @@ pub struct Reported {
     pub state: Option<AppState>,
     /// The chain's planned upgrade; `Some(None)` if there is none.
     pub upgrade: Option<Option<Upgrade>>,
+    /// The Unix time of the last future fork that the node knows; 0 if none.
+    pub fork: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

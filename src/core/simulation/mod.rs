@@ -4,6 +4,8 @@
 //! replaced.
 
 mod life;
+#[cfg(test)]
+mod pace_tests;
 mod recorded;
 mod run;
 mod scenario;

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     api::{LedgerSeat, NetworkLedgerSpec, Phase},
     core::{
-        fleet::{DecisionContext, Fleet, Key, PodView, PolicySnapshot, TargetKey},
+        fleet::{DecisionContext, Fleet, Key, PodView, PolicySnapshot, TargetKey, Touched},
         health::HealthState,
         plan::{
             CronJobFacts, Decision, GroupFacts, Guard, Hours, Live, NodeFacts, OwnFacts, PeerView, PodFacts,
@@ -125,7 +125,8 @@ impl Play {
         for pod in &pods {
             if let Some(poll) = stage.poll(pod) {
                 let target = TargetKey { policy: self.key.clone(), uid: pod.uid() };
-                self.world.file(&target, &self.source, &poll, mono);
+                // Evaluated together below: one by one, the first pods would be compared with the others' former heads.
+                self.world.store(&target, &self.source, &poll, mono, &mut Touched::default());
             }
         }
         self.world.tick(mono);

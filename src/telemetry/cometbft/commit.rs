@@ -7,7 +7,7 @@ use std::{
 
 use serde::Deserialize;
 
-use crate::telemetry::{Client, client::Deadline};
+use crate::telemetry::{Client, ask::uri_outcome, client::Deadline};
 
 /// A commit of several hundred validators.
 const CAP: usize = 1024 * 1024;
@@ -24,11 +24,6 @@ pub struct Commit {
     pub voted: Vec<String>,
     /// How many did not.
     pub absent: usize,
-}
-
-#[derive(Deserialize)]
-struct Answer {
-    result: Outer,
 }
 
 #[derive(Deserialize)]
@@ -62,8 +57,7 @@ struct Vote {
 pub async fn commit(client: &Client, ip: IpAddr, port: u16, height: u64) -> Option<Commit> {
     let url = format!("http://{}/commit?height={height}", SocketAddr::new(ip, port));
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
-    let SignedHeader { header, commit } =
-        serde_json::from_slice::<Answer>(&answer.body).ok()?.result.signed_header;
+    let SignedHeader { header, commit } = uri_outcome::<Outer>(&answer.body).ok()?.signed_header;
     let (absent, voted): (Vec<_>, Vec<_>) =
         commit.signatures.into_iter().partition(|vote| vote.block_id_flag == ABSENT);
     let voted = voted.into_iter().map(|vote| vote.validator_address.to_uppercase()).collect();

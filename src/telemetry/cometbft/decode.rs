@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::{
     core::signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt},
     telemetry::{
-        ask::{AskError, outcome},
+        ask::{AskError, outcome, uri_outcome},
         number::{self, Decimal},
         source::Expected,
     },
@@ -54,10 +54,10 @@ pub fn status(body: &[u8], chain_id: &str, wall_now: Wall) -> Result<Status, Unk
 
 pub(super) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
     // The chain is checked first: the other fields of a node of another chain do not matter, even if they are invalid.
-    let NodeInfo { network, version } = outcome::<Identity>(body)?.node_info;
+    let NodeInfo { network, version } = uri_outcome::<Identity>(body)?.node_info;
     let chain = excerpt(network.as_bytes());
     expected.check(&[&chain])?;
-    let StatusResult { sync_info, validator_info } = outcome(body)?;
+    let StatusResult { sync_info, validator_info } = uri_outcome(body)?;
     let skew = number::time(&sync_info.latest_block_time).map_err(|trouble| trouble.unknown()).and_then(|time| {
         let now = wall_now.0.checked_mul(1000);
         now.and_then(|now| now.checked_sub(time)).ok_or_else(|| Unknown::Invalid("time out of range".into()))
@@ -77,17 +77,17 @@ pub(super) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> R
 
 /// Decodes the number of peers from `/net_info`.
 pub fn peers(body: &[u8]) -> Result<u64, Unknown> {
-    outcome::<NetInfo>(body).map(|info| info.n_peers.0).map_err(|trouble| trouble.unknown())
+    uri_outcome::<NetInfo>(body).map(|info| info.n_peers.0).map_err(|trouble| trouble.unknown())
 }
 
 /// Decodes the number of pending transactions from `/num_unconfirmed_txs`.
 pub fn mempool(body: &[u8]) -> Result<u64, Unknown> {
-    outcome::<Unconfirmed>(body).map(|pool| pool.total.0).map_err(|trouble| trouble.unknown())
+    uri_outcome::<Unconfirmed>(body).map(|pool| pool.total.0).map_err(|trouble| trouble.unknown())
 }
 
 /// Decodes `/consensus_state`: the original height/round/step, and the round.
 pub fn round(body: &[u8]) -> Result<(String, u64), Unknown> {
-    let at = outcome::<ConsensusState>(body).map_err(|trouble| trouble.unknown())?.round_state.at;
+    let at = uri_outcome::<ConsensusState>(body).map_err(|trouble| trouble.unknown())?.round_state.at;
     let round = at.split('/').nth(1).and_then(number::decimal);
     match round.filter(|_| at.len() <= 64) {
         Some(round) => Ok((at, round)),
@@ -97,7 +97,7 @@ pub fn round(body: &[u8]) -> Result<(String, u64), Unknown> {
 
 /// Decodes the application's state from `/abci_info`; `None` before the first block.
 pub fn state(body: &[u8]) -> Result<Option<AppState>, Unknown> {
-    let AbciInfo { response } = outcome(body).map_err(|trouble| trouble.unknown())?;
+    let AbciInfo { response } = uri_outcome(body).map_err(|trouble| trouble.unknown())?;
     let height = match response.last_block_height.as_deref() {
         None | Some("" | "0") => return Ok(None),
         Some(text) => number::decimal(text).ok_or_else(|| Unknown::Invalid("invalid last_block_height".into()))?,
@@ -108,7 +108,7 @@ pub fn state(body: &[u8]) -> Result<Option<AppState>, Unknown> {
 
 /// Decodes blocks from `/blockchain`.
 pub fn metas(body: &[u8]) -> Result<Metas, Unknown> {
-    let Blockchain { block_metas } = outcome(body).map_err(|trouble| trouble.unknown())?;
+    let Blockchain { block_metas } = uri_outcome(body).map_err(|trouble| trouble.unknown())?;
     let time = |meta: &Meta| number::time(&meta.header.time).map_err(|trouble| trouble.unknown());
     let blocks = block_metas
         .iter()

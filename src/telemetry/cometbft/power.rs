@@ -4,7 +4,7 @@ use std::{net::IpAddr, time::Duration};
 
 use serde::Deserialize;
 
-use crate::telemetry::{Client, client::Deadline, number::Decimal};
+use crate::telemetry::{Client, ask::uri_outcome, client::Deadline, number::Decimal};
 
 /// Validators per page: the most that a node returns (`maxPerPage` of `rpc/core/env.go`).
 const PAGE: usize = 100;
@@ -20,11 +20,6 @@ pub struct Power {
     /// Zero if the key is not in the set.
     pub own: u128,
     pub total: u128,
-}
-
-#[derive(Deserialize)]
-struct Answer {
-    result: Page,
 }
 
 #[derive(Deserialize)]
@@ -46,7 +41,7 @@ pub async fn power(client: &Client, ip: IpAddr, port: u16, address: &str) -> Opt
     for page in 1..=PAGES {
         let url = format!("http://{}/validators?per_page={PAGE}&page={page}", std::net::SocketAddr::new(ip, port));
         let answer = client.get(&url, deadline, CAP).await.ok()?;
-        let Page { validators, total } = serde_json::from_slice::<Answer>(&answer.body).ok()?.result;
+        let Page { validators, total } = uri_outcome::<Page>(&answer.body).ok()?;
         if validators.is_empty() {
             return None;
         }

@@ -28,6 +28,7 @@ const STRANGER_EVERY: u64 = 300_000;
 pub struct Rest {
     endpoints: Vec<Endpoint>,
     chain: Expected,
+    verified_at: Option<Mono>,
     /// The chain's parameters, and when they were read.
     params: Option<(Params, Mono)>,
     plan: Option<(Option<Upgrade>, Mono)>,
@@ -107,7 +108,7 @@ impl Rest {
     /// The first endpoint that answers is used.
     pub fn new(endpoints: Vec<Endpoint>, chain: Expected) -> Self {
         let staking = Staking::default();
-        Self { endpoints, chain, params: None, plan: None, stranger_until: Mono(0), staking }
+        Self { endpoints, chain, verified_at: None, params: None, plan: None, stranger_until: Mono(0), staking }
     }
 
     /// Reads the slashing state of a key and the planned upgrade.
@@ -145,8 +146,17 @@ impl Rest {
         wall: i64,
         report: &mut Report<'_>,
     ) -> Result<(), AskError> {
+        if self.verified_at.is_none_or(|at| now.since(at) >= PARAMS_EVERY) {
+            self.chain.check(&[&excerpt(chain(session).await?.as_bytes())])?;
+            self.verified_at = Some(now);
+        }
+        // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
+        if let Err(trouble) = self.upgrade(session, now).await
+            && trouble.is_silence()
+        {
+            return Err(trouble);
+        }
         let params = self.params(session, now).await?;
-        self.upgrade(session, now).await?;
         let signs = key.signs == Some(true);
         if !signs && now < self.stranger_until {
             return Err(AskError::unsupported());
@@ -189,13 +199,11 @@ impl Rest {
         {
             return Ok(params.clone());
         }
-        self.chain.check(&[&excerpt(chain(session).await?.as_bytes())])?;
-        let Prefix { bech32_prefix } = session.get("/cosmos/auth/v1beta1/bech32").await?;
         let SlashingParams { params } = session.get("/cosmos/slashing/v1beta1/params").await?;
         let window = params.signed_blocks_window.0;
         let least = fraction(&params.min_signed_per_window)
             .ok_or_else(|| AskError::invalid("min_signed_per_window is not a ratio"))?;
-        let params = Params { prefix: excerpt(bech32_prefix.as_bytes()), allowed: allowed(window, least) };
+        let params = Params { prefix: consensus_prefix(session).await?, allowed: allowed(window, least) };
         self.params = Some((params.clone(), now));
         Ok(params)
     }
@@ -218,7 +226,21 @@ pub(in crate::telemetry) async fn chain(session: &Session<'_>) -> Result<String,
     Ok(info.default_node_info.network)
 }
 
-/// The address of a consensus key in the chain's format: `PREFIXvalcons1…`.
+/// The prefix of consensus addresses, such as `cosmosvalcons`, from those of other validators. The query of `x/auth` is only
+/// the fallback: it exists since SDK 0.46, and many chains leave its answer at `cosmos` (cosmos-sdk issue 14584).
+async fn consensus_prefix(session: &Session<'_>) -> Result<String, AskError> {
+    let listed =
+        session.get::<serde_json::Value>("/cosmos/slashing/v1beta1/signing_infos?pagination.limit=20").await;
+    let listed = listed.unwrap_or_default();
+    let decoded = |info: &serde_json::Value| bech32::decode(info["address"].as_str()?).ok();
+    if let Some((prefix, _)) = listed["info"].as_array().and_then(|infos| infos.iter().find_map(decoded)) {
+        return Ok(prefix.to_string());
+    }
+    let Prefix { bech32_prefix } = session.get("/cosmos/auth/v1beta1/bech32").await?;
+    Ok(format!("{}valcons", excerpt(bech32_prefix.as_bytes())))
+}
+
+/// The address of a consensus key in the chain's format.
 fn consensus_address(prefix: &str, hexadecimal: &str) -> Result<String, AskError> {
     let bytes: Option<Vec<u8>> = (0..hexadecimal.len())
         .step_by(2)
@@ -226,7 +248,7 @@ fn consensus_address(prefix: &str, hexadecimal: &str) -> Result<String, AskError
         .collect();
     let bytes = bytes.filter(|bytes| bytes.len() == 20);
     let bytes = bytes.ok_or_else(|| AskError::invalid("the address of the node's key is not 20 bytes long"))?;
-    let readable = Hrp::parse(&format!("{prefix}valcons"));
+    let readable = Hrp::parse(prefix);
     let readable = readable.map_err(|error| AskError::invalid(&format!("invalid address prefix: {error}")))?;
     bech32::encode::<Bech32>(readable, &bytes).map_err(|error| AskError::invalid(&error.to_string()))
 }
@@ -259,7 +281,7 @@ mod tests {
     #[test]
     fn consensus_address_matches_the_format_of_the_chain() {
         // The validator of the recorded /status, as the Cosmos Hub writes it.
-        let address = consensus_address("cosmos", "5D6A51A8E9899C44079C6AF90618BA0369070E6E").unwrap();
+        let address = consensus_address("cosmosvalcons", "5D6A51A8E9899C44079C6AF90618BA0369070E6E").unwrap();
         assert!(address.starts_with("cosmosvalcons1") && address.len() == 52, "{address}");
         let (prefix, bytes) = bech32::decode(&address).unwrap();
         assert_eq!((prefix.as_str(), bytes[0], bytes[19]), ("cosmosvalcons", 0x5d, 0x6e));

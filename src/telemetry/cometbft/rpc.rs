@@ -28,6 +28,8 @@ use crate::{
 
 /// Block interval and throughput are measured over this many blocks.
 const MEASURED: u64 = 20;
+/// Consensus also blocks while the application executes a heavy block, so this many polls after an answer show nothing.
+const BUSY_POLLS: u8 = 2;
 
 #[derive(Clone, Debug)]
 pub struct CometBft {
@@ -41,12 +43,24 @@ pub struct CometBft {
     pace: Option<(u64, Value, Value)>,
     heights: Heights,
     key: Option<Key>,
+    /// What is left of [`BUSY_POLLS`].
+    busy_polls: u8,
 }
 
 impl CometBft {
     pub const fn new(endpoint: Endpoint, chain: Expected, rest: Option<Rest>) -> Self {
         let (round, pace, key) = (None, None, None);
-        Self { endpoint, chain, rest, support: Support::new(), round, pace, heights: Heights::new(), key }
+        Self {
+            endpoint,
+            chain,
+            rest,
+            support: Support::new(),
+            round,
+            pace,
+            heights: Heights::new(),
+            key,
+            busy_polls: 0,
+        }
     }
 
     /// Requests a path and decodes its answer.
@@ -111,7 +125,14 @@ impl CometBft {
         // signer that does not answer.
         if signs {
             let answers = match &reported {
-                Ok(_) => Ok(flag(true)),
+                Ok(_) => {
+                    self.busy_polls = BUSY_POLLS;
+                    Ok(flag(true))
+                }
+                Err(trouble) if self.busy_polls > 0 => {
+                    self.busy_polls -= 1;
+                    Err(trouble.unknown())
+                }
                 Err(trouble) if trouble.is_silence() && in_time => Ok(flag(false)),
                 Err(trouble) => Err(trouble.unknown()),
             };
@@ -202,7 +223,12 @@ async fn status(
 }
 
 async fn fetch(session: &Session<'_>, path: &str) -> Result<Vec<u8>, AskError> {
-    let answer = session.fetch(path).await?;
+    // These two grow to megabytes with many peers or rounds, and have the wanted number before their list.
+    let answer = match path {
+        "/net_info" => session.fetch_before(path, "peers").await,
+        "/consensus_state" => session.fetch_before(path, "height_vote_set").await,
+        _ => session.fetch(path).await,
+    }?;
     match answer.status {
         200 => Ok(answer.body),
         404 => Err(AskError::unsupported()),

@@ -9,18 +9,13 @@ use std::{
 use serde::Deserialize;
 
 use super::decode::base64;
-use crate::telemetry::{Client, client::Deadline, number::decimal};
+use crate::telemetry::{Client, ask::uri_outcome, client::Deadline, number::decimal};
 
 const PATH: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
 const CAP: usize = 16 * 1024;
 const WITHIN: Duration = Duration::from_secs(3);
 /// The chain writes ratios with 18 decimal places; a millionth has 6.
 const MICRO: u64 = 10_u64.pow(18 - 6);
-
-#[derive(Deserialize)]
-struct Answer {
-    result: Outer,
-}
 
 #[derive(Deserialize)]
 struct Outer {
@@ -39,7 +34,7 @@ struct Response {
 pub async fn allowed_misses(client: &Client, ip: IpAddr, port: u16) -> Option<u64> {
     let url = format!("http://{}{PATH}", SocketAddr::new(ip, port));
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
-    let Response { code, value } = serde_json::from_slice::<Answer>(&answer.body).ok()?.result.response;
+    let Response { code, value } = uri_outcome::<Outer>(&answer.body).ok()?.response;
     if code != 0 {
         return None;
     }

@@ -5,21 +5,16 @@ use std::{
     time::Duration,
 };
 
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 
-use crate::telemetry::{Client, client::Deadline};
+use crate::telemetry::{Client, ask::uri_outcome, client::Deadline};
 
 const CAP: usize = 64 * 1024;
 const WITHIN: Duration = Duration::from_secs(2);
-
-#[derive(Deserialize)]
-struct Answer<T> {
-    result: T,
-}
 
 /// `None` if the node does not answer, or the answer lacks that part.
 pub(super) async fn status<T: DeserializeOwned>(client: &Client, ip: IpAddr, port: u16) -> Option<T> {
     let url = format!("http://{}/status", SocketAddr::new(ip, port));
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
-    Some(serde_json::from_slice::<Answer<T>>(&answer.body).ok()?.result)
+    uri_outcome(&answer.body).ok()
 }

@@ -24,7 +24,7 @@ impl Page {
             };
             self.line(&format!("restart the pod {method}"), escalation.is_some());
             let own = |is: fn(&crate::api::policy::Restart) -> bool| written.is_some_and(is);
-            let within = format!("  fails unless the target is healthy within {}", duration(step.within));
+            let within = format!("  fails unless the target is healthy again within {}", duration(step.within));
             self.line(&within, own(|restart| restart.within.is_some()));
             let attempts = format!("  at most {} in one incident", times(step.attempts));
             self.from(
@@ -131,7 +131,7 @@ impl Page {
             true,
         );
         self.from(
-            &format!("  fails unless the target is healthy within {}", duration(step.within)),
+            &format!("  fails unless the target is healthy again within {}", duration(step.within)),
             own(|job| job.within.is_some()),
             "restoring a snapshot of a large chain takes about an hour",
         );

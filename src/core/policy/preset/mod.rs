@@ -5,8 +5,8 @@ mod nodes;
 mod others;
 mod pieces;
 
-use super::{Escalation, Limits, Rule, Source};
-use crate::api::{Family, policy::Role};
+use super::{Escalation, Limits, NetworkPlan, Rule, Source};
+use crate::api::{Family, NetworkSpec, policy::Role};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preset {
@@ -19,9 +19,36 @@ pub struct Preset {
     pub least_grace: u64,
 }
 
-pub fn preset(family: Family, role: Role) -> Preset {
+/// What presets depend on of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ChainKind {
+    pub family: Family,
+    /// In milliseconds; `None` if the network is not known.
+    pub block_time: Option<u64>,
+}
+
+impl From<Family> for ChainKind {
+    fn from(family: Family) -> Self {
+        Self { family, block_time: None }
+    }
+}
+
+impl From<&NetworkPlan> for ChainKind {
+    fn from(network: &NetworkPlan) -> Self {
+        Self { family: network.family, block_time: Some(network.block_time) }
+    }
+}
+
+impl From<&NetworkSpec> for ChainKind {
+    fn from(network: &NetworkSpec) -> Self {
+        Self { family: network.family, block_time: Some(network.block_time.as_millis()) }
+    }
+}
+
+pub fn preset(chain: impl Into<ChainKind>, role: Role) -> Preset {
+    let ChainKind { family, block_time } = chain.into();
     match role {
-        Role::FullNode | Role::Sentry | Role::Validator => nodes::preset(family, role),
+        Role::FullNode | Role::Sentry | Role::Validator => nodes::preset(family, block_time, role),
         Role::Signer => others::signer(family),
         Role::Relayer => others::relayer(family),
         Role::Oracle => others::oracle(family),
@@ -46,6 +73,21 @@ mod tests {
 
     fn all() -> impl Iterator<Item = (Family, Role, Preset)> {
         FAMILIES.into_iter().flat_map(|family| ROLES.map(|role| (family, role, preset(family, role))))
+    }
+
+    #[test]
+    fn thresholds_in_blocks_grow_on_fast_chains() {
+        let thresholds = |block_time| {
+            let rules = preset(ChainKind { family: Family::EthereumExecution, block_time }, Role::FullNode).rules;
+            ["preset/behind", "preset/unfinal"]
+                .map(|name| rules.iter().find(|(rule, _)| rule.name == name).unwrap().0.condition)
+        };
+        let above = |blocks: [i64; 2]| blocks.map(|blocks| super::super::Condition::Above(blocks * pieces::ONE));
+        assert_eq!(thresholds(Some(250)), above([120, 14_400]));
+        assert_eq!(thresholds(Some(2_000)), above([16, 1_800]));
+        for usual in [None, Some(6_000), Some(12_000)] {
+            assert_eq!(thresholds(usual), above([16, 128]));
+        }
     }
 
     #[test]

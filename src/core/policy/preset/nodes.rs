@@ -2,7 +2,7 @@
 
 use super::{
     Preset,
-    pieces::{MINUTE, ONE, REROUTE, Restarts, rule, source},
+    pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
 };
 use crate::{
     api::{
@@ -29,15 +29,46 @@ struct Numbers {
     least_grace: u64,
 }
 
+impl Numbers {
+    /// On a fast chain, healthy nodes differ by more blocks than the family's numbers allow, because they are polled at
+    /// different moments.
+    fn widen(&mut self, family: Family, block_time: u64) {
+        let blocks = |time: u64| (time / block_time.max(1)).cast_signed();
+        for (number, time, origin) in [
+            (&mut self.lagging, 10 * SECOND, "the blocks of two polling intervals, by the network's blockTime"),
+            (&mut self.behind, 30 * SECOND, "30 s of blocks, by the network's blockTime"),
+        ] {
+            if blocks(time) > number.0 {
+                *number = (blocks(time), origin);
+            }
+        }
+        // 6 s is the default of `blockTime`, which networks of Ethereum itself may have.
+        if family == Family::EthereumExecution && block_time < 6 * SECOND {
+            self.finality = Some((
+                blocks(HOUR),
+                10 * MINUTE,
+                "an hour of blocks: a rollup is final when its batch on Ethereum is",
+            ));
+        }
+    }
+}
+
 const SILENT: &str = "tenderduty and PANIC call a node down after 3 min";
 const STALLED: &str = "PANIC warns after 180 s without a new height; only while the network's head rises";
 const FORKED: &str = "one sample at a final height is proof; a restart does not repair it";
 const FATAL: &str = "exit codes and messages of the clients themselves; a restart repeats them";
 
-pub(super) fn preset(family: Family, role: Role) -> Preset {
-    let numbers = numbers(family);
+pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Preset {
+    let mut numbers = numbers(family);
+    if let Some(block_time) = block_time {
+        numbers.widen(family, block_time);
+    }
     let signs = role == Role::Validator;
-    let boldness = if signs { Restarts::SIGNS } else { Restarts::PLAIN };
+    let mut boldness = if signs { Restarts::SIGNS } else { Restarts::PLAIN };
+    if family == Family::Solana {
+        // Agave opens its RPC port only when its snapshot is loaded, often after more than 15 minutes (solana issue 23138).
+        (boldness.warm_up, boldness.within) = (30 * MINUTE, 45 * MINUTE);
+    }
     let mut rules = vec![
         (rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE), SILENT),
         (rule("stalled", Signal::Head, Condition::Stalled, 3 * MINUTE), STALLED),
@@ -73,6 +104,20 @@ pub(super) fn preset(family: Family, role: Role) -> Preset {
     if let Some((lag, hold, origin)) = numbers.finality {
         let unfinal = rule("unfinal", Signal::FinalityLag, Condition::Above(lag * ONE), hold);
         rules.push((unfinal.warning(), origin));
+    }
+    if matches!(family, Family::EthereumExecution | Family::EthereumConsensus) {
+        let outdated = rule("outdated", Signal::Outdated, Condition::Above(0), 10 * MINUTE);
+        rules.push((
+            outdated.warning(),
+            "the client will leave the chain at a fork that it does not know: upgrade it",
+        ));
+    }
+    if family == Family::EthereumExecution {
+        let unwell = rule("unwell", Signal::ClientReady, Condition::Below(ONE), 5 * MINUTE);
+        rules.push((
+            unwell.warning(),
+            "the readiness check of Besu, Nethermind or Erigon; it also fails during a sync",
+        ));
     }
     if signs {
         rules.extend(identity(family));

@@ -22,7 +22,7 @@ pub(super) const ONE: i64 = 1_000_000;
 
 /// A source at a port, polled every 5 s with a timeout of 2 s.
 pub(super) fn source(name: &str, kind: SourceKind) -> Source {
-    Source { name: name.into(), kind, every: 5 * SECOND, timeout: 2 * SECOND }
+    Source::new(name, kind, 5 * SECOND, 2 * SECOND)
 }
 
 pub(super) fn scrape(port: u16, path: &str, reads: Exporter) -> Source {
@@ -76,6 +76,7 @@ pub(super) struct Restarts {
     pub hourly: u32,
     pub daily: u32,
     pub warm_up: u64,
+    pub within: u64,
 }
 
 impl Restarts {
@@ -87,6 +88,7 @@ impl Restarts {
         hourly: 3,
         daily: 6,
         warm_up: 5 * MINUTE,
+        within: 10 * MINUTE,
     };
     /// For pods that sign. They are deleted instead of evicted: their disruption budget is often zero, and would block an
     /// eviction.
@@ -97,12 +99,13 @@ impl Restarts {
         hourly: 1,
         daily: 3,
         warm_up: 5 * MINUTE,
+        within: 10 * MINUTE,
     };
 
     pub fn escalation(self) -> Escalation {
         let restart = RestartStep {
             method: self.method,
-            within: 10 * MINUTE,
+            within: self.within,
             attempts: self.attempts,
             cooldown: self.cooldown,
             backoff_factor: 2,

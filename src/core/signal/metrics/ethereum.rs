@@ -1,5 +1,5 @@
 //! Ethereum clients. Execution: geth (`core/blockchain.go`, `p2p/metrics.go`), reth (`reth_*`), Besu and Nethermind
-//! (`ethereum_*`, `nethermind_*`), Erigon (geth's names). Consensus: Lighthouse, Prysm, Teku, Nimbus and Lodestar, as
+//! (`ethereum_*`, `nethermind_*`), Erigon (`stages/metrics.go`, `txpool`). Consensus: Lighthouse, Prysm, Teku, Nimbus and Lodestar, as
 //! of 2024.
 
 use super::{Combine, How, Metric, Signal, custom};
@@ -9,8 +9,9 @@ pub(super) const EXECUTION: &[Metric] = &[
     Metric::new(Signal::Head, "chain_head_block").by(Combine::Max),
     Metric::new(Signal::Head, "reth_blockchain_tree_canonical_chain_height").by(Combine::Max),
     Metric::new(Signal::Head, "ethereum_blockchain_height").by(Combine::Max),
-    Metric::new(Signal::Head, "nethermind_blockchain_height").by(Combine::Max),
     Metric::new(Signal::Head, "nethermind_blocks").by(Combine::Max),
+    // Erigon: a block is complete when it has passed the last stage.
+    Metric::new(Signal::Head, "sync").with(&[("stage", "finish")]).by(Combine::Max),
     Metric::new(Signal::Finalized, "chain_head_finalized").by(Combine::Max),
     Metric::new(Signal::Finalized, "reth_blockchain_tree_finalized_block_height").by(Combine::Max),
     Metric::new(Signal::Finalized, "ethereum_blockchain_finalized_block").by(Combine::Max),
@@ -18,10 +19,10 @@ pub(super) const EXECUTION: &[Metric] = &[
     Metric::new(Signal::Peers, "reth_network_connected_peers"),
     Metric::new(Signal::Peers, "ethereum_peer_count"),
     Metric::new(Signal::Peers, "nethermind_sync_peers"),
-    Metric::new(Signal::Syncing, "besu_synchronizer_in_sync").by(Combine::Min).how(How::Is(0)),
+    Metric::new(Signal::Syncing, "besu_synchronizer_in_sync").by(Combine::Max).how(How::Is(0)),
     Metric::new(Signal::Mempool, "txpool_pending"),
-    Metric::new(Signal::Mempool, "reth_transaction_pool_transactions"),
-    Metric::new(Signal::Mempool, "nethermind_pending_transactions_count"),
+    Metric::new(Signal::Mempool, "reth_transaction_pool_pending_pool_transactions"),
+    Metric::new(Signal::Mempool, "nethermind_transaction_count"),
     // geth 1.16: in snap sync the head stays at genesis. First come headers and receipts, then the peers' answers to
     // requests for accounts, storage, code and trie nodes (`eth/protocols/snap/protocol.go`).
     Metric::progress("chain_head_header"),
@@ -49,23 +50,26 @@ pub(super) const CONSENSUS: &[Metric] = &[
     Metric::new(Signal::Peers, "beacon_peer_count"),
     Metric::new(Signal::Peers, "libp2p_peers"),
     Metric::new(Signal::Peers, "nbc_peers"),
-    Metric::new(Signal::Syncing, "sync_eth2_synced").by(Combine::Min).how(How::Is(0)),
+    Metric::new(Signal::Syncing, "sync_eth2_synced").by(Combine::Max).how(How::Is(0)),
     Metric::new(Signal::Syncing, "beacon_node_syncing_active").by(Combine::Max).how(How::IsNot(0)),
     // Lodestar: 0 stalled, 1 syncing finalized, 2 syncing head, 3 synced.
-    Metric::new(Signal::Syncing, "lodestar_sync_status").by(Combine::Min).how(How::IsNot(3)),
+    Metric::new(Signal::Syncing, "lodestar_sync_status").by(Combine::Max).how(How::IsNot(3)),
+    // The validator monitors of Lighthouse and Lodestar. Their `head_attester_miss` also counts votes that were only late.
+    Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_attester_miss"),
+    Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_source_attester_miss_total"),
 ];
 
 /// Validator clients, and Web3Signer's own metrics.
 pub(super) const VALIDATOR: &[Metric] = &[
     Metric::new(Signal::MissedBlocks, "validator_failed_attestations"),
-    Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_head_attester_miss"),
-    Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_head_attester_miss_total"),
     // Prysm: each validator attests once per epoch, at a newly drawn slot, so this slot is not a head.
     Metric::new(Signal::LastSignedAge, "validator_last_attested_slot").by(Combine::Min).how(How::Unchanged),
-    // Prysm: 3 active, 5 slashing.
-    Metric::new(Signal::Tombstoned, "validator_statuses").by(Combine::Max).how(How::Is(5)),
-    // Lighthouse and Lodestar: beacon nodes that the client can use.
+    // Prysm: 3 active, 5 slashing. A slashed key ends as 6, like one that exited by choice.
+    Metric::new(Signal::Tombstoned, "validator_statuses").by(Combine::Max).how(How::Was(5)),
+    // Lighthouse: beacon nodes that the client can use.
     Metric::new(Signal::Peers, "vc_beacon_nodes_available_count"),
+    // Lodestar reports only whether it can use any: 0 ready, 1 syncing, 2 error.
+    Metric::new(Signal::Peers, "vc_beacon_health").how(How::Is(0)),
     // An increase means that two signers use one key, and that slashing protection prevented a double signature.
     Metric::new(custom("custom/prevented_signings"), "eth2_slashingprotection_prevented_signings_total"),
     Metric::new(custom("custom/prevented_signings"), "vc_slashing_protection_attestation_errors_total"),

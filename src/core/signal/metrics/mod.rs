@@ -4,6 +4,7 @@
 //! differ in names, not in meaning. Only progress numbers are summed.
 
 mod cometbft;
+mod denomination;
 mod ethereum;
 mod machine;
 mod oracles;
@@ -14,6 +15,8 @@ mod substrate;
 use crate::api::policy::{Combine, Exporter};
 
 use super::Signal;
+
+pub use denomination::decimals;
 
 /// The number of failing checks of a Chainlink node.
 pub const FAILING_CHECKS: Signal = custom("custom/failing_checks");
@@ -36,6 +39,8 @@ pub struct Metric {
     pub name: &'static str,
     /// Labels that a series must have.
     pub labels: &'static [(&'static str, &'static str)],
+    /// A label that a series must not have.
+    pub without: Option<(&'static str, &'static str)>,
     /// How to combine several series.
     pub combine: Combine,
     /// How its value is converted to that of the signal.
@@ -59,14 +64,22 @@ pub struct Own {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum How {
     AsIs,
-    /// 1 if it is this number, else 0.
+    /// Divided by ten to this power.
+    Decimals(u32),
+    /// An amount in the unit that the label `denom` names. Series of an unknown unit are left out.
+    Denominated,
+    /// 1 if it is this number, else 0. Per series.
     Is(u32),
-    /// 0 if it is this number, else 1.
+    /// 1 from when it is this number for as long as the series exists.
+    Was(u32),
+    /// 0 if it is this number, else 1. Per series.
     IsNot(u32),
     /// A Unix time in seconds: the time since then.
     SinceUnix,
-    /// A Unix time in seconds: the time until then.
-    UntilUnix,
+    /// The same per series, where 0 means that nothing is pending.
+    PendingSince,
+    /// The time for which a value other than 0 has not changed, by Mainstay's clock. Per series.
+    Pending,
     /// The time since the value last changed, by Mainstay's clock: for event counters that have stopped. Per series.
     Unchanged,
     /// The time since the value was last 0, by Mainstay's clock. Per series.
@@ -79,7 +92,7 @@ pub enum How {
 
 impl Metric {
     const fn new(signal: Signal, name: &'static str) -> Self {
-        Self { signal, name, labels: &[], combine: Combine::Sum, how: How::AsIs, own: None }
+        Self { signal, name, labels: &[], without: None, combine: Combine::Sum, how: How::AsIs, own: None }
     }
 
     const fn progress(name: &'static str) -> Self {
@@ -88,6 +101,10 @@ impl Metric {
 
     const fn with(self, labels: &'static [(&'static str, &'static str)]) -> Self {
         Self { labels, ..self }
+    }
+
+    const fn without(self, label: &'static str, value: &'static str) -> Self {
+        Self { without: Some((label, value)), ..self }
     }
 
     const fn by(self, combine: Combine) -> Self {

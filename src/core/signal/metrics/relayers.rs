@@ -3,19 +3,22 @@
 //! Hermes' `wallet_balance` has no timestamp and may freeze while relaying continues (informalsystems/hermes issue 4418):
 //! use a `wallet` source to read the balance from the chain.
 
-use super::{Combine, How, Metric, Signal};
+use super::{Combine, FAILING_CHECKS, How, Metric, Signal};
 
 const PACKET: &[(&str, &str)] = &[("type", "packet")];
 
 pub(super) const HERMES: &[Metric] = &[
     Metric::new(Signal::RelayWorkers, "workers").with(PACKET),
     Metric::new(Signal::RelayBacklog, "backlog_size"),
+    // The backlog of a busy channel is never empty, but its oldest packet changes.
+    Metric::new(Signal::RelayBacklogAge, "backlog_oldest_sequence").by(Combine::Max).how(How::Pending),
+    Metric::new(Signal::RelayBacklogAge, "backlog_oldest_timestamp").by(Combine::Max).how(How::PendingSince),
     Metric::new(Signal::RelayBacklogAge, "backlog_size").by(Combine::Max).how(How::NotZero),
     // One counter per chain, each for its own websocket. New blocks count too, so the counter of a connected chain always
     // rises.
     Metric::new(Signal::RelayEventsAge, "ws_events_total").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::RelayEventsAge, "ws_events").by(Combine::Max).how(How::Unchanged),
-    Metric::new(Signal::WalletBalance, "wallet_balance").by(Combine::Min),
+    Metric::new(Signal::WalletBalance, "wallet_balance").by(Combine::Min).how(How::Denominated),
 ];
 
 pub(super) const RLY: &[Metric] = &[
@@ -24,15 +27,20 @@ pub(super) const RLY: &[Metric] = &[
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "cosmos_relayer_chain_latest_height").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::ClientExpiry, "cosmos_relayer_client_expiration_seconds").by(Combine::Min),
-    Metric::new(Signal::WalletBalance, "cosmos_relayer_wallet_balance").by(Combine::Min),
+    Metric::new(Signal::WalletBalance, "cosmos_relayer_wallet_balance").by(Combine::Min).how(How::Denominated),
 ];
 
 pub(super) const HYPERLANE: &[Metric] = &[
-    Metric::new(Signal::RelayBacklog, "hyperlane_submitter_queue_length"),
-    Metric::new(Signal::RelayBacklogAge, "hyperlane_submitter_queue_length").by(Combine::Max).how(How::NotZero),
+    // Messages in `confirm_queue` are delivered, and wait for finality.
+    Metric::new(Signal::RelayBacklog, "hyperlane_submitter_queue_length").without("queue_name", "confirm_queue"),
+    Metric::new(Signal::RelayBacklogAge, "hyperlane_submitter_queue_length")
+        .without("queue_name", "confirm_queue")
+        .by(Combine::Max)
+        .how(How::NotZero),
     // The oldest of the loops that read the chains counts.
     Metric::new(Signal::RelayEventsAge, "hyperlane_contract_sync_liveness").by(Combine::Min).how(How::SinceUnix),
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "hyperlane_block_height").by(Combine::Max).how(How::Unchanged),
+    Metric::new(FAILING_CHECKS, "hyperlane_critical_error"),
     Metric::new(Signal::WalletBalance, "hyperlane_wallet_balance").by(Combine::Min),
 ];

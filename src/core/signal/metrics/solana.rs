@@ -7,12 +7,17 @@ use super::{Combine, How, Metric, Own, Signal};
 const OWN: Own = Own { label: "nodekey", identity: "solana_node_identity", identity_label: "identity" };
 
 pub(super) const METRICS: &[Metric] = &[
+    // At commitment `finalized` (`slots.go`): about 32 slots below the head that an RPC source or a reference reports.
     Metric::new(Signal::Head, "solana_node_slot_height").by(Combine::Max),
-    Metric::new(Signal::Finalized, "solana_validator_root_slot").by(Combine::Max),
-    Metric::new(Signal::Syncing, "solana_node_is_healthy").by(Combine::Min).how(How::Is(0)),
+    Metric::new(Signal::Finalized, "solana_validator_root_slot").own(OWN).by(Combine::Max),
+    Metric::new(Signal::Finalized, "solana_node_slot_height").by(Combine::Max),
+    Metric::new(Signal::Syncing, "solana_node_is_healthy").by(Combine::Max).how(How::Is(0)),
     Metric::new(Signal::Jailed, "solana_validator_delinquent").own(OWN).by(Combine::Max).how(How::IsNot(0)),
     Metric::new(Signal::MissedBlocks, "solana_validator_leader_slots_total")
         .with(&[("status", "skipped")])
         .own(OWN),
-    Metric::new(Signal::WalletBalance, "solana_account_balance").by(Combine::Min),
+    // The identity pays for votes. Vote accounts are on the page too, and hold little more than their rent.
+    Metric::new(Signal::WalletBalance, "solana_account_balance")
+        .own(Own { label: "address", ..OWN })
+        .by(Combine::Min),
 ];

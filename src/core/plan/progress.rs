@@ -1,0 +1,52 @@
+//! The guard `Progress`.
+
+use super::{Blocked, Facts, Pace, SyncFacts};
+
+/// A heavy block may take this many times `progress.within`: the migration of an upgrade took large nodes an hour (Kava
+/// issue 1593), and starts over after a restart.
+const HEAVY_BLOCK: u64 = 4;
+
+/// A restart would discard the progress of a sync. A node that reports that it is catching up has `progress.within` to make
+/// progress; any other must have made some since the breach began. During a first sync, which takes days, some clients
+/// report no progress at all: then only an operator can decide.
+pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
+    let target = facts.target;
+    let within = facts.policy.limits.progress_within;
+    match target.pace {
+        Some(Pace::FallsBehind(since))
+            if !target.syncing && facts.now.mono.since(since.max(facts.breach_since())) >= within =>
+        {
+            return None;
+        }
+        Some(Pace::HeavyBlock) => {
+            let end = target.head_risen_at.plus(within.saturating_mul(HEAVY_BLOCK));
+            if facts.now.mono < end {
+                let why = "the node is at a block that took the whole network long, and may still execute it";
+                return Blocked::until(end, why);
+            }
+        }
+        _ => {}
+    }
+    let moved_at = match target.sync {
+        SyncFacts::Head => target.head_risen_at,
+        SyncFacts::MovedAt(moved_at) => moved_at.max(target.head_risen_at),
+        SyncFacts::Nothing => {
+            return Blocked::because(
+                "the node reports no progress of its first sync: delete the pod yourself if its log shows that it is stuck",
+            );
+        }
+    };
+    let since = if target.syncing {
+        moved_at.max(target.first_seen)
+    } else if moved_at > facts.breach_since() {
+        moved_at
+    } else {
+        return None;
+    };
+    let end = since.plus(within);
+    if facts.now.mono >= end {
+        return None;
+    }
+    let what = if target.syncing { "the node is catching up" } else { "the node makes progress" };
+    Blocked::until(end, format!("{what}: the last progress was {} s ago", facts.now.mono.since(moved_at) / 1000))
+}
