@@ -41,9 +41,12 @@ async fn main() {
     let port = nodes.local_addr().unwrap().port();
     tokio::spawn(serve_node(nodes));
     let server = fleet(port);
-    // Long enough for every pod; afterwards the controllers would only take processor time.
-    let run = controllers::run(server.clone(), Arc::new(Kubelet));
-    drop(tokio::time::timeout(Duration::from_secs(20), run).await);
+    // Once every pod is ready, the controllers would only take processor time.
+    let run = tokio::spawn(controllers::run(server.clone(), Arc::new(Kubelet)));
+    while !server.list("", "v1", "pods").iter().all(|pod| pod["status"]["containerStatuses"][0]["ready"] == true) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    run.abort();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let url = format!("http://localhost:{}", listener.local_addr().unwrap().port());
     tokio::spawn(server.serve(listener));
@@ -135,6 +138,11 @@ fn fleet(port: u16) -> ApiServer {
                     "network": format!("network-{network}"), "role": "FullNode", "mode": "Observe",
                     "selector": {"matchLabels": {"app": name}}, "guard": {"evidenceMaxAge": "3m"},
                     "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}, "every": "60s", "timeout": "10s"}],
+                    // A sample of a minute ago is 60 blocks behind.
+                    "rules": [
+                        {"name": "preset/behind", "signal": "head_lag", "above": 300, "for": "3m"},
+                        {"name": "preset/lagging", "signal": "head_lag", "above": 200, "severity": "Warning"},
+                    ],
                 },
             }));
             for pod in 0..PODS {
@@ -162,7 +170,8 @@ async fn healthy(metrics: &str) {
             return;
         }
         assert!(begun.elapsed() < Duration::from_secs(400), "{line:?} targets are healthy");
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        eprintln!("{} targets are healthy", line.unwrap_or("no"));
+        tokio::time::sleep(Duration::from_secs(10)).await;
     }
 }
 
