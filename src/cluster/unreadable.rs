@@ -1,15 +1,20 @@
-//! Remediations that this version cannot read, because a later one wrote them.
+//! Remediations and signing orders that this version cannot read, because a later one wrote them.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::{Api, Client, api::DynamicObject, core::ApiResource};
+use kube::{
+    Api, Client,
+    api::{DynamicObject, Patch, PatchParams},
+    core::ApiResource,
+};
 use serde_json::{Value, json};
 
 use super::{
     Failed, Verb,
     call::{call, find, posting},
+    outcome::bounded,
 };
 use crate::{
-    api::{NodeRemediation, Phase},
+    api::{NodeRemediation, OrderOutcome, Phase, SigningOrder},
     core::signal::Server,
 };
 
@@ -65,4 +70,41 @@ pub async fn fail(actuator: &Client, found: &Unreadable, message: &str) -> Resul
 
 fn api(actuator: &Client, namespace: &str) -> Api<DynamicObject> {
     Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<NodeRemediation>(&()))
+}
+
+/// The parts of an unfinished signing order that every version has.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OpenOrder {
+    pub metadata: ObjectMeta,
+    pub identity: String,
+    pub accepted: bool,
+}
+
+/// Reads an order as far as possible; `None` if it is finished or does not exist.
+pub async fn open_order(actuator: &Client, namespace: &str, name: &str) -> Result<Option<OpenOrder>, Failed> {
+    let found = find("read a signing order", orders(actuator, namespace).get(name)).await?;
+    Ok(found.and_then(|DynamicObject { metadata, data, .. }| {
+        let outcome = &data["status"]["outcome"];
+        let accepted = *outcome == json!(OrderOutcome::Accepted);
+        let identity = data["spec"]["identity"].as_str().unwrap_or_default().to_owned();
+        (accepted || outcome.is_null()).then_some(OpenOrder { metadata, identity, accepted })
+    }))
+}
+
+/// Refuses an order, if it has not changed since it was read.
+pub async fn refuse_order(actuator: &Client, order: &OpenOrder, reason: &str) -> Result<(), Failed> {
+    let ObjectMeta { namespace, name, resource_version, .. } = &order.metadata;
+    // Server-side apply would remove the other status fields of the later version.
+    let patch = Patch::Merge(json!({
+        "metadata": {"resourceVersion": resource_version},
+        "status": {"outcome": OrderOutcome::Refused, "reason": bounded(reason)},
+    }));
+    let api = orders(actuator, namespace.as_deref().unwrap_or_default());
+    let params = PatchParams { field_manager: Some("mainstay-failover".into()), ..PatchParams::default() };
+    let write = api.patch_status(name.as_deref().unwrap_or_default(), &params, &patch);
+    call("refuse a signing order of a later version", Verb::Write, write).await.map(drop)
+}
+
+fn orders(actuator: &Client, namespace: &str) -> Api<DynamicObject> {
+    Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<SigningOrder>(&()))
 }

@@ -13,7 +13,8 @@ use crate::{
         Failed,
         signer_pod::{read_signer_pod, remove_finalizer},
         signing::{Identity, read_identity, write_record},
-        watch::Key,
+        unreadable,
+        watch::{Invalid, Key},
     },
     controller::{context::Context, report},
     core::{
@@ -25,6 +26,7 @@ use crate::{
             step,
         },
         fleet::PodView,
+        signal::Server,
     },
 };
 
@@ -196,8 +198,8 @@ async fn release_pods(of: &Controller, namespace: &str) -> Result<Option<Status>
     Ok(None)
 }
 
-/// Refuses the orders of a namespace that no group carries out: the identity is misspelt, or its group was deleted or cannot
-/// be read. Returns when it wants to be called again (milliseconds).
+/// Refuses the orders of a namespace that no group carries out: the identity is misspelt, its group was deleted, or the
+/// group or the order cannot be read. Returns when it wants to be called again (milliseconds).
 pub async fn answer_orders(of: &Controller, namespace: &str) -> Option<u64> {
     match refuse_orders(&of.ctx, namespace).await {
         Ok(left) => left.then_some(RETRY),
@@ -222,7 +224,9 @@ pub fn keys(ctx: &Context) -> Vec<Key> {
         });
         (!has_group).then(|| Key { namespace, name: NO_GROUP.into() })
     });
-    orphaned.collect()
+    let invalid = stores.orders.invalid().into_iter();
+    let invalid = invalid.map(|order| Key { namespace: order.key.namespace.clone(), name: NO_GROUP.into() });
+    orphaned.chain(invalid).collect()
 }
 
 /// Whether some orders were too young to be refused.
@@ -258,7 +262,36 @@ async fn refuse_orders(ctx: &Context, namespace: &str) -> Result<bool, Failed> {
             apply::answer(ctx, &live, &refused).await?;
         }
     }
+    for invalid in stores.orders.invalid() {
+        if invalid.key.namespace == namespace {
+            young |= refuse_unreadable(ctx, &invalid).await?;
+        }
+    }
     Ok(young)
+}
+
+/// Refuses an order of a later version: its unknown field may restrict it, and while it is open, no policy fails over.
+/// Returns whether it was too young for that.
+async fn refuse_unreadable(ctx: &Context, invalid: &Invalid) -> Result<bool, Failed> {
+    let (actuator, Key { namespace, name }) = (&ctx.clients.actuator, &invalid.key);
+    let live = unreadable::open_order(actuator, namespace, name).await?;
+    // It may have been replaced by a readable order of the same name.
+    let Some(order) = live.filter(|live| live.metadata.uid.as_ref() == Some(&invalid.uid)) else {
+        return Ok(false);
+    };
+    let identity = ctx.stores.failover.as_ref().and_then(|stores| stores.identities.get("", &order.identity));
+    if identity.is_some_and(|one| ctx.is_foreign(&one.spec.network)) {
+        return Ok(false);
+    }
+    let created = order.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_millisecond());
+    if ctx.known.ages.age(&invalid.uid, Server(created), ctx.now()) < TOGETHER {
+        return Ok(true);
+    }
+    let begun = if order.accepted { "a later version began it, and that is not undone: " } else { "" };
+    let reason = format!("{begun}{}, and give the order again", invalid.why);
+    unreadable::refuse_order(actuator, &order, &reason).await?;
+    tracing::warn!(order = name, namespace, reason, "refused a signing order that this version cannot read");
+    Ok(false)
 }
 
 /// Why no group carries out an order about this identity, if none does: by the groups of its namespace, and those that
