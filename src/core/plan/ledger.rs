@@ -89,7 +89,8 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     if ledger.seats.iter().any(|seat| seat.remediation.uid == ask.remediation.uid) && !ask.simulated {
         return Ok(ledger.clone());
     }
-    if let Some(why) = written_later(ledger) {
+    // An alert changes no pod, so it cannot exceed an unknown limit.
+    if let Some(why) = written_later(ledger).filter(|_| ask.step != Step::Page) {
         return Err(Refused { guard: Guard::OldSchema, why });
     }
     let claimed = ownership::claim(ledger, ask.installation, ask.now);
@@ -213,8 +214,7 @@ fn page_refused(ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
         .then(|| Refused { guard: Guard::Exhausted, why: "an alert was already sent in this incident".into() })
 }
 
-/// Why no step begins on a ledger that a later version has written: a field that this version does not know may stand for a
-/// limit.
+/// Why no action begins on a ledger that a later version has written: an unknown field may stand for a limit.
 pub fn written_later(ledger: &NetworkLedgerSpec) -> Option<String> {
     let field = ledger.later_field()?;
     Some(format!(

@@ -124,13 +124,19 @@ pub fn narrowed(facts: &Facts<'_>) -> NetworkLedgerSpec {
     let slots = ledger.slots.iter().filter(|record| {
         record.policy == policy.id.uid && record.slot == facts.target.slot && record.simulated == facts.simulated()
     });
+    // An unknown field blocks actions even if its entry is left out here.
+    let unknown = std::iter::once(&ledger.other)
+        .chain(ledger.seats.iter().map(|seat| &seat.other))
+        .chain(ledger.actions.iter().map(|action| &action.other))
+        .chain(ledger.slots.iter().map(|slot| &slot.other))
+        .find(|other| other.first().is_some());
     NetworkLedgerSpec {
         installation: ledger.installation.clone(),
         retired_at: ledger.retired_at,
         seats: seats.collect(),
         actions: actions.cloned().collect(),
         slots: slots.cloned().collect(),
-        other: ledger.other.clone(),
+        other: unknown.cloned().unwrap_or_default(),
     }
 }
 

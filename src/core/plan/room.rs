@@ -16,6 +16,10 @@ pub(super) const MOST_SLOTS: usize = 256;
 
 /// Removes entries that no limit is based on, and no more than necessary. Returns whether the ledger fits.
 pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
+    // A limit of a later version may be based on any entry.
+    if ledger.later_field().is_some() {
+        return fits(ledger);
+    }
     // The budget windows of other policies are unknown, so that the longest possible one counts. At least one hour, because
     // an action also identifies a remediation that asks twice.
     let of_network = ask.network_budget.iter().map(|limit| limit.per).max().unwrap_or(0);

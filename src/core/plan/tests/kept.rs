@@ -2,9 +2,13 @@
 
 use serde_json::json;
 
+use super::ask;
 use crate::{
     api::NetworkLedgerSpec,
-    core::plan::{Guard, ledger, testing::facts},
+    core::plan::{
+        Guard, Step, ledger, record,
+        testing::{WEEK, facts},
+    },
 };
 
 fn stored() -> serde_json::Value {
@@ -22,7 +26,7 @@ fn stored() -> serde_json::Value {
 }
 
 #[test]
-fn fields_of_a_later_version_stay_and_let_no_step_begin() {
+fn fields_of_a_later_version_stay_and_let_no_action_begin() {
     let read: NetworkLedgerSpec = serde_json::from_value(stored()).unwrap();
     assert_eq!(serde_json::to_value(&read).unwrap(), stored());
     let claim = ledger::Claim {
@@ -30,7 +34,7 @@ fn fields_of_a_later_version_stay_and_let_no_step_begin() {
         policy: "p",
         slot: "a",
         attempt: 4,
-        step: crate::core::plan::Step::Restart,
+        step: Step::Restart,
         acted_at: None,
     };
     // A lock is released all the same.
@@ -38,6 +42,27 @@ fn fields_of_a_later_version_stay_and_let_no_step_begin() {
     assert_eq!((&written["seats"], &written["frozenUntil"]), (&json!([]), &json!(7)));
     assert_eq!((&written["slots"], &written["actions"]), (&stored()["slots"], &stored()["actions"]));
     facts().with(|given| given.ledger.other = read.other).is_held_by(Guard::OldSchema);
+}
+
+#[test]
+fn ledger_of_a_later_version_records_an_alert_and_loses_nothing() {
+    let later: NetworkLedgerSpec = serde_json::from_value(stored()).unwrap();
+    // The action and the incident are so old that they would be removed otherwise.
+    let mut given = facts().restarted(1, WEEK).record(|record| record.other = later.slots[0].other.clone());
+    given.ledger.actions.clone_from(&later.actions);
+    for step in Step::ALL.into_iter().filter(|step| *step != Step::Page) {
+        assert_eq!(ledger::take(&given.ledger, &ask(&given, step, "new", 2)).unwrap_err().guard, Guard::OldSchema);
+    }
+    let written = ledger::take(&given.ledger, &ask(&given, Step::Page, "new", 2)).unwrap();
+    assert!(written.slots[0].paged);
+    assert_eq!((&written.actions, &written.slots[0].other), (&later.actions, &later.slots[0].other));
+}
+
+#[test]
+fn recorded_decision_keeps_the_unknown_field_of_another_target() {
+    let later: NetworkLedgerSpec = serde_json::from_value(stored()).unwrap();
+    let given = facts().with(|given| given.ledger.slots = later.slots);
+    assert_eq!(record::narrowed(&given.as_facts()).later_field(), Some("snapshots"));
 }
 
 #[test]
