@@ -1,12 +1,17 @@
 //! Reads and changes a network's ledger, the record behind all limits, by compare-and-swap.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use kube::{Api, Client};
 
 use super::{
     Failed, Outcome, Verb,
     call::{call, find, posting},
 };
-use crate::api::{NetworkLedger, NetworkLedgerSpec};
+use crate::{
+    api::{NetworkLedger, NetworkLedgerSpec},
+    core::plan::ledger::after_restore,
+};
 
 /// The field manager.
 const MANAGER: &str = "mainstay-ledger";
@@ -49,7 +54,7 @@ impl Stored {
     }
 
     /// Whether this is an earlier state of the same object.
-    pub fn is_before(&self, other: &Self) -> bool {
+    fn is_before(&self, other: &Self) -> bool {
         self.uid == other.uid && self.generation < other.generation
     }
 }
@@ -65,8 +70,34 @@ pub async fn swap<E>(
     swap_stored(actuator, network, |stored| change(&stored.spec)).await.map(|stored| stored.spec)
 }
 
-/// The same for a change that depends on which state was read.
-pub async fn swap_stored<E>(
+/// The same, but a ledger that is older than `known` was restored from a backup, and first gets back what it lacks.
+pub async fn repair_and_swap<E>(
+    actuator: &Client,
+    network: &str,
+    known: &Stored,
+    change: impl Fn(&NetworkLedgerSpec) -> Result<NetworkLedgerSpec, E>,
+) -> Result<Stored, SwapError<E>> {
+    let restored = AtomicBool::new(false);
+    let repair = |stored: &Stored| {
+        if !stored.is_before(known) {
+            return change(&stored.spec);
+        }
+        restored.store(true, Ordering::Relaxed);
+        change(&after_restore(&known.spec, &stored.spec))
+    };
+    let stored = swap_stored(actuator, network, repair).await?;
+    if restored.into_inner() {
+        tracing::warn!(
+            network,
+            "the ledger was restored from a backup: the actions that this process remembers were added again; \
+             follow the runbook \"Restored backup\" for every failover group"
+        );
+    }
+    Ok(stored)
+}
+
+/// A swap with a change that depends on which state was read.
+async fn swap_stored<E>(
     actuator: &Client,
     network: &str,
     change: impl Fn(&Stored) -> Result<NetworkLedgerSpec, E>,
@@ -102,6 +133,7 @@ mod tests {
     use std::convert::Infallible;
 
     use serde_json::{Value, json};
+    use tracing::instrument::WithSubscriber;
 
     use super::*;
     use crate::cluster::fake::{Answer, Fake};
@@ -197,5 +229,29 @@ mod tests {
         let change = |record: &NetworkLedgerSpec| Ok::<_, Infallible>(record.clone());
         assert!(matches!(swap(&client, "hub", change).await, Err(SwapError::Failed(_))));
         assert_eq!(fake.requests().len(), 1);
+    }
+
+    #[tokio::test]
+    async fn only_a_restored_ledger_is_repaired_with_a_warning() {
+        let ledger = |uid: &str, generation: i64, actions: &Value| {
+            json!({"metadata": {"name": "hub", "uid": uid, "generation": generation},
+                "spec": {"installation": "us", "actions": actions}})
+        };
+        let actions = json!([{"policy": "p", "remediation": "r", "at": 1, "simulated": false}]);
+        let known = Stored::of(serde_json::from_value(ledger("l1", 7, &actions)).unwrap());
+        // The last one was deleted and created again.
+        for (uid, generation, restored) in [("l1", 6, true), ("l1", 7, false), ("l1", 8, false), ("l2", 1, false)]
+        {
+            let answers = [ledger(uid, generation, &json!([])), ledger(uid, generation + 1, &actions)];
+            let (client, fake) = Fake::answering(answers.map(|body| Answer::json(200, body)));
+            let log = tempfile::NamedTempFile::new().unwrap();
+            let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+            repair_and_swap(&client, "hub", &known, claim).with_subscriber(subscriber).await.unwrap();
+            let requests = fake.requests();
+            let written = requests.get(1).map(|request| &request.body["spec"]["actions"]);
+            assert_eq!(written, restored.then_some(&actions), "{uid} {generation}");
+            let log = std::fs::read_to_string(log.path()).unwrap();
+            assert_eq!(log.contains("restored from a backup"), restored, "{uid} {generation}: {log}");
+        }
     }
 }

@@ -42,9 +42,7 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
         return None;
     }
     let known = ctx.known.ledger(&name);
-    let claim = |stored: &ledgers::Stored| {
-        let whole = stored.is_before(&known).then(|| ledger::after_restore(&known.spec, &stored.spec));
-        let record = whole.as_ref().unwrap_or(&stored.spec);
+    let claim = |record: &NetworkLedgerSpec| {
         let settled = ledger::settled(record, now.server);
         // The waiting period after an uninstall starts when `retired_at` is written, not at each reconcile.
         if settled.retired_at == record.retired_at {
@@ -53,7 +51,7 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
             Ok(settled)
         }
     };
-    let record = match ledgers::swap_stored(&ctx.clients.actuator, &name, claim).await {
+    let record = match ledgers::repair_and_swap(&ctx.clients.actuator, &name, &known, claim).await {
         Ok(stored) if stored.spec.retired_at > 0 => return Some(TICK),
         Ok(stored) => {
             ctx.set_foreign(&name, false);
