@@ -156,4 +156,12 @@ mod tests {
         let name = serde_json::json!("a\u{202e}b").to_string();
         assert_eq!(serde_json::from_str::<String>(&harmless(&name)).unwrap(), "a\u{202e}b");
     }
+
+    #[test]
+    fn file_above_the_limit_is_refused_with_the_limit() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(MOST_BYTES + 1).unwrap();
+        let error = read(file.path().to_str().unwrap()).unwrap_err().to_string();
+        assert!(error.ends_with("it is larger than 128 MiB, the limit for a file"), "{error}");
+    }
 }

@@ -27,14 +27,18 @@ const MOST_DEPTH: usize = 64;
 
 /// The documents of a file, up to the first syntax error. The items of a `List` are documents of their own.
 pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
+    documents_within(text, MOST_NODES)
+}
+
+fn documents_within(text: &str, most_nodes: usize) -> (Vec<Document>, Option<SyntaxError>) {
     let mut reader = text.as_bytes();
     let mut documents = Vec::new();
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! {
-            max_nodes: MOST_NODES,
-            max_events: 2 * MOST_NODES,
+            max_nodes: most_nodes,
+            max_events: 2 * most_nodes,
             max_depth: MOST_DEPTH,
-            max_documents: MOST_NODES,
+            max_documents: most_nodes,
             // An alias repeats the text of its anchor.
             max_total_scalar_bytes: text.len().saturating_mul(16).max(1 << 20),
         },
@@ -45,8 +49,8 @@ pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
             Err(error) => {
                 let line = error.location().map(|at| at.line());
                 let error = error.without_snippet().to_string();
-                let message = if error.contains("budget") {
-                    format!("too large: a document may have {MOST_NODES} values, nested {MOST_DEPTH} deep")
+                let message = if error.contains("budget") || error.contains("recursion limit") {
+                    format!("too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep")
                 } else {
                     format!("not YAML: {error}")
                 };
@@ -291,5 +295,32 @@ spec:
         assert!(error.is_some_and(|error| error.line.is_some_and(|line| line >= 3)));
         let (_, error) = super::documents("a: 1\na: 2\n");
         assert_eq!(error.and_then(|error| error.line), Some(2), "a key may occur only once");
+    }
+
+    #[test]
+    fn document_beyond_a_limit_is_refused_with_the_limit() {
+        let nested = |depth| {
+            let text = format!("{}{}", "[".repeat(depth), "]".repeat(depth));
+            // The stack of a main thread, where commands run: that of a test is too small in a debug build.
+            let thread = std::thread::Builder::new().stack_size(8 << 20);
+            thread.spawn(move || documents(&text).1).unwrap().join().unwrap()
+        };
+        assert_eq!(nested(MOST_DEPTH), None);
+        for depth in [MOST_DEPTH + 1, 5_000] {
+            let error = nested(depth).unwrap();
+            assert_eq!(error.message, "too large: a document may have 3000000 values, nested 64 deep");
+        }
+        // A lower limit, because millions of values take too long in a debug build. The list itself is a value.
+        assert_eq!(documents_within(&"- 1\n".repeat(99), 100).1, None);
+        let error = documents_within(&"- 1\n".repeat(100), 100).1.unwrap();
+        assert!(error.message.starts_with("too large: a document may have 100 values"), "{error:?}");
+    }
+
+    #[test]
+    fn check_of_an_empty_file_warns() {
+        for text in ["", "\n", "# a comment\n", "---\n---\n"] {
+            let report = crate::cli::check::check(&[("-".into(), text.into())], None).to_string();
+            assert!(report.starts_with("stdin: warning: it is empty: nothing was checked"), "{text:?}: {report}");
+        }
     }
 }

@@ -172,3 +172,34 @@ fn invalid_recordings_are_refused_with_a_reason() {
     let vector = r#"{"data": {"resultType": "vector", "result": []}}"#;
     assert!(read::answer("x.json", vector, None, None).unwrap_err().to_string().contains("query_range"));
 }
+
+#[test]
+fn too_many_targets_are_refused_with_the_limit() {
+    let recording = |targets| {
+        let mut csv = String::new();
+        for target in 0..targets {
+            writeln!(csv, "1767571201,full-{target},head,7").unwrap();
+        }
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, csv).unwrap();
+        read::recording(&[file.path().display().to_string()], None).map(drop)
+    };
+    recording(1_000).unwrap();
+    let error = recording(1_001).unwrap_err().to_string();
+    assert!(error.contains("1001 targets, and the limit is 1000"), "{error}");
+
+    let scenario = |targets| {
+        let arguments = ["mainstay", "simulate", "x.yaml", "--scenario", "hung", "--targets", targets];
+        crate::cli::command().try_get_matches_from(arguments)
+    };
+    scenario("100").unwrap();
+    assert!(scenario("101").unwrap_err().to_string().contains("1..=100"));
+}
+
+#[test]
+fn refused_range_query_is_reported_with_the_reason_of_prometheus() {
+    let why = "exceeded maximum resolution of 11,000 points per timeseries";
+    let body = serde_json::json!({"status": "error", "errorType": "bad_data", "error": why}).to_string();
+    let error = read::answer("x.json", &body, None, None).unwrap_err().to_string();
+    assert!(error.starts_with(&format!("x.json: Prometheus refused the query: {why}")), "{error}");
+}
