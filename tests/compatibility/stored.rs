@@ -1,7 +1,8 @@
 //! `tests/kept/VERSION/objects` contains objects that this version stored in a cluster.
 
-use std::{fmt::Debug, fs, path::Path};
+use std::{convert::Infallible, fmt::Debug, fs, future, path::Path, sync::Arc};
 
+use kube::{Client, client::Body};
 use mainstay::{
     api::{
         Duration, FailoverGroup, Network, NetworkLedger, NodeHealthPolicy, NodeRemediation, RemediationApproval,
@@ -9,10 +10,13 @@ use mainstay::{
     },
     apiserver::Definition,
     cli::crds,
-    core::failover::Record,
+    cluster::{StopRef, read_stop},
+    core::{failover::Record, plan::Stop},
+    leader::{Mono, Timing, campaign},
 };
 use serde::{Serialize, de::DeserializeOwned};
-use serde_json::Value;
+use serde_json::{Value, json};
+use tokio::{sync::mpsc, time};
 
 const VERSIONS: [&str; 1] = ["0.1.0"];
 
@@ -121,5 +125,51 @@ fn decisions_of_every_release_are_replayed() {
             let output = command.arg("replay").arg(&file).output().expect("it runs");
             assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
         }
+    }
+}
+
+/// A client of an API server that has only this object, and the bodies of the writes to it.
+fn serving(object: &Value) -> (Client, mpsc::UnboundedReceiver<Value>) {
+    let (stored, (sender, writes)) = (object.to_string(), mpsc::unbounded_channel());
+    let service = tower::service_fn(move |request: http::Request<Body>| {
+        let (stored, sender) = (stored.clone(), sender.clone());
+        async move {
+            let body = request.into_body().collect_bytes().await.expect("a body");
+            if let Ok(written) = serde_json::from_slice(&body) {
+                sender.send(written).expect("a receiver");
+            }
+            Ok::<_, Infallible>(http::Response::new(Body::from(stored.into_bytes())))
+        }
+    });
+    (Client::new(service, "default"), writes)
+}
+
+#[tokio::test]
+async fn emergency_stop_of_every_release_is_read() {
+    let stop = StopRef { namespace: "mainstay-system".into(), name: "mainstay-stop".into() };
+    for mut object in VERSIONS.into_iter().flat_map(|version| kept(version, "configmaps")) {
+        assert_eq!(read_stop(&serving(&object).0, &stop).await, Ok(Stop::Go));
+        object["metadata"]["annotations"] = json!({"mainstay.dev/stop": "audit"});
+        assert_eq!(read_stop(&serving(&object).0, &stop).await, Ok(Stop::Stopped("audit".into())));
+    }
+}
+
+// The clock is simulated.
+#[allow(clippy::disallowed_methods)]
+#[tokio::test(start_paused = true)]
+async fn lease_of_every_release_is_taken_over_only_after_its_duration() {
+    for lease in VERSIONS.into_iter().flat_map(|version| kept(version, "leases")) {
+        let ((client, mut writes), begun) = (serving(&lease), time::Instant::now());
+        let clock = Arc::new(move || Mono(begun.elapsed().as_millis().try_into().expect("a short time")));
+        let (_leadership, task) =
+            campaign(client, "mainstay-system", "mainstay", "new", Timing::default(), clock, future::pending());
+        let written = time::timeout(time::Duration::from_secs(600), writes.recv()).await;
+        let written = written.ok().flatten().expect("a write");
+        task.abort();
+        let number = |field: &str| lease["spec"][field].as_u64().expect("a number");
+        assert!(begun.elapsed().as_secs() >= number("leaseDurationSeconds"));
+        assert_eq!(written["spec"]["holderIdentity"], "new");
+        assert_eq!(written["spec"]["leaseTransitions"], number("leaseTransitions") + 1);
+        assert_eq!(written["metadata"], lease["metadata"]);
     }
 }

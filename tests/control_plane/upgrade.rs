@@ -2,6 +2,7 @@
 //! `make upgrade` builds the released program.
 
 use std::{
+    collections::BTreeMap,
     env,
     time::{Duration, Instant},
 };
@@ -22,6 +23,7 @@ use crate::{
 const INIT: [&str; 6] = ["init", "val", "-n", NAMESPACE, "--assert", "the key was made today"];
 const PODS: &str = "/api/v1/namespaces/default/pods";
 const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/mainstay-system/leases/mainstay";
+const LEDGER: &str = "/apis/mainstay.dev/v1alpha1/networkledgers/hub";
 const POLICY: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthpolicies/full";
 const REMEDIATIONS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/noderemediations";
 
@@ -30,11 +32,46 @@ fn programs() -> [String; 2] {
     [env::var("MAINSTAY_RELEASED").expect("make upgrade sets it"), env!("CARGO_BIN_EXE_mainstay").into()]
 }
 
+/// What no version may change in objects of these kinds: specs, labels, and the status of a finished remediation or order.
+async fn settled(server: &ApiServer, plurals: &[&str]) -> BTreeMap<String, Value> {
+    let mut parts = BTreeMap::new();
+    for plural in plurals {
+        let list = get(&server.client, &format!("/apis/mainstay.dev/v1alpha1/{plural}")).await.unwrap();
+        for object in list["items"].as_array().unwrap() {
+            let (metadata, status) = (&object["metadata"], &object["status"]);
+            let name = format!("{plural} {}", metadata["uid"]);
+            parts.insert(format!("{name} spec"), object["spec"].clone());
+            parts.insert(format!("{name} labels"), metadata["labels"].clone());
+            if status["phase"] == "Succeeded" || status["outcome"] == "Done" {
+                parts.insert(format!("{name} status"), status.clone());
+            }
+        }
+    }
+    parts
+}
+
+fn assert_kept(before: &BTreeMap<String, Value>, after: &BTreeMap<String, Value>) {
+    for (name, part) in before {
+        assert_eq!(after.get(name), Some(part), "{name}");
+    }
+}
+
+/// The entries of the ledger, which every version writes as a whole.
+async fn ledger_entries(server: &ApiServer) -> BTreeMap<String, Value> {
+    let ledger = get(&server.client, LEDGER).await.unwrap();
+    let entries = |list: &'static str| {
+        let entries = ledger["spec"][list].as_array().unwrap().iter();
+        entries.map(move |entry| (format!("{list} {}", entry["slot"]), entry.clone()))
+    };
+    entries("actions").chain(entries("slots")).collect()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the released program: make upgrade"]
 async fn failover_continues_across_an_upgrade_and_a_rollback() {
     let [released, this] = programs();
     let group = Group::new().await;
+    let kinds = ["networks", "failovergroups", "signingidentities", "signingorders"];
     let groups = ["--failover", "--node-off"];
     let mut operator = group.stage.server.operator_of(&released, &groups);
     group.ordered(&INIT).await;
@@ -47,9 +84,11 @@ async fn failover_continues_across_an_upgrade_and_a_rollback() {
         };
         group.until("failover", begun).await;
         drop(operator);
+        let before = settled(&group.stage.server, &kinds).await;
         group.free_the_lease().await;
         operator = group.stage.server.operator_of(program, &groups);
         group.signs(member, epoch).await;
+        assert_kept(&before, &settled(&group.stage.server, &kinds).await);
     }
     group.chain.has_no_conflict();
     let sid = group.stage.identity().await;
@@ -134,6 +173,8 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
         pod(&cluster, index, &set, port).await;
     }
     let healthy = |object: &Value| object["status"]["counts"]["healthy"] == 3;
+    let kinds = ["networks", "nodehealthpolicies", "noderemediations"];
+    let (created, mut entries) = (settled(&server, &kinds).await, BTreeMap::new());
     let mut operator = server.operator_of(&released, &[]);
     for (index, program) in [&this, &released, &this].into_iter().enumerate() {
         until(&server, "health", POLICY, healthy).await;
@@ -142,6 +183,7 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
         let unready = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
         cluster.merge(&format!("{path}/status"), &unready).await;
         let old = until(&server, "eviction", &path, |pod| pod["metadata"]["deletionTimestamp"].is_string()).await;
+        let before = settled(&server, &kinds).await;
         // The other version takes over while the replacement does not exist yet.
         operator = replace(&server, operator, program);
         cluster.merge(LEASES, &json!({"spec": null})).await;
@@ -153,6 +195,10 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
             of.any(|of| of["status"]["phase"] == "Succeeded" && of["metadata"]["finalizers"].is_null())
         };
         until(&server, "end", REMEDIATIONS, ended).await;
+        assert_kept(&before, &settled(&server, &kinds).await);
+        let written = ledger_entries(&server).await;
+        assert_kept(&entries, &written);
+        entries = written;
     }
     // A second restart of any pod would happen soon.
     tokio::time::sleep(Duration::from_secs(10)).await;
@@ -160,10 +206,9 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
     assert!(pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null()));
     let list = get(admin, REMEDIATIONS).await.unwrap();
     assert_eq!(list["items"].as_array().unwrap().len(), 3, "{list}");
-    let ledger = get(admin, "/apis/mainstay.dev/v1alpha1/networkledgers/hub").await.unwrap();
+    let ledger = get(admin, LEDGER).await.unwrap();
     let (seats, actions) = (&ledger["spec"]["seats"], ledger["spec"]["actions"].as_array().unwrap());
     assert!(seats.as_array().is_none_or(Vec::is_empty) && actions.len() == 3, "{ledger}");
-    let kept = get(admin, POLICY).await.unwrap();
-    assert_eq!(kept["spec"]["telemetry"], policy["spec"]["telemetry"]);
+    assert_kept(&created, &settled(&server, &kinds).await);
     drop(operator);
 }
