@@ -19,13 +19,14 @@ use crate::{
 /// Longer than both intervals of the configuration below.
 const PEERS_AGREE: Duration = Duration::from_secs(12);
 
-/// The status of each notification that was sent.
-type Heard = Arc<Mutex<Vec<String>>>;
+/// The body of each notification that was sent.
+pub type Heard = Arc<Mutex<Vec<Value>>>;
 
-async fn listen() -> (String, Heard) {
+/// Starts a webhook receiver, and returns its address.
+pub async fn listen() -> (String, Heard) {
     let heard = Heard::default();
     let take = |State(heard): State<Heard>, Json(body): Json<Value>| async move {
-        heard.lock().unwrap().push(body["status"].as_str().unwrap_or_default().to_owned());
+        heard.lock().unwrap().push(body);
     };
     let router = Router::new().route("/", post(take)).with_state(Arc::clone(&heard));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -88,12 +89,27 @@ fn pod(name: &str) -> Value {
 }
 
 /// Writes the status that a kubelet would write.
-async fn set_ready(cluster: &Cluster<'_>, name: &str, ready: bool) {
+pub async fn set_ready(cluster: &Cluster<'_>, name: &str, ready: bool) {
     let status = json!({"status": {"phase": "Running", "podIP": "127.0.0.1", "podIPs": [{"ip": "127.0.0.1"}],
         "conditions": [{"type": "Ready", "status": if ready { "True" } else { "False" }}],
         "containerStatuses": [{"name": "gaiad", "image": "gaiad", "imageID": "", "ready": ready, "restartCount": 0,
             "started": true, "state": {"running": {"startedAt": "2026-01-01T00:00:00Z"}}}]}});
     cluster.merge(&format!("/api/v1/namespaces/default/pods/{name}/status"), &status).await;
+}
+
+/// Creates three ready pods, and the policy `signers`, which alerts about them.
+pub async fn create_signers(cluster: &Cluster<'_>, network: &str, sinks: &[&str]) {
+    // The policy has no telemetry source: only the readiness of the pod counts.
+    let policy = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+        "metadata": {"name": "signers", "namespace": "default"},
+        "spec": {"network": network, "role": "Signer", "selector": {"matchLabels": {"app": "gaiad"}}, "mode": "Enforce",
+            "rules": [{"name": "not-ready", "signal": "ready", "below": 1, "for": "1s", "clear": {"for": "1s"}}],
+            "remediation": {"page": {}}, "notify": sinks}});
+    cluster.create("nodehealthpolicies", &policy).await;
+    for name in ["signer-0", "signer-1", "signer-2"] {
+        cluster.create("pods", &pod(name)).await;
+        set_ready(cluster, name, true).await;
+    }
 }
 
 #[tokio::test]
@@ -117,17 +133,7 @@ async fn an_alertmanager_that_restarts_has_the_alert_again_and_its_end_and_nobod
     b.until(0, Duration::from_secs(60), &server).await;
 
     cluster.create("networks", &refusals::network()).await;
-    // The policy has no telemetry source: only the readiness of the pod counts.
-    let policy = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
-        "metadata": {"name": "signers", "namespace": "default"},
-        "spec": {"network": "hub", "role": "Signer", "selector": {"matchLabels": {"app": "gaiad"}}, "mode": "Enforce",
-            "rules": [{"name": "not-ready", "signal": "ready", "below": 1, "for": "1s", "clear": {"for": "1s"}}],
-            "remediation": {"page": {}}, "notify": ["oncall", "typo"]}});
-    cluster.create("nodehealthpolicies", &policy).await;
-    for name in ["signer-0", "signer-1", "signer-2"] {
-        cluster.create("pods", &pod(name)).await;
-        set_ready(&cluster, name, true).await;
-    }
+    create_signers(&cluster, "hub", &["oncall", "typo"]).await;
     let urls = [web_a, web_b].map(|port| format!("http://127.0.0.1:{port}"));
     let _operator = server.operator_with(&json!({"sinks": {"oncall": {"alertmanager": {"urls": urls}}}}));
     let missing = cluster.until("nodehealthpolicies", "signers", "SinksReady", "False UnknownSink").await;
@@ -149,5 +155,6 @@ async fn an_alertmanager_that_restarts_has_the_alert_again_and_its_end_and_nobod
     ended += b.until(0, Duration::from_secs(300), &server).await;
     println!("the alert ended on both {ended:?} after the recovery");
     tokio::time::sleep(PEERS_AGREE).await;
-    assert_eq!(*heard.lock().unwrap(), ["firing", "resolved"]);
+    let statuses: Vec<_> = heard.lock().unwrap().iter().map(|body| body["status"].clone()).collect();
+    assert_eq!(statuses, ["firing", "resolved"]);
 }

@@ -165,6 +165,14 @@ impl ApiServer {
         self.start_operator(replica, PLAIN_TOKEN, &["--failover", "--node-off", "--identity", replica])
     }
 
+    /// The same with a configuration file.
+    pub fn operator_of_groups_with(&self, config: &serde_json::Value) -> Operator {
+        let path = self.directory.path().join("config.yaml");
+        fs::write(&path, config.to_string()).unwrap();
+        let arguments = ["--failover", "--node-off", "--config", &path.display().to_string()];
+        self.start_operator("mainstay", PLAIN_TOKEN, &arguments)
+    }
+
     /// Starts the operator process of another build, for failover groups with only the rights of its service account.
     pub fn operator_of(&self, program: &str, arguments: &[&str]) -> Operator {
         let token = if arguments.contains(&"--failover") { PLAIN_TOKEN } else { TOKEN };

@@ -2,6 +2,7 @@
 //! node claims to sign with another team's key. Nothing changes for the others.
 
 use std::{
+    collections::BTreeSet,
     fs,
     sync::{
         Arc,
@@ -15,12 +16,16 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use crate::{
+    alerts::{Heard, create_signers, listen, set_ready},
     group::{GROUP, Group, SOON},
+    operator::Cluster,
     stage::{NAMESPACE, create, get},
     validator::address,
 };
 
 const INIT: [&str; 6] = ["init", "val", "-n", NAMESPACE, "--assert", "the key was made today"];
+const NETWORK: &str = "/apis/mainstay.dev/v1alpha1/networks/demo";
+const SIGNERS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthpolicies/signers";
 const POLICIES: usize = 50;
 const PODS: usize = 100;
 
@@ -28,7 +33,7 @@ fn policy(namespace: &str, name: &str, role: &str, labels: &Value) -> Value {
     json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
         "metadata": {"name": name, "namespace": namespace},
         "spec": {"network": "demo", "role": role, "selector": {"matchLabels": labels}, "mode": "Observe",
-            "notify": ["oncall"], "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]}})
+            "notify": ["team"], "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]}})
 }
 
 async fn pod(group: &Group, namespace: &str, name: &str, port: u16) {
@@ -65,15 +70,49 @@ async fn excluded(group: &Group, namespace: &str, name: &str) -> String {
     }
 }
 
+/// Whether the second allowed team has two healthy targets and an unhealthy one.
+async fn one_is_unhealthy(group: &Group) -> bool {
+    let counts = get(&group.stage.server.client, SIGNERS).await.unwrap()["status"]["counts"].take();
+    counts["targets"] == 3 && counts["healthy"] == 2 && counts["unhealthy"] == 1
+}
+
+/// The pod and the state of the alerts so far; an active alert may be repeated.
+fn alerts(heard: &Heard) -> BTreeSet<String> {
+    let heard = heard.lock().unwrap();
+    let pages = heard.iter().filter(|body| body["severity"] == "page");
+    let text = |body: &Value| {
+        let about = body["labels"]["pod"].as_str().or(body["title"].as_str());
+        format!("{} {}", about.unwrap(), body["state"].as_str().unwrap())
+    };
+    pages.map(text).collect()
+}
+
+/// Waits for an alert, and for the health that goes with it.
+async fn until_alert(group: &Group, heard: &Heard, wanted: &str) {
+    let begun = Instant::now();
+    while !alerts(heard).contains(wanted) || !one_is_unhealthy(group).await {
+        assert!(begun.elapsed() < SOON, "no {wanted}: {heard:?}\n{}", group.stage.server.log());
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn teams_that_a_network_does_not_allow_change_nothing_for_others() {
     let mut group = Group::new().await;
     group.patch(GROUP, &json!({"spec": {"automatic": true}})).await;
     let admin = group.stage.server.client.clone();
-    let operator = group.stage.server.operator_of_groups("one");
+    // A second allowed team, with an active alert. The strangers name its sink too; the group does not.
+    let cluster = Cluster(&group.stage.server);
+    group.patch(NETWORK, &json!({"spec": {"allowedNamespaces": [NAMESPACE, "default"]}})).await;
+    create_signers(&cluster, "demo", &["team"]).await;
+    set_ready(&cluster, "signer-0", false).await;
+    let (url, heard) = listen().await;
+    let config = json!({"sinks": {"team": {"webhook": {"url": url}}}});
+    let operator = group.stage.server.operator_of_groups_with(&config);
     group.ordered(&INIT).await;
     group.signs("a", 1).await;
     group.says("DuplicateKey", "False OnlyHere").await;
+    until_alert(&group, &heard, "signer-0 firing").await;
     let before = resident(operator.pid());
 
     // Counts the probes of the strangers' pods.
@@ -113,14 +152,22 @@ async fn teams_that_a_network_does_not_allow_change_nothing_for_others() {
     assert_eq!(asked.load(Ordering::SeqCst), 0, "no pod of theirs is polled");
     group.says("DuplicateKey", "False OnlyHere").await;
     group.says("Ready", "True Held").await;
-    let network = get(&admin, "/apis/mainstay.dev/v1alpha1/networks/demo").await.unwrap();
+    let network = get(&admin, NETWORK).await.unwrap();
     assert!(network["status"]["referenceHead"].is_null(), "{network}");
     let after = resident(operator.pid());
     assert!(after < 128, "{before} MiB before, {after} MiB after");
+
+    assert!(one_is_unhealthy(&group).await, "{:?}", get(&admin, SIGNERS).await);
+    assert_eq!(alerts(&heard), BTreeSet::from(["signer-0 firing".to_owned()]));
+    // Alerts still end and begin.
+    set_ready(&cluster, "signer-0", true).await;
+    set_ready(&cluster, "signer-1", false).await;
 
     // The failover of the group still works.
     group.kill("a");
     group.delete_by_force("a").await;
     group.signs("b", 2).await;
     group.chain.has_no_conflict();
+    until_alert(&group, &heard, "signer-0 resolved").await;
+    until_alert(&group, &heard, "signer-1 firing").await;
 }

@@ -26,7 +26,7 @@ use super::{counted, page};
 use crate::{
     config::{Access, Config, Endpoint, NamedSink, Severity, Sink},
     notify::{
-        Delivery, Notifier, State,
+        Alert, Delivery, Notifier, State,
         http::HttpSinkClient,
         outbox::{Outcome, PendingNotice},
         sink::SinkClient,
@@ -274,6 +274,31 @@ async fn address_in_a_file_is_read_at_each_request_and_never_shown() {
     std::fs::write(file.path(), format!("{}/hook/secret\n", server.base)).unwrap();
     assert_eq!(post_to(&sink, Duration::from_secs(60)).await, Outcome::Delivered);
     assert_eq!(server.asked()[0].0, "/hook/secret");
+}
+
+#[tokio::test]
+async fn sink_gets_nothing_from_a_namespace_that_it_does_not_serve() {
+    let server = Server::start(|_| 200.into_status()).await;
+    let sink = NamedSink { namespaces: Some(vec!["cosmos".into()]), ..for_all(Sink::Webhook(server.base())) };
+    let config = Config { sinks: [("team".to_owned(), sink)].into(), ..Config::default() };
+    let notifier = Notifier::new(&config, Metrics::default()).unwrap();
+    let sinks = ["team".to_owned()];
+    for (namespace, served) in [("osmosis", false), ("cosmos", true)] {
+        let notice = |kind| {
+            let mut notice = page(&format!("{namespace}/{kind}"));
+            notice.labels.insert("namespace".into(), namespace.into());
+            notice
+        };
+        assert_eq!(notifier.unknown(namespace, &sinks).is_empty(), served);
+        assert_eq!(notifier.send(&sinks, notice("message")).await == Ok(Delivery::Delivered), served);
+        let alert = Alert { sinks: sinks.to_vec(), notice: notice("alert") };
+        assert_eq!(notifier.fire(namespace, alert).await == Ok(Delivery::Delivered), served);
+    }
+    assert_eq!(notifier.send(&sinks, page("cluster")).await, Ok(Delivery::Delivered));
+    let mut keys: Vec<_> = server.asked().iter().map(|(_, _, body)| body["dedupeKey"].clone()).collect();
+    // A slow request is repeated.
+    keys.dedup();
+    assert_eq!(keys, ["cosmos/message", "cosmos/alert", "cluster"]);
 }
 
 pub fn for_all(sink: Sink) -> NamedSink {
