@@ -5,14 +5,23 @@
 
 use std::{sync::Arc, time::Duration};
 
-use http::HeaderMap;
+use axum::Router;
+use http::{HeaderMap, StatusCode, Uri};
 use mainstay::{
-    core::signal::{Signal, Unknown, Value},
+    api::Family,
+    config::Config,
+    core::{
+        chain::NetworkView,
+        health::{HealthState, TargetState},
+        policy::validate,
+        signal::{Mono, Signal, Unknown, Value, Wall},
+    },
     telemetry::{Client, Clock, Prometheus, Query, Source, SystemClock, address::Reach},
 };
+use serde_json::json;
 
 use crate::{
-    client, clock, contracts,
+    WALL, client, clock, contracts,
     hostile::{Act, Server, ok},
     of,
 };
@@ -102,6 +111,85 @@ async fn incomplete_answer_is_unknown() {
         assert!(matches!(value, Err(Unknown::Invalid(why)) if why.contains("incomplete")), "{value:?}");
         assert!(server.requests.lock().unwrap()[0].contains("partial_response=false"));
     }
+}
+
+/// Serves the same samples as each store does, at its own path. Returns the address.
+async fn stores() -> String {
+    let respond = |uri: Uri, headers: HeaderMap| async move {
+        let now = WALL.0 / 1000;
+        let times = uri.query().unwrap().contains("timestamp%28");
+        // 90 s: a scrape interval of a minute, and the delay of `VictoriaMetrics`.
+        let series = [("good", 0, 90), ("bad", 70, 90), ("old", 70, 200)].map(|(pod, value, age)| {
+            let value = if times { now - age } else { value };
+            json!({"metric": {"pod": pod, "namespace": "cosmos"}, "value": [now, value.to_string()]})
+        });
+        let mut body = json!({"status": "success", "data": {"resultType": "vector", "result": series}});
+        match uri.path().strip_suffix("/api/v1/query").unwrap() {
+            "" => body["infos"] = json!(["PromQL info: metric might not be a counter"]),
+            "/select/0/prometheus" => body["isPartial"] = json!(false),
+            "/thanos" => body["data"]["analysis"] = json!({}),
+            "/prometheus" if headers.get("X-Scope-OrgID").is_some_and(|tenant| tenant == "validators") => {}
+            _ => return (StatusCode::UNAUTHORIZED, "no org id\n".to_owned()),
+        }
+        (StatusCode::OK, body.to_string())
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async move { axum::serve(listener, Router::new().fallback(respond)).await });
+    url
+}
+
+/// A clock that does not advance, so that a slow machine does not age the samples.
+struct Stopped;
+
+impl Clock for Stopped {
+    fn mono(&self) -> Mono {
+        Mono(1_000_000)
+    }
+
+    fn wall(&self) -> Wall {
+        WALL
+    }
+}
+
+/// The health of four targets under one policy, with this store in the operator's configuration.
+async fn health_at(url: &str, headers: &serde_json::Value) -> Vec<HealthState> {
+    let policy = json!({"metadata": {"name": "val", "namespace": "cosmos"},
+        "spec": {"network": "hub", "role": "Signer", "selector": {"matchLabels": {"app": "val"}},
+            "telemetry": [{"name": "store", "prometheus": {"query": "missed"}, "signals": [{"signal": "missed_blocks"}]}],
+            "rules": [{"name": "missing", "signal": "missed_blocks", "above": 10, "for": "30s"}]}});
+    let mut policy = validate(&serde_json::from_value(policy).unwrap(), Family::CometBFT).unwrap();
+    // The rules of the preset need other sources.
+    policy.rules.retain(|rule| rule.name == "missing");
+    let stale_after = policy.sources.iter().find(|source| source.name == "store").unwrap().stale_after();
+    let query = Query { stale_after, ..query(Signal::MissedBlocks) };
+    let config = json!({"prometheus": {"url": url, "headers": headers, "queries": {"missed": query.text}}});
+    let server = Config::parse("config.yaml".as_ref(), &config.to_string()).unwrap().prometheus.unwrap().server;
+    let store = Prometheus::new(client(), server.url.as_str(), server.access.headers().unwrap());
+    let polls = store.ask(&query, &["good", "bad", "old", "absent"].map(String::from), &Stopped).await;
+    let health = polls.iter().map(|(_, poll)| {
+        let mut target = TargetState::new(&policy, Mono(0));
+        target.file(poll, 0, stale_after);
+        target.judge(&NetworkView::default(), Stopped.mono());
+        target.verdict().kind
+    });
+    health.collect()
+}
+
+#[tokio::test]
+async fn policy_has_the_same_health_at_prometheus_victoria_metrics_thanos_and_mimir() {
+    use HealthState::{Healthy, Unhealthy, Unknown};
+    let (url, none, tenant) = (stores().await, json!({}), json!({"X-Scope-OrgID": "validators"}));
+    for (store, path, headers) in [
+        ("Prometheus", "", &none),
+        ("VictoriaMetrics", "/select/0/prometheus", &none),
+        ("Thanos", "/thanos", &none),
+        ("Mimir", "/prometheus", &tenant),
+    ] {
+        let health = health_at(&format!("{url}{path}"), headers).await;
+        assert_eq!(health, [Healthy, Unhealthy, Unknown, Unknown], "{store}");
+    }
+    assert_eq!(health_at(&format!("{url}/prometheus"), &none).await, [Unknown; 4], "Mimir without a tenant");
 }
 
 #[tokio::test]
