@@ -51,8 +51,8 @@ macro_rules! guards {
 guards! {
     /// The emergency stop is active.
     EmergencyStop Waits { Reroute Rejoin Restart Job Failover => guards::emergency_stop }
-    /// The custom resource definitions are older than this operator.
-    OldSchema Waits { Reroute Rejoin Restart Job Failover Page => guards::old_schema }
+    /// The custom resource definitions are older than this operator, or a later version has written the ledger.
+    OldSchema Alerts { Reroute Rejoin Restart Job Failover => guards::old_schema, Page => guards::old_crds }
     /// Another installation owns this network, or another policy acts on this pod with the same priority.
     Conflict Waits { Reroute Rejoin Restart Job Failover Page => claims::conflict }
     /// Another policy acts on this pod with a higher priority.

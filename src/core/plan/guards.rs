@@ -23,8 +23,12 @@ pub(super) fn emergency_stop(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(super) fn old_schema(facts: &Facts<'_>) -> Option<Blocked> {
+    old_crds(facts).or_else(|| super::ledger::written_later(facts.ledger).and_then(Blocked::because))
+}
+
+pub(super) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.own.schema_current {
-        return super::ledger::written_later(facts.ledger).and_then(Blocked::because);
+        return None;
     }
     Blocked::because(
         "the CRDs of the cluster are older than this operator: upgrade the chart; until then Mainstay only observes",

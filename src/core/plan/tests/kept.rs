@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::ask;
+use super::{ask, step_of};
 use crate::{
     api::NetworkLedgerSpec,
     core::plan::{
@@ -63,6 +63,15 @@ fn recorded_decision_keeps_the_unknown_field_of_another_target() {
     let later: NetworkLedgerSpec = serde_json::from_value(stored()).unwrap();
     let given = facts().with(|given| given.ledger.slots = later.slots);
     assert_eq!(record::narrowed(&given.as_facts()).later_field(), Some("snapshots"));
+}
+
+#[test]
+fn ledger_of_a_later_version_blocks_no_alert() {
+    let later: NetworkLedgerSpec = serde_json::from_value(stored()).unwrap();
+    let blocked = facts().with(|given| given.ledger.other = later.other);
+    let only_page = blocked.clone().with(|given| given.policy.escalation.restart = None);
+    assert_eq!(step_of(&only_page), Some(Step::Page));
+    assert_eq!(step_of(&blocked.unhealthy_for(3_600)), Some(Step::Page), "about the blocked restart");
 }
 
 #[test]
