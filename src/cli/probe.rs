@@ -19,7 +19,7 @@ use crate::{
         policy::{Exporter, PortName, Role},
     },
     core::{
-        policy::{Reference, Source, SourceKind, preset},
+        policy::{Reference, SYNC_PROGRESS, Source, SourceKind, preset},
         signal::{LatestValues, Signal, Unknown},
     },
     telemetry::{AnySource, Client, Clock, Expected, Source as _, SystemClock, address::Reach},

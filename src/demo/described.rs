@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{DemoError, answers::Node};
 use crate::core::{
-    policy::{Conversion, Pick, Source, SourceKind},
+    policy::{Conversion, Pick, SYNC_PROGRESS, Source, SourceKind},
     signal::Signal,
 };
 
@@ -66,7 +66,7 @@ impl Described {
             let is_asked = |path: &str| called && path.split('?').next() == Some(asked);
             match kind {
                 SourceKind::HttpJson { path, picks, .. } if is_asked(path) => {
-                    for pick in picks {
+                    for pick in picks.iter().filter(|pick| node.syncing || pick.signal != SYNC_PROGRESS) {
                         insert(&mut document, &pick.at, value(node, pick));
                     }
                     if let Some(pointer) = &options.chain_id {

@@ -176,8 +176,8 @@ pub(super) fn outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
     /// JSON-RPC 2.0: the method does not exist, or is not available.
     const METHOD_NOT_FOUND: i64 = -32601;
     #[derive(Deserialize)]
-    struct Complaint {
-        error: Option<RpcError>,
+    struct Complaint<E> {
+        error: Option<E>,
     }
     #[derive(Deserialize)]
     #[serde(bound = "T: DeserializeOwned")]
@@ -189,7 +189,14 @@ pub(super) fn outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
     fn present<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<Option<T>, D::Error> {
         T::deserialize(deserializer).map(Some)
     }
-    if let Ok(Complaint { error: Some(error) }) = document(body) {
+    let complaint = document::<Complaint<RpcError>>(body);
+    if complaint.is_err()
+        && let Ok(Complaint { error: Some(text) }) = document::<Complaint<String>>(body)
+        && !text.is_empty()
+    {
+        return Err(AskError::invalid(&format!("RPC error: {text}")));
+    }
+    if let Ok(Complaint { error: Some(error) }) = complaint {
         let RpcError { code, message, data } = error;
         if code == METHOD_NOT_FOUND {
             return Err(AskError::unsupported());

@@ -26,7 +26,7 @@ const OLDEST: i64 = 300_000;
 /// A series with a timestamp further in the future (milliseconds) is invalid: T21.
 const FURTHEST: i64 = 60_000;
 
-/// The labels by which Substrate, `CometBFT` and Chainlink name the chain of a height.
+/// The labels by which Substrate, `CometBFT` and Chainlink name the chain of a series.
 const CHAIN_LABELS: [&str; 3] = ["chain", "chain_id", "evmChainID"];
 
 /// The metrics to read. Built once per source.
@@ -47,7 +47,7 @@ struct Want {
     name: String,
     labels: Vec<(String, String)>,
     without: Option<(&'static str, &'static str)>,
-    /// Whether it is a known height, which must not be combined across chains.
+    /// Whether it describes a node of one chain, and so must not be combined across chains.
     of_one_chain: bool,
     /// `None`: more than one series is an error.
     combine: Option<Combine>,
@@ -114,7 +114,8 @@ impl Extract {
             labels: metric.labels.iter().map(text).collect(),
             combine: Some(metric.combine),
             without: metric.without,
-            of_one_chain: metric.signal.unit() == Unit::Height,
+            of_one_chain: metric.signal.unit() == Unit::Height
+                || matches!(reads, Some(Exporter::Substrate | Exporter::CometBFT)),
             how: metric.how,
             own: metric.own,
         });
@@ -238,7 +239,7 @@ impl Page<'_> {
             if want.own.is_some() || !found.identities.is_empty() {
                 found.leave_own();
             } else if found.about.windows(2).any(|pair| pair[0] != pair[1]) {
-                found.trouble = Some("heights of several chains: select one by labels".into());
+                found.trouble = Some("series of several chains: select one by labels".into());
             }
             if found.series.is_empty() && found.trouble.is_none() {
                 continue;

@@ -40,9 +40,12 @@ impl HttpJson {
     async fn fetch(&self, session: &Session<'_>) -> Result<(Json, Duration), AskError> {
         let Some(call) = &self.options.call else {
             let answer = session.fetch("").await?;
-            return match answer.status {
-                200..=299 => Ok((document(&answer.body)?, answer.latency)),
-                status => Err(AskError::invalid(&format!("HTTP {status}"))),
+            let complete = |json: &Json| self.picks.iter().all(|pick| json.pointer(&pick.at).is_some());
+            return match (answer.status, document(&answer.body)) {
+                (200..=299, json) => Ok((json?, answer.latency)),
+                // Health endpoints report bad health with this status; a proxy's error lacks the values.
+                (503, Ok(json)) if complete(&json) => Ok((json, answer.latency)),
+                (status, _) => Err(AskError::invalid(&format!("HTTP {status}"))),
             };
         };
         match session.timed::<Json>(&call.method, document(call.params.as_bytes())?).await {
@@ -60,7 +63,8 @@ impl HttpJson {
         let chain = document.pointer(pointer).and_then(text);
         let chain = chain.ok_or_else(|| AskError::invalid(&format!("{pointer}: no chain id in the document")))?;
         let chain = excerpt(chain.as_bytes());
-        self.chain.check(&[&chain])?;
+        let decimal = number::hex(&chain).map_or_else(|| chain.clone(), |id| id.to_string());
+        self.chain.check(&[&chain, &decimal])?;
         Ok(Some(Identity { chain, version: String::new() }))
     }
 }
@@ -125,9 +129,15 @@ fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
             let length = found.as_array().map(Vec::len).or_else(|| found.as_object().map(serde_json::Map::len));
             number::value(length.ok_or_else(|| invalid("not a list"))? as f64, unit)
         }
-        Conversion::Equals(_) | Conversion::NotEquals(_) if found.is_null() => Err(invalid("null")),
-        Conversion::Equals(wanted) => Ok(flag(text(found).as_ref() == Some(wanted))),
-        Conversion::NotEquals(wanted) => Ok(flag(text(found).as_ref() != Some(wanted))),
+        Conversion::Equals(wanted) | Conversion::NotEquals(wanted) => {
+            let same = match text(found) {
+                Some(text) => text == *wanted || wanted.parse().is_ok_and(|number| found.as_f64() == Some(number)),
+                // As `eth_syncing` answers: `false`, or an object.
+                None if found.is_object() && wanted == "false" => false,
+                None => return Err(invalid("not a text, number or flag")),
+            };
+            Ok(flag(same == matches!(of.conversion, Conversion::Equals(_))))
+        }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Prometheus metrics of a target: well-known names of known software, and names that a policy picks.
 //!
 //! A poll is one GET. The page is parsed as it arrives, up to 16 MiB, and never held in memory. A metric that is not on the
-//! page is unsupported. If all known metrics of the software are missing, they are invalid instead: rules of presets ignore
-//! unsupported signals, and the target would count as healthy.
+//! page is unsupported. If all known metrics of the software are missing, or the one named for `head`, they are invalid
+//! instead: rules of presets ignore unsupported signals, and the target would count as healthy.
 
 use std::{sync::Arc, time::Duration};
 
@@ -137,6 +137,9 @@ impl Source for Scrape {
         if let (Some(reads), false) = (self.reads, any) {
             let why = format!("none of the {} series on the page belongs to {reads:?}", summary.series);
             report.rest(&Unknown::Invalid(excerpt(why.as_bytes())));
+        }
+        if self.reads.is_none() {
+            report.put(Signal::Head, Err(Unknown::Invalid("its metric is not on the page".into())));
         }
         report.end()
     }

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::{
     clients::{compiled, polled, shown},
-    hostile::{Act, Server, ok},
+    hostile::{Act, Server, answer, ok},
 };
 
 #[tokio::test]
@@ -19,7 +19,14 @@ async fn values_are_converted_as_the_policy_says() {
         (json!("synced"), "syncing", "notEquals: synced", "0"),
         (json!({"current": 4}), "syncing", "notEquals: 'false'", "1"),
         (json!(false), "syncing", "equals: 'false'", "1"),
-        (json!(null), "syncing", "notEquals: synced", "unusable answer: /v: null"),
+        (json!(null), "syncing", "notEquals: synced", "unusable answer: /v: not a text, number or flag"),
+        (
+            json!({"is": "down"}),
+            "client_ready",
+            "notEquals: down",
+            "unusable answer: /v: not a text, number or flag",
+        ),
+        (json!(1.0), "jailed", "equals: '1'", "1"),
     ] {
         let server = Server::start(move |_| Act::Say(ok(json!({"v": value}).to_string()))).await;
         let source =
@@ -64,5 +71,24 @@ async fn probe_reads_the_example_and_fails_on_what_does_not_fit() {
             probe.args(["probe", "--spec", "examples/near/near.yaml", &server.url("")]).output().await.unwrap();
         let text = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(output.status.code() == Some(code) && text.contains(expected), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn broken_node_does_not_look_healthy() {
+    let health = "httpJson: {port: 1, path: /}, signals: [{signal: client_ready, pointer: /up}]";
+    let call = "httpJson: {port: 1, path: /, method: m}, signals: [{signal: head, pointer: /result}]";
+    let renamed = "scrape: {port: 1}, signals: [{signal: head, metric: height}]";
+    let peers =
+        "substrate_sub_libp2p_peers_count{chain=\"x\"} 0\nsubstrate_sub_libp2p_peers_count{chain=\"relay\"} 41\n";
+    for (source, status, body, signal, expected) in [
+        (health, 503, r#"{"up":false}"#, "client_ready", "0"),
+        (health, 503, r#"{"message":"no upstream"}"#, "reachable", "unusable answer: HTTP 503"),
+        (call, 200, r#"{"result":0,"error":"db closed"}"#, "head", "unusable answer: RPC error: db closed"),
+        (renamed, 200, "block_height 7\n", "head", "unusable answer: its metric is not on the page"),
+        ("scrape: {port: 1, reads: Substrate}", 200, peers, "peers", "0"),
+    ] {
+        let server = Server::start(move |_| Act::Say(answer(status, body))).await;
+        assert_eq!(shown(&polled(source, &server, "x").await, signal), expected, "{body}");
     }
 }

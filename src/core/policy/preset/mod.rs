@@ -76,6 +76,14 @@ mod tests {
     }
 
     #[test]
+    fn punished_validator_of_any_other_chain_is_quarantined() {
+        let rules = preset(Family::Other, Role::Validator).rules;
+        for name in ["preset/jailed", "preset/tombstoned"] {
+            assert!(rules.iter().any(|(rule, _)| rule.name == name && rule.severity == Severity::Quarantine));
+        }
+    }
+
+    #[test]
     fn thresholds_in_blocks_grow_on_fast_chains() {
         let thresholds = |block_time| {
             let rules = preset(ChainKind { family: Family::EthereumExecution, block_time }, Role::FullNode).rules;

@@ -112,12 +112,9 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
             "the client will leave the chain at a fork that it does not know: upgrade it",
         ));
     }
-    if family == Family::EthereumExecution {
+    if matches!(family, Family::EthereumExecution | Family::Other) {
         let unwell = rule("unwell", Signal::ClientReady, Condition::Below(ONE), 5 * MINUTE);
-        rules.push((
-            unwell.warning(),
-            "the readiness check of Besu, Nethermind or Erigon; it also fails during a sync",
-        ));
+        rules.push((unwell.warning(), "the client's own readiness check; it also fails during a sync"));
     }
     if signs {
         rules.extend(identity(family));
@@ -152,7 +149,10 @@ fn identity(family: Family) -> Vec<(Rule, &'static str)> {
         ],
         Family::EthereumConsensus => vec![(tombstoned, "slashed: no other signer may use the key")],
         Family::Solana => vec![(jailed, "delinquent: 128 slots without a vote, as getVoteAccounts counts")],
-        Family::EthereumExecution | Family::Substrate | Family::Other => Vec::new(),
+        Family::Other => {
+            vec![(jailed, "a restart does not end it"), (tombstoned, "no other signer may use the key")]
+        }
+        Family::EthereumExecution | Family::Substrate => Vec::new(),
     }
 }
 
