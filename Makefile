@@ -31,6 +31,7 @@ SUITES    := $(shell sed -n '/^\[\[test\]\]/{n;s/name = "\(.*\)"/\1/p;}' Cargo.t
 TIMED     := gate telemetry
 # They need other programs: make test-all.
 ON_PROGRAMS := chains kubectl rights
+SIMULATED := --test simulation --test decisions --test model
 OFFLINE   := $(filter-out $(ON_PROGRAMS) model,$(SUITES))
 # Runs a command, and keeps its output for the report.
 SAYING     = bash -o pipefail -c '$(2) 2>&1 | tee $(CACHE)/failover-$(1).log'
@@ -48,7 +49,7 @@ NODE_TAR  := $(CACHE)/images/ethereumjs.tar
 # Debian's Node.js loads some of its modules from here when it starts.
 NODE_PARTS := $(wildcard $(addprefix /usr/share/nodejs/,acorn acorn-walk cjs-module-lexer undici))
 
-.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
+.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
   bench ready ready-two crds image launcher fmt \
   parity chains chains-full programs ethereumjs bench-signals bench-planning bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
   simulate simulate-one simulate-failover
@@ -85,15 +86,23 @@ test-operator:
 	$(CARGO) test --quiet --test control_plane -- --test-threads 16
 
 test-all: needs ## The suites on real programs: API server, kubectl, Helm, chains, and a local cluster.
+	$(MAKE) --jobs 2 test-programs release-builds
+	$(MAKE) simulate
+	$(MAKE) e2e
+
+# What the later suites need, built while the earlier ones wait for their programs.
+release-builds:
+	nice -n 19 $(CARGO) test --quiet --release --no-run $(SIMULATED)
+	nice -n 19 $(CARGO) build --quiet --release --bin mainstay
+
+test-programs:
 	$(MAKE) chart
 	$(MAKE) dashboard
 	$(MAKE) control-plane
 	$(MAKE) kubectl
 	$(MAKE) scenarios
 	$(MAKE) parity
-	$(MAKE) simulate
 	$(MAKE) chains
-	$(MAKE) e2e
 
 needs:
 	@tests/cluster/needs.sh
@@ -112,7 +121,7 @@ chart: launcher ## Tests what the chart renders, and its permissions.
 	$(CARGO) test --quiet --test docs -- --ignored
 
 dashboard: ## Tests the dashboard in Chromium, and the alerts and boards with Prometheus.
-	$(CARGO) build --bin mainstay
+	$(CARGO) build $(WITH_TESTS) --bin mainstay
 	promtool check rules charts/mainstay/files/alerts.yaml
 	promtool test rules tests/alerts.yaml
 	cd tests/dashboard && npm ci --ignore-scripts --no-audit --no-fund --silent
@@ -218,7 +227,7 @@ fuzz: ## Tests every parser with a million broken responses: a few minutes.
 	FUZZ_ANSWERS=1000000 $(CARGO) test --release --test telemetry -- --nocapture broken_answers
 
 simulate: ## Seeded simulations of a chain and a cluster, and a model check of two operators; RUNS=100000 for all.
-	RUNS=$(or $(RUNS),5000) $(CARGO) test --release --test simulation --test decisions --test model -- --nocapture
+	RUNS=$(or $(RUNS),5000) $(CARGO) test --release $(SIMULATED) -- --nocapture
 
 model: ## Model-checks the ledger protocol: takes minutes and gigabytes.
 	MODEL=wide $(CARGO) test --release --test model two_operators -- --nocapture
