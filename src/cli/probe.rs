@@ -117,8 +117,9 @@ async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<Exi
             let poll = source.poll(&clock, &[]).await;
             let silent = poll.whole(Signal::Reachable) == Some(0);
             answered &= poll.values.iter().any(|(_, value)| value.is_ok()) && !silent;
-            answered &=
-                subject.source.kind.picks().iter().all(|of| poll.value(of.signal).is_some_and(Result::is_ok));
+            // A node reports the progress of a sync only during one.
+            let mut required = subject.source.kind.picks().iter().filter(|of| of.signal != SYNC_PROGRESS);
+            answered &= required.all(|of| poll.value(of.signal).is_some_and(Result::is_ok));
             state.file(&poll, 0, u64::MAX);
             texts.push(match args.output {
                 Output::Table => table::table(subject, &poll, state, clock.mono()),

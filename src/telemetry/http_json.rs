@@ -121,8 +121,8 @@ fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
         }
         Conversion::Timestamp => {
             let text = text(found).unwrap_or_default();
-            let unix = number::whole(found).or_else(|| number::decimal(text.split_once('.')?.0));
-            let time = unix.map(number::unix_micros).or_else(|| number::time(&text).ok());
+            let count = number::whole(found).or_else(|| number::decimal(text.split_once('.')?.0));
+            let time = count.map(number::unix_micros).or_else(|| number::time(&text).ok());
             number::since(time.filter(|time| *time > 0).ok_or_else(|| invalid("not a time"))?, wall)
         }
         Conversion::Length => {
