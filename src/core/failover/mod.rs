@@ -15,8 +15,8 @@ pub mod finalizer;
 mod floor;
 mod group;
 pub mod handover;
-mod hold;
 pub mod key_use;
+mod launcher_timing;
 mod name;
 pub mod node_off;
 pub mod orders;
@@ -30,7 +30,7 @@ mod wire;
 pub use decide::{Decision, External, HolderPod, Next, Observed, Part, Run, decide};
 pub use floor::above_head;
 pub use group::mismatch;
-pub use hold::{ANSWER, LONGEST, PAUSE, SHORTEST, STOP, Timing};
+pub use launcher_timing::{ANSWER, LONGEST, PAUSE, SHORTEST, STOP, Timing};
 pub use name::{identity_name, plain_name, split};
 pub use record::{
     Activation, Boot, Carried, Epoch, HandOver, Height, Holder, LaunchedSigner, Missing, Phase, Pod, Progress,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::hold::Timing;
+use super::launcher_timing::Timing;
 
 pub use crate::api::{SigningBlock as Missing, SigningShut as Shut};
 

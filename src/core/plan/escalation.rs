@@ -10,7 +10,7 @@ use crate::{
 use super::{
     Facts, Guard, Place, PodFacts,
     guard::Blocked,
-    guards::held_until,
+    guard_checks::held_until,
     ledger::{self, Tries},
 };
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::core::signal::Signal;
 
-use super::{Facts, NodeFacts, PodFacts, guard::Blocked, guards};
+use super::{Facts, NodeFacts, PodFacts, guard::Blocked, guard_checks};
 
 /// The `FailoverGroup` of the policy, with the signing record of its identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
     let lost = facts.live.node != NodeFacts::Ready || facts.live.group == GroupFacts::Unread;
     match &facts.live.pod {
         PodFacts::Present(pod) if pod.uid == facts.target.uid && pod.terminating && lost => None,
-        PodFacts::Present(_) | PodFacts::Gone => guards::moved(facts),
+        PodFacts::Present(_) | PodFacts::Gone => guard_checks::moved(facts),
     }
 }
 

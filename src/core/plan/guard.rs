@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::core::signal::Mono;
 
-use super::{Facts, Step, claims, escalation, failover, guards, job, peers, rotation};
+use super::{Facts, Step, claims, escalation, failover, guard_checks, job, peers, rotation};
 
 type Check = fn(&Facts<'_>) -> Option<Blocked>;
 
@@ -50,57 +50,57 @@ macro_rules! guards {
 // - Page only alerts.
 guards! {
     /// The emergency stop is active.
-    EmergencyStop Waits { Reroute Rejoin Restart Job Failover => guards::emergency_stop }
+    EmergencyStop Waits { Reroute Rejoin Restart Job Failover => guard_checks::emergency_stop }
     /// The custom resource definitions are older than this operator, or a later version has written the ledger.
-    OldSchema Alerts { Reroute Rejoin Restart Job Failover => guards::old_schema, Page => guards::old_crds }
+    OldSchema Alerts { Reroute Rejoin Restart Job Failover => guard_checks::old_schema, Page => guard_checks::old_crds }
     /// Another installation owns this network, or another policy acts on this pod with the same priority.
     Conflict Waits { Reroute Rejoin Restart Job Failover Page => claims::conflict }
     /// Another policy acts on this pod with a higher priority.
     Outranked Waits { Reroute Rejoin Restart Job Failover Page => claims::outranked }
     /// The policy only observes.
-    Mode Waits { Reroute Rejoin Restart Job Failover Page => guards::mode }
+    Mode Waits { Reroute Rejoin Restart Job Failover Page => guard_checks::mode }
     /// The step needs an approval that was not given, or cannot be given.
-    Approval Alerts { Reroute Restart Job Failover => guards::approval }
+    Approval Alerts { Reroute Restart Job Failover => guard_checks::approval }
     /// The policy is paused.
-    Paused Waits { Reroute Restart Job Failover => guards::paused }
+    Paused Waits { Reroute Restart Job Failover => guard_checks::paused }
     /// The pod has opted out, has no controller, or is protected.
-    NeverTouched Alerts { Reroute Rejoin Restart Job Failover => guards::never_touched }
+    NeverTouched Alerts { Reroute Rejoin Restart Job Failover => guard_checks::never_touched }
     /// The pod is gone or is being deleted.
-    Moved Waits { Reroute Rejoin Restart Job => guards::moved, Failover => failover::moved }
+    Moved Waits { Reroute Rejoin Restart Job => guard_checks::moved, Failover => failover::moved }
     /// A rollout is in progress.
-    Rollout Alerts { Restart Job => guards::rollout }
+    Rollout Alerts { Restart Job => guard_checks::rollout }
     /// The Kubernetes node is cordoned or not ready.
-    NodeUnfit Alerts { Restart Job => guards::node_unfit }
+    NodeUnfit Alerts { Restart Job => guard_checks::node_unfit }
     /// The kubelet restarts a container of the pod again and again.
-    CrashLoop Alerts { Restart => guards::crash_loop }
+    CrashLoop Alerts { Restart => guard_checks::crash_loop }
     /// A restart cannot repair the cause.
-    Cause Alerts { Restart => guards::cause, Failover => failover::cause }
+    Cause Alerts { Restart => guard_checks::cause, Failover => failover::cause }
     /// The `CronJob` is missing, runs by itself, or may not be run.
     CronJob Alerts { Job => job::runnable }
     /// Outside of the times in which the policy acts.
-    Window Waits { Restart Job Failover => guards::window }
+    Window Waits { Restart Job Failover => guard_checks::window }
     /// The telemetry may be wrong, and not the targets.
-    TelemetryLost Waits { Reroute Restart Job Failover => guards::telemetry_lost }
+    TelemetryLost Waits { Reroute Restart Job Failover => guard_checks::telemetry_lost }
     /// All unhealthy targets are on one Kubernetes node or in one zone.
-    Correlated Alerts { Restart Job => guards::correlated }
+    Correlated Alerts { Restart Job => guard_checks::correlated }
     /// The policy suddenly has far more targets than before.
-    Growth Alerts { Restart Job Failover => guards::growth }
+    Growth Alerts { Restart Job Failover => guard_checks::growth }
     /// A node that the target depends on is being remediated.
-    Dependency Waits { Restart Job => guards::dependency }
+    Dependency Waits { Restart Job => guard_checks::dependency }
     /// The chain is about to be upgraded, or waits for it.
-    Upgrading Alerts { Reroute Restart Job Failover => guards::upgrading }
+    Upgrading Alerts { Reroute Restart Job Failover => guard_checks::upgrading }
     /// The nodes of the network follow two chains.
-    Diverged Waits { Reroute Restart Job Failover => guards::diverged }
+    Diverged Waits { Reroute Restart Job Failover => guard_checks::diverged }
     /// The chain as a whole makes no blocks.
-    NetworkStalled Waits { Reroute Restart Job Failover => guards::network_stalled }
+    NetworkStalled Waits { Reroute Restart Job Failover => guard_checks::network_stalled }
     /// The target is not unhealthy by fresh evidence.
-    Evidence Waits { Reroute Restart Job Failover Page => guards::evidence, Rejoin => rotation::is_well }
+    Evidence Waits { Reroute Restart Job Failover Page => guard_checks::evidence, Rejoin => rotation::is_well }
     /// The target does not answer this replica, and no other replica confirms that.
     Unconfirmed Alerts { Reroute Restart Job Failover => peers::unconfirmed }
     /// The cache of pods is out of date.
-    StaleCache Waits { Reroute Rejoin Restart Job Failover => guards::stale_cache }
+    StaleCache Waits { Reroute Rejoin Restart Job Failover => guard_checks::stale_cache }
     /// The pod has started a short time ago.
-    WarmUp Waits { Restart Job Failover => guards::warm_up }
+    WarmUp Waits { Restart Job Failover => guard_checks::warm_up }
     /// The node is catching up and makes progress.
     Progress Waits { Restart Job => super::progress::progress }
     /// The pod left its Services a short time ago, and may recover by itself.
@@ -124,15 +124,15 @@ guards! {
         Page => escalation::only_written_down,
     }
     /// A budget of the policy, the target or the network is used up.
-    Budget Alerts { Restart Job Failover => guards::budget }
+    Budget Alerts { Restart Job Failover => guard_checks::budget }
     /// Too many targets were acted on in a short time.
-    Storm Alerts { Restart Job Failover => guards::storm }
+    Storm Alerts { Restart Job Failover => guard_checks::storm }
     /// Too few other targets are healthy.
-    MinHealthy Alerts { Restart Job => guards::min_healthy }
+    MinHealthy Alerts { Restart Job => guard_checks::min_healthy }
     /// Other targets are being acted on.
     MaxConcurrent Waits {
         Reroute Rejoin => rotation::one_at_a_time,
-        Restart Job Failover => guards::max_concurrent,
+        Restart Job Failover => guard_checks::max_concurrent,
     }
     /// The ledger has no room for another entry.
     LedgerFull Alerts {}

@@ -9,7 +9,7 @@ mod escalation;
 mod facts;
 mod failover;
 mod guard;
-mod guards;
+mod guard_checks;
 mod incident;
 mod job;
 pub mod ledger;

@@ -13,7 +13,7 @@ use crate::{
 
 use super::{
     ChainFacts, Decision, Facts, FleetFacts, GuardResult, Hours, JoinedFacts, Live, OwnFacts, Step, TargetFacts,
-    decision::bounded, guards::repairs, propose,
+    decision::bounded, guard_checks::repairs, propose,
 };
 
 /// The longest record (bytes), as in the schema of the journal.

@@ -1,6 +1,5 @@
 //! PURE. Policies and networks after validation: all defaults and presets are filled in, and no `Option` means "default".
 
-mod escalation;
 mod network;
 mod options;
 mod preset;
@@ -8,6 +7,7 @@ mod selector;
 mod share;
 mod source;
 mod sources;
+mod step_settings;
 mod validate;
 mod window;
 pub mod words;

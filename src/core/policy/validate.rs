@@ -10,7 +10,7 @@ use crate::core::signal::{Signal, Unit, text::line};
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
-    escalation::escalation, preset, selector::Term, sources,
+    preset, selector::Term, sources, step_settings::escalation,
 };
 
 /// Signals from the kubelet, available for every pod.
