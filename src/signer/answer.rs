@@ -25,7 +25,7 @@ pub enum Outcome {
     SignedAgain,
     /// Refused by the guard.
     Refused,
-    /// An invalid vote or proposal: refused without asking the guard.
+    /// Not a valid vote or proposal: refused without asking the guard.
     Unfit,
     /// For another chain: refused without asking the guard.
     OtherChain,
@@ -54,6 +54,11 @@ impl Signer {
             Request::Ping => {
                 Reply::Pong.write(out);
                 Ok(Outcome::Ping)
+            }
+            // The bytes could be those of a vote, which would bypass the guard.
+            Request::Bytes => {
+                Reply::NoBytes("this signer signs only votes and proposals").write(out);
+                Ok(Outcome::Unfit)
             }
             Request::PubKey { chain } => match self.of_chain(chain) {
                 Ok(()) => {

@@ -87,7 +87,7 @@ fn truncated_message_is_an_error() {
 fn invalid_request_ends_the_connection() {
     // An empty message, an unknown request, two requests in one, an obsolete field type, a request without its vote, and all
     // answers.
-    let mut wrong: Vec<Vec<u8>> = vec![vec![], vec![0x4a, 0], vec![0x3a, 0, 0x3a, 0], vec![0x3b], vec![0x1a, 0]];
+    let mut wrong: Vec<Vec<u8>> = vec![vec![], vec![0x5a, 0], vec![0x3a, 0, 0x3a, 0], vec![0x3b], vec![0x1a, 0]];
     wrong.extend(exchanges().iter().filter_map(|exchange| Some(messages(&exchange.answer).first()?.to_vec())));
     assert!(wrong.len() > 30);
     for message in wrong {

@@ -11,10 +11,21 @@ use crate::{arbiters::LikeCometBft, signer};
 #[tokio::test]
 #[ignore = "needs Go and CometBFT's module: make parity"]
 async fn cometbft_node_accepts_our_signatures() {
+    serve("peer").await;
+}
+
+#[tokio::test]
+#[ignore = "needs Go and CometBFT's module: make parity"]
+async fn cometbft_1_node_accepts_our_signatures() {
+    assert_eq!(serve("peer-v1").await.of(Outcome::Unfit), 1, "the request to sign arbitrary bytes");
+}
+
+/// Builds the Go program in this folder of the vectors, and answers its requests.
+async fn serve(peer: &str) -> Counts {
     let folder = tempfile::tempdir().unwrap();
     let (program, socket) = (folder.path().join("peer"), folder.path().join("privval.sock"));
-    let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/gate/vectors");
-    let built = Command::new("go").args(["build", "-o"]).arg(&program).arg("./peer").current_dir(vectors).status();
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/gate/vectors").join(peer);
+    let built = Command::new("go").args(["build", "-o"]).arg(&program).current_dir(source).status();
     assert!(built.await.unwrap().success());
 
     let (counts, stop) = (Counts::default(), CancellationToken::new());
@@ -30,4 +41,5 @@ async fn cometbft_node_accepts_our_signatures() {
     println!("{said}");
     assert_eq!(counts.connections.get(), 2);
     assert_eq!((counts.of(Outcome::Signed), counts.of(Outcome::Refused)), (2004, 1));
+    counts
 }

@@ -154,7 +154,13 @@ fn answers_match_cometbft() {
         } else {
             assert_eq!(refused, "", "{name}");
         }
-        assert_eq!(&found, answer, "{name}");
+        if outcome == Outcome::PubKey {
+            // After the lengths: the field of 0.38, then those of 1.x.
+            let fields = [&answer[3..], b"\x1a\x20", key().public(), b"\x22\x07ed25519"].concat();
+            assert_eq!(found[3..], fields, "{name}");
+        } else {
+            assert_eq!(&found, answer, "{name}");
+        }
         compared += 1;
     }
     assert!(compared >= 28, "{compared}");

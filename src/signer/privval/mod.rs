@@ -1,4 +1,5 @@
-//! PURE. The remote signer protocol of `CometBFT` 0.38 (`proto/tendermint/privval/types.proto`), and the sign-bytes.
+//! PURE. The remote signer protocol of `CometBFT` 0.38 (`proto/tendermint/privval/types.proto`) and 1.0
+//! (`proto/cometbft/privval/v1/types.proto`), and the sign-bytes.
 //!
 //! The node sends requests, and the signer answers each one once and in order. Both send a `Message` with its length in
 //! front.

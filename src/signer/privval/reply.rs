@@ -25,6 +25,8 @@ pub enum Reply<'a> {
     Proposal(Proposal<'a>),
     /// A refusal and its reason.
     NoProposal(&'a str),
+    /// A refusal to sign arbitrary bytes, and its reason.
+    NoBytes(&'a str),
     Pong,
 }
 
@@ -35,13 +37,18 @@ impl Reply<'_> {
             Self::PubKey(key) => {
                 let mut sum = Vec::new();
                 put_bytes(&mut sum, 1, *key);
-                (2, answer(&sum, None))
+                // A request does not show the node's version. 0.x reads field 1 and 1.x fields 3 and 4; each skips the rest.
+                let mut body = answer(&sum, None);
+                put_bytes(&mut body, 3, *key);
+                put_bytes(&mut body, 4, b"ed25519");
+                (2, body)
             }
             Self::NoPubKey(why) => (2, answer(&[], Some(why))),
             Self::Vote(vote) => (4, answer(&Vote { extension: &[], ..vote.clone() }.write(), None)),
             Self::NoVote(why) => (4, answer(&Vote::default().write(), Some(why))),
             Self::Proposal(proposal) => (6, answer(&proposal.write(), None)),
             Self::NoProposal(why) => (6, answer(&Proposal::default().write(), Some(why))),
+            Self::NoBytes(why) => (10, answer(&[], Some(why))),
             Self::Pong => (8, Vec::new()),
         };
         let mut message = Vec::with_capacity(body.len() + 4);

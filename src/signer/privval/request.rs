@@ -23,6 +23,8 @@ pub enum Request<'a> {
         proposal: Proposal<'a>,
     },
     Ping,
+    /// A request of `CometBFT` 1.x to sign arbitrary bytes.
+    Bytes,
 }
 
 /// A step of a round, in the order in which a validator goes through them.
@@ -81,6 +83,10 @@ impl<'a> Request<'a> {
                     field.bytes()?;
                     Self::Ping
                 }
+                9 => {
+                    field.bytes()?;
+                    Self::Bytes
+                }
                 // An answer, or a request of a later version.
                 _ => return Err(Malformed::NotARequest),
             };
@@ -101,7 +107,8 @@ fn read_chain(bytes: &[u8]) -> Result<&str, Malformed> {
     Ok(chain.unwrap_or_default())
 }
 
-/// `SignVoteRequest` and `SignProposalRequest`: what to sign, and the chain.
+/// `SignVoteRequest` and `SignProposalRequest`: what to sign, and the chain. `skip_extension_signing` of 1.x is only a
+/// permission: the node discards a signature that it does not need.
 fn read_signable(bytes: &[u8]) -> Result<(&[u8], &str), Malformed> {
     let (mut what, mut chain) = (None, None);
     let mut fields = Fields::of(bytes);
