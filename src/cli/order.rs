@@ -56,7 +56,8 @@ pub struct InitArgs {
 pub struct AdoptArgs {
     #[command(flatten)]
     whose: Whose,
-    /// State of a previous signer: its state folder, its `signatures.log`, or a `priv_validator_state.json`; repeatable
+    /// State of a previous signer: its state folder, its `signatures.log`, a `priv_validator_state.json`, or the state
+    /// file of tmkms or horcrux; repeatable
     #[arg(long, value_name = "PATH")]
     pub(super) state: Vec<PathBuf>,
     /// The chain's latest height, verified by you; the window of reserved heights is added to it

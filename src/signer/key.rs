@@ -63,7 +63,7 @@ pub enum NotAKey {
     File,
     #[error("line {line}, column {column}: not the JSON of a priv_validator_key.json")]
     Json { line: usize, column: usize },
-    #[error("the key type is not ed25519 (tendermint/PrivKeyEd25519)")]
+    #[error("the key is of another kind than ed25519 (tendermint/PrivKeyEd25519)")]
     Kind,
     #[error("the private key is not 64 bytes in base 64")]
     Encoding,

@@ -1,5 +1,5 @@
 //! The last signature of a plain `CometBFT` validator: its `priv_validator_state.json` (`FilePVLastSignState` of
-//! `privval/file.go`).
+//! `privval/file.go`), or the state file of tmkms (`src/privval.rs`) or horcrux (`SignState`).
 //!
 //! Read when a key that signed elsewhere is adopted, so it is read strictly: a missing height is not zero, and a file that
 //! contradicts itself is an error.
@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de::IgnoredAny};
 
 use crate::core::encoding::{base64, hex};
 
@@ -53,7 +53,7 @@ pub enum NotAState {
     /// Too large, or a folder or a device.
     #[error("it is not a regular file of at most {MOST} bytes")]
     File,
-    #[error("not the JSON of a priv_validator_state.json: {0}")]
+    #[error("not the JSON of a priv_validator_state.json, or of a state of tmkms or horcrux: {0}")]
     Json(#[from] serde_json::Error),
     #[error("{0} is out of range")]
     Range(&'static str),
@@ -70,10 +70,36 @@ pub enum NotAState {
 struct Stored {
     /// `CometBFT` writes 64-bit numbers as JSON strings, and smaller ones as numbers.
     height: String,
-    round: i32,
+    round: Round,
     step: i8,
     signature: Option<String>,
     signbytes: Option<String>,
+    /// Only tmkms writes this field, as null after a vote for nil.
+    #[serde(default, rename = "block_id", deserialize_with = "present")]
+    is_tmkms: bool,
+    // Fields of horcrux that say nothing about the height.
+    #[serde(rename = "nonce_public", alias = "ephemeral_public")]
+    _nonce: Option<IgnoredAny>,
+    #[serde(rename = "vote_ext_signature")]
+    _extension: Option<IgnoredAny>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "round is not a 32-bit number or a string")]
+enum Round {
+    Number(i32),
+    /// As tmkms and horcrux write it.
+    Text(String),
+}
+
+fn present<'de, D: Deserializer<'de>>(value: D) -> Result<bool, D::Error> {
+    IgnoredAny::deserialize(value).map(|_| true)
+}
+
+/// A number of decimal digits only, in the range of Go's `int64`.
+fn decimal<T: TryFrom<i64>>(text: &str) -> Option<T> {
+    let digits = Some(text).filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()))?;
+    digits.parse::<i64>().ok()?.try_into().ok()
 }
 
 impl State {
@@ -95,12 +121,16 @@ impl State {
 
     /// Reads the text of a state file.
     pub fn parse(text: &[u8]) -> Result<Self, NotAState> {
-        let Stored { height, round, step, signature, signbytes } = serde_json::from_slice(text)?;
-        let height = Some(height).filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()));
-        let height = height.and_then(|text| text.parse::<i64>().ok()).and_then(|height| height.try_into().ok());
-        let height = height.ok_or(NotAState::Range("height"))?;
-        let round = round.try_into().map_err(|_| NotAState::Range("round"))?;
-        let step = match step {
+        let Stored { height, round, step, signature, signbytes, is_tmkms, .. } = serde_json::from_slice(text)?;
+        let height = decimal(&height).ok_or(NotAState::Range("height"))?;
+        let round = match round {
+            Round::Number(round) => round.try_into().ok(),
+            Round::Text(round) => decimal(&round),
+        };
+        let round = round.ok_or(NotAState::Range("round"))?;
+        // tmkms counts steps from 0. Its file has a 3 only if that was copied from a node's.
+        let from_zero = is_tmkms && height > 0 && (0..3).contains(&step);
+        let step = match step + i8::from(from_zero) {
             0 => None,
             1 => Some(Step::Propose),
             2 => Some(Step::Prevote),

@@ -63,7 +63,7 @@ fn inconsistent_state_file_is_an_error() {
     assert!(matches!(wrong("\"round\": 2", "\"round\": -2"), NotAState::Range("round")));
     for (from, to) in [
         ("\"36\"", "36"),
-        ("\"round\": 2", "\"round\": \"2\""),
+        ("\"round\": 2", "\"round\": 2.5"),
         ("\"step\": 3", "\"step\": 300"),
         ("\"height\"", "\"hight\""),
         ("\"step\": 3,", ""),
@@ -88,4 +88,24 @@ fn state_is_read_from_a_regular_file_only() {
     fs::write(&path, " ".repeat(65 * 1024)).unwrap();
     let said = State::read(&path).unwrap_err().to_string();
     assert!(said.starts_with("failed to use the signing state") && said.contains("65536"), "{said}");
+}
+
+#[test]
+fn state_file_of_tmkms_is_parsed() {
+    for (number, block, step) in [(0, r#"{"hash": "3E"}"#, Step::Propose), (2, "null", Step::Precommit)] {
+        let text = format!(r#"{{"height": "70", "round": "4", "step": {number}, "block_id": {block}}}"#);
+        let state = State::parse(text.as_bytes()).unwrap();
+        assert_eq!(state, State { height: 70, round: 4, step: Some(step), content: None });
+        let negative = State::parse(text.replace("\"4\"", "\"-4\"").as_bytes());
+        assert!(matches!(negative, Err(NotAState::Range("round"))));
+    }
+}
+
+#[test]
+fn state_file_of_horcrux_is_parsed() {
+    let plain = text("state_after_precommit");
+    for more in [r#""ephemeral_public": null"#, r#""nonce_public": null, "vote_ext_signature": "AA==""#] {
+        let horcrux = plain.replace(r#""round": 2"#, &format!(r#""round": "2", {more}"#));
+        assert_eq!(State::parse(horcrux.as_bytes()).unwrap(), State::parse(plain.as_bytes()).unwrap());
+    }
 }
