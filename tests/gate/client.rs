@@ -5,6 +5,7 @@ use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},
     thread,
+    time::Duration,
 };
 
 use axum::{
@@ -41,6 +42,8 @@ pub struct Client {
     pub imported_with: Option<String>,
     /// Status and body to answer with instead, by request.
     pub instead: BTreeMap<&'static str, (u16, Value)>,
+    /// How long a deletion takes.
+    pub export_time: Duration,
     pub calls: Vec<&'static str>,
 }
 
@@ -106,6 +109,8 @@ async fn import(State(client): State<Shared>, headers: HeaderMap, Json(body): Js
 }
 
 async fn delete(State(client): State<Shared>, headers: HeaderMap, Json(body): Json<Value>) -> Response {
+    let export_time = of(&client).export_time;
+    tokio::time::sleep(export_time).await;
     let mut client = of(&client);
     if let Some(refusal) = client.refuses("delete", &headers) {
         return refusal;

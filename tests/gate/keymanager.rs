@@ -212,6 +212,18 @@ async fn key_is_in_the_client_during_the_signing_term_only() {
     .await;
 }
 
+#[tokio::test]
+async fn term_is_sealed_although_every_export_is_slow() {
+    let (site, records) = (Site::new(), Records::offered_to(LaunchedSigner::Key, "u"));
+    of(&site.client).export_time = Duration::from_millis(3_500);
+    let term = site.with(&records, async || {
+        site.until("the key comes", |client| client.active).await;
+        records.revoke();
+        for_ever().await;
+    });
+    assert!(term.await && records.record().sealed.is_some() && site.export().exists());
+}
+
 /// An incident of 2023: the key was deleted, no longer listed, and loaded again at the next restart.
 #[tokio::test]
 async fn client_that_reloads_the_key_on_restart_prevents_the_seal() {

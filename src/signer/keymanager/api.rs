@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 /// Timeout from the first byte sent to the last one read.
-const TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout of an import, which has to decrypt the key store: that is slow by design.
 const UNLOCKING: Duration = Duration::from_secs(10);
 /// Largest accepted answer (bytes).
@@ -123,8 +123,12 @@ impl Keymanager {
 
     /// Deletes a key from the client.
     pub async fn take_out(&self, key: &str) -> Result<Deleted, ApiError> {
+        self.take_out_within(key, TIMEOUT).await
+    }
+
+    pub(super) async fn take_out_within(&self, key: &str, within: Duration) -> Result<Deleted, ApiError> {
         let body = json!({"pubkeys": [format!("0x{key}")]});
-        let answer: Statuses = read(self.ask(Method::DELETE, Some(body), TIMEOUT).await?).await?;
+        let answer: Statuses = read(self.ask(Method::DELETE, Some(body), within).await?).await?;
         let status = one(answer.data)?;
         match (status.status.as_str(), answer.slashing_protection) {
             ("deleted" | "not_active", Some(history)) => Ok(Deleted::Known(history)),

@@ -1,16 +1,29 @@
 //! Removes the key from a client: deletes it, stores its history, ends the client's process and checks the next one.
 
+use std::time::Duration;
+
 use super::{
-    api::{ApiError, Deleted},
+    api::{ApiError, Deleted, TIMEOUT},
     supervisor::Supervisor,
 };
 use crate::signer::client::{Process, end, lives, processes};
+
+/// Timeout of a deletion after the client was killed. The answer has the key's whole history, which can take longer than the
+/// usual timeout in every attempt.
+const EXPORT: Duration = Duration::from_secs(30);
+/// How long the process after a killed one may take to open its API (milliseconds). No other member signs meanwhile: the
+/// signing term is not sealed.
+const START: u64 = 60_000;
 
 /// The progress of the removal.
 #[derive(Debug, Default)]
 pub struct Removal {
     /// The client's processes at the time of the deletion; none before it. They may still have the key in memory.
     before: Option<Vec<Process>>,
+    /// Whether the client was killed because the deletion failed.
+    killed: bool,
+    /// Since when a process runs again after that (milliseconds).
+    restarted: Option<u64>,
     /// The processes after the restart.
     after: Vec<Process>,
     /// Since when they do not list the key (milliseconds).
@@ -22,7 +35,11 @@ pub struct Removal {
 impl Supervisor<'_> {
     /// Deletes the key, and immediately stores its slashing protection history.
     pub(super) async fn take_out(&self) -> Result<(), String> {
-        match self.manager.take_out(&self.key).await.map_err(|trouble| trouble.to_string())? {
+        self.store(self.manager.take_out(&self.key).await)
+    }
+
+    fn store(&self, answer: Result<Deleted, ApiError>) -> Result<(), String> {
+        match answer.map_err(|trouble| trouble.to_string())? {
             Deleted::Known(history) => self
                 .exports
                 .keep(&history)
@@ -44,9 +61,15 @@ impl Supervisor<'_> {
             );
         };
         let Some(before) = leaving.before.clone() else {
-            if let Err(why) = self.take_out().await {
+            leaving.restarted = (leaving.killed && !running.is_empty()).then(|| leaving.restarted.unwrap_or(now));
+            let answer =
+                self.manager.take_out_within(&self.key, if leaving.killed { EXPORT } else { TIMEOUT }).await;
+            let is_starting = matches!(answer, Err(ApiError::Silent(_)))
+                && leaving.restarted.is_some_and(|since| now.saturating_sub(since) < START);
+            if let Err(why) = self.store(answer) {
                 // The client does not answer, or with an error: end it anyway.
-                if late {
+                if late && !is_starting {
+                    (leaving.killed, leaving.restarted) = (true, None);
                     for one in running {
                         let _ = end(one, true);
                     }

@@ -6,7 +6,7 @@ use tracing::{info, warn};
 pub use super::options::{KeymanagerError, Options};
 use super::{
     api::{ApiError, Imported, Keymanager},
-    export::Exports,
+    export::{Exports, recent},
     leave::Removal,
     options::{key_of, keystore},
 };
@@ -51,7 +51,12 @@ impl SigningBackend for Supervisor<'_> {
             format!("the key is not added to the client: failed to read the history on the state volume: {error}")
         })?;
         let key = keystore(self.options).map_err(|error| error.to_string())?;
-        match self.manager.import(&key, history.as_deref()).await.map_err(|trouble| trouble.to_string())? {
+        match self
+            .manager
+            .import(&key, history.map(recent).as_deref())
+            .await
+            .map_err(|trouble| trouble.to_string())?
+        {
             Imported::Imported => info!("the key is in the client"),
             Imported::Duplicate => warn!("the client had the key before it was added"),
         }
