@@ -5,7 +5,7 @@
 #   make test-all also the suites on real programs; needs root, Go, Node.js and some Debian packages, and names missing ones
 #   make e2e      the installed chart on the local cluster, as in CI; make e2e-full runs all of these, make e2e-failover
 #                 those about signers, and make e2e-failover-wasmd the same on a chain that punishes double signing
-#   make chains   telemetry of real nodes of other families; make chains-full adds wasmd and Hermes
+#   make chains   telemetry of real nodes of other families; make chains-full adds wasmd, Hermes and Lodestar
 #   make bench    measures how long a hung node stays hung; make bench-signals measures the cost of telemetry
 #   make down     removes the cluster of demo-cluster and e2e
 
@@ -40,6 +40,9 @@ BESIDE     = $(TWO) $(CLUSTER) load-image $$($(CLUSTER) image chain $(1) --besid
 # Concurrent scenarios: each waits most of its time, and runs a chain of seven nodes.
 THREADS   ?= 4
 PROGRAMS  := $(CACHE)/programs/node_modules
+# The CometBFT clients of parity. test-all leaves out 1.x, whose first build takes minutes.
+PEERS     ?= peer::
+NODE       = $(realpath $(shell command -v node))
 ANVIL     := $(PROGRAMS)/@foundry-rs/anvil-linux-amd64/bin/anvil
 # Prometheus' own test inputs, from the module of the parser with which ours is compared.
 PROMPAGES  = $$(cd tests/cluster/tools/promparse && ls $$(go list -m -f '{{.Dir}}' github.com/prometheus/prometheus)/model/textparse/testdata/*.txt | grep -v om2)
@@ -51,7 +54,7 @@ NODE_PARTS := $(wildcard $(addprefix /usr/share/nodejs/,acorn acorn-walk cjs-mod
 
 .PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
   bench ready ready-two crds image launcher fmt \
-  parity chains chains-full programs ethereumjs bench-signals bench-planning bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
+  parity chains chains-full chains-lodestar programs ethereumjs bench-signals bench-planning bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
   simulate simulate-one simulate-failover
 
 help: ## Lists all tasks.
@@ -101,7 +104,7 @@ test-programs:
 	$(MAKE) control-plane
 	$(MAKE) kubectl
 	$(MAKE) scenarios
-	$(MAKE) parity
+	$(MAKE) parity PEERS=peer::cometbft_node
 	$(MAKE) chains
 
 needs:
@@ -188,21 +191,31 @@ upgrade: launcher ## Lets the released version and this one take over from each 
 
 parity: launcher ## Compares our parser of metrics with that of Prometheus, and tests our signer with CometBFT's client.
 	PROMPARSE=$$($(CLUSTER) tool promparse | tail -n 1) PAGES=$(PROMPAGES) $(CARGO) test --quiet --test telemetry -- --include-ignored parity
-	$(CARGO) test --quiet --test gate -- --ignored peer::
+	$(CARGO) test --quiet --test gate -- --ignored $(PEERS)
 
 chains: launcher programs ## Tests telemetry with real programs that build quickly: geth, anvil, EthereumJS, Prometheus, VictoriaMetrics.
 	PROGRAM_GETH=$$($(CLUSTER) tool geth | tail -n 1) PROGRAM_ANVIL=$(ANVIL) PROGRAM_ETHEREUMJS=$(PROGRAMS)/.bin/ethereumjs \
 	PROGRAM_PROMETHEUS=$$(command -v prometheus) PROGRAM_VICTORIA_METRICS=$$(command -v victoria-metrics) \
-	$(CARGO) test --test chains -- --include-ignored --test-threads $(THREADS) --skip cosmos::
+	$(CARGO) test --test chains -- --include-ignored --test-threads $(THREADS) --skip cosmos:: --skip lodestar::
 
-chains-full: launcher programs ## The same with wasmd and Hermes, whose first build takes a quarter of an hour.
+chains-full: launcher programs ## The same with wasmd, Hermes and Lodestar, whose first build takes a quarter of an hour.
 	test -x $(CACHE)/tools/bin/hermes || $(CARGO) install --quiet --locked --root $(CACHE)/tools \
 		--version 1.10.4 --bin hermes ibc-relayer-cli
 	PROGRAM_GETH=$$($(CLUSTER) tool geth | tail -n 1) PROGRAM_ANVIL=$(ANVIL) PROGRAM_ETHEREUMJS=$(PROGRAMS)/.bin/ethereumjs \
 	PROGRAM_PROMETHEUS=$$(command -v prometheus) PROGRAM_VICTORIA_METRICS=$$(command -v victoria-metrics) \
 	PROGRAM_WASMD=$$($(CLUSTER) tool wasmd | tail -n 1) \
 	PROGRAM_HERMES=$(CACHE)/tools/bin/hermes \
-	$(CARGO) test --test chains -- --include-ignored --test-threads $(THREADS)
+	$(CARGO) test --test chains -- --include-ignored --test-threads $(THREADS) --skip lodestar::
+	$(MAKE) chains-lodestar
+
+# snappy is the only native module that Lodestar needs and that comes without a binary.
+chains-lodestar: ## Tests telemetry of a Lodestar beacon node, and the handover of a key between its validator clients.
+	mkdir -p $(CACHE)/lodestar
+	cp tests/chains/lodestar/package.json tests/chains/lodestar/package-lock.json $(CACHE)/lodestar/
+	cd $(CACHE)/lodestar && (cmp -s package-lock.json installed || (npm ci --ignore-scripts --no-audit --no-fund \
+		&& npm_config_build_from_source=true npm_config_nodedir=$(dir $(NODE)).. npm rebuild snappy && cp package-lock.json installed))
+	PROGRAM_NODE=$(NODE) PROGRAM_LODESTAR=$(CACHE)/lodestar/node_modules/.bin/lodestar \
+	$(CARGO) test --test chains -- --include-ignored --test-threads 2 lodestar::
 
 programs: ## Installs anvil and EthereumJS outside of the checkout.
 	mkdir -p $(CACHE)/programs

@@ -1,7 +1,7 @@
 //! Telemetry and health of real nodes, evaluated by the code of the operator process.
 //!
 //! Each test starts its own processes on loopback. `make chains` builds and installs geth, anvil, EthereumJS, `CometBFT` and
-//! Prometheus; `make chains-full` also wasmd and Hermes, which takes a quarter of an hour.
+//! Prometheus; `make chains-full` also wasmd, Hermes and Lodestar, which takes a quarter of an hour.
 
 // Tests may read the clock.
 #![allow(clippy::disallowed_methods)]
@@ -12,7 +12,10 @@
 mod cosmos;
 mod ethereum;
 mod liars;
+mod lodestar;
 mod process;
 mod prometheus;
 mod proxy;
+#[path = "../gate/records.rs"]
+mod records;
 mod rig;
