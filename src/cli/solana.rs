@@ -10,8 +10,8 @@ const SETTLE: u64 = 10_000;
 #[derive(Debug, clap::Args)]
 #[group(id = "solana-validator")]
 pub struct Args {
-    /// Ledger folder of a Solana validator (Agave), with `admin.rpc` and its towers. The validator gets the staked identity
-    /// only while this member is the active signer
+    /// Experimental: ledger folder of a Solana validator (Agave), with `admin.rpc` and its towers. The validator gets the
+    /// staked identity only while this member is the active signer
     #[arg(long, value_name = "DIR", requires = "keypair", requires = "unstaked")]
     pub solana: Option<PathBuf>,
     /// For --solana: key pair of the staked identity, which the validator reads at the same path
@@ -23,6 +23,13 @@ pub struct Args {
     /// For --solana: name of the validator's program, which is stopped if it does not give up the identity
     #[arg(long, value_name = "NAME", requires = "solana", default_value = "agave-validator")]
     validator: String,
+    /// For --solana: the validator's --tower folder, if its towers are not in the ledger
+    #[arg(long, value_name = "DIR", requires = "solana", requires = "experimental")]
+    tower: Option<PathBuf>,
+    /// For --solana: acknowledge that it was tested on no real validator. Required for --tower, and for an identity that has
+    /// a vote history but no tower
+    #[arg(long, requires = "solana")]
+    experimental: bool,
 }
 
 impl Args {
@@ -31,6 +38,8 @@ impl Args {
         Options {
             member,
             ledger: self.solana.unwrap_or_default(),
+            tower: self.tower,
+            experimental: self.experimental,
             keypair: self.keypair.unwrap_or_default(),
             unstaked: self.unstaked.unwrap_or_default(),
             state,

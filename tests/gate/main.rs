@@ -36,6 +36,7 @@ mod storm;
 mod validator;
 mod vectors;
 mod volume;
+mod vote_history;
 mod whole;
 
 use std::sync::LazyLock;

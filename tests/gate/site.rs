@@ -61,6 +61,8 @@ impl Site {
                 every: Duration::from_millis(50),
             },
             ledger: path("ledger"),
+            tower: None,
+            experimental: false,
             keypair: path("staked.json"),
             unstaked: path("unstaked.json"),
             state: path("state"),

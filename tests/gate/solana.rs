@@ -86,7 +86,7 @@ async fn tower_is_handed_over_with_the_identity() {
             b.gets_it().await;
             assert_eq!(fs::read(b.tower()).unwrap(), kept);
             b.vote(&[9]);
-            fs::write(history_of(&b.options.ledger), staked().history("of b")).unwrap();
+            fs::write(history_of(&b.options.ledger), staked().history(&[9])).unwrap();
             records.revoke();
             for_ever().await;
         })
@@ -328,7 +328,7 @@ async fn invalid_tower_prevents_the_seal() {
         ("of another key", |site| fs::write(site.tower(), Pair::of(9).tower(&[7])).unwrap()),
         ("cut off", |site| fs::write(site.tower(), &staked().tower(&[7])[..300]).unwrap()),
         ("too large", |site| {
-            let large = staked().history(&"x".repeat(70_000));
+            let large = vec![0; 17 << 20];
             fs::write(history_of(&site.options.ledger), large).unwrap();
         }),
     ];

@@ -68,8 +68,12 @@ impl Pair {
         self.saved(1, &data)
     }
 
-    pub fn history(&self, text: &str) -> Vec<u8> {
-        self.saved(0, text.as_bytes())
+    /// A `VoteHistory` with votes for these slots, eight empty collections, and the root 3.
+    pub fn history(&self, slots: &[u64]) -> Vec<u8> {
+        let numbers = [&[slots.len() as u64], slots, &[0; 8], &[3]].concat();
+        let data: Vec<_> =
+            self.public().into_iter().chain(numbers.into_iter().flat_map(u64::to_le_bytes)).collect();
+        self.saved(0, &data)
     }
 
     fn saved(&self, kind: u32, data: &[u8]) -> Vec<u8> {

@@ -62,8 +62,8 @@ pub fn keep_to_the_memory(record: &Record, candidates: &mut [Candidate]) {
     let Some(last) = record.carried.as_deref().filter(|carried| carried.files.is_empty()) else { return };
     for candidate in candidates.iter_mut().filter(|one| one.pod.member != last.member && one.rank.is_ok()) {
         candidate.rank = Err(format!(
-            "signing term {} ended without a seal, so the tower of {} was not handed over: bring that member back, or begin \
-             a term with `mainstay adopt` and copy a tower there yourself",
+            "signing term {} ended without a seal or with too large a vote history, so the tower of {} was not handed \
+             over: bring that member back, or begin a term with `mainstay adopt` and copy a tower there yourself",
             last.epoch.0, last.member
         ));
     }

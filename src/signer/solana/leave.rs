@@ -39,7 +39,8 @@ impl Supervisor<'_> {
         let last = self.memory.last_vote(&files)?;
         if last < self.last {
             return Err(format!(
-                "the last vote in {} is for slot {last}, but was for {} before: no seal with an older tower",
+                "the last vote in {} or its vote history is for slot {last}, but was for {} before: no seal with an older \
+                 vote state",
                 self.memory.tower().display(),
                 self.last
             ));

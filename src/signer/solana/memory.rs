@@ -1,5 +1,5 @@
-//! The vote state of a validator: its tower, and from Alpenglow on its vote history. Both are files in its ledger, signed
-//! with the identity's key (Agave's `core/src/consensus/tower_storage.rs`).
+//! The vote state of a validator: its tower, and from Alpenglow on its vote history. Both are files signed with the
+//! identity's key (Agave's `core/src/consensus/tower_storage.rs` and `votor/src/vote_history_storage.rs`).
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -10,8 +10,13 @@ use std::{
 
 use ring::signature::{ED25519, UnparsedPublicKey};
 
-/// Largest accepted file (bytes). A tower has a few thousand, a vote history about ten thousand.
-const MOST: u64 = 64 * 1024;
+use super::options::Options;
+
+/// Largest accepted file (bytes). A tower has a few thousand; a vote history grows while the cluster finalizes nothing, to
+/// more than 4 MiB in 30,000 slots.
+const MOST: u64 = 16 * 1024 * 1024;
+/// Largest file that a signing record can hold (bytes).
+pub(super) const MOST_CARRIED: usize = 64 * 1024;
 /// Offset of the votes in a tower: after the node's key, the threshold's depth and size, and the vote state's node,
 /// withdrawer and commission.
 const VOTES: usize = 32 + 8 + 8 + 32 + 32 + 1;
@@ -25,16 +30,22 @@ pub type Files = Vec<(String, Vec<u8>)>;
 #[derive(Clone, Debug)]
 pub struct Memory {
     ledger: PathBuf,
+    /// Agave's `--tower` moves only the towers: vote histories stay in the ledger.
+    towers: PathBuf,
+    /// Whether a vote history without a tower is enough.
+    history_suffices: bool,
     public: [u8; 32],
     tower: String,
     history: String,
 }
 
 impl Memory {
-    pub fn new(ledger: &Path, public: [u8; 32]) -> Self {
+    pub fn new(options: &Options, public: [u8; 32]) -> Self {
         let key = bs58::encode(public).into_string();
         Self {
-            ledger: ledger.to_owned(),
+            ledger: options.ledger.clone(),
+            towers: options.tower.as_ref().unwrap_or(&options.ledger).clone(),
+            history_suffices: options.experimental,
             public,
             tower: format!("tower-1_9-{key}.bin"),
             history: format!("vote_history-{key}.bin"),
@@ -42,15 +53,19 @@ impl Memory {
     }
 
     pub fn tower(&self) -> PathBuf {
-        self.ledger.join(&self.tower)
+        self.towers.join(&self.tower)
+    }
+
+    fn folder_of(&self, name: &str) -> &Path {
+        if name == self.tower { &self.towers } else { &self.ledger }
     }
 
     /// Where an operator puts a tower that they have verified. It is used in this signing term only.
     pub fn vouched(&self, epoch: u64) -> PathBuf {
-        self.ledger.join(vouched(&self.tower, epoch))
+        self.towers.join(vouched(&self.tower, epoch))
     }
 
-    /// The files in the ledger; `None` without a tower.
+    /// The validator's files; `None` if it has none.
     pub fn read(&self) -> Result<Option<Files>, String> {
         self.read_as(str::to_owned)
     }
@@ -61,31 +76,49 @@ impl Memory {
     }
 
     fn read_as(&self, called: impl Fn(&str) -> String) -> Result<Option<Files>, String> {
-        let one = |name: &str| {
-            let path = self.ledger.join(called(name));
-            bounded(&path).map_err(|error| format!("failed to read {}: {error}", path.display()))
-        };
-        let Some(tower) = one(&self.tower)? else { return Ok(None) };
-        let mut files = vec![(self.tower.clone(), tower)];
-        files.extend(one(&self.history)?.map(|history| (self.history.clone(), history)));
-        self.last_vote(&files)?;
+        let mut files = Files::new();
+        for name in [&self.tower, &self.history] {
+            let path = self.folder_of(name).join(called(name));
+            let bytes = bounded(&path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
+            files.extend(bytes.map(|bytes| (name.clone(), bytes)));
+        }
+        if files.is_empty() {
+            return Ok(None);
+        }
+        self.newest(&files)?;
         Ok(Some(files))
     }
 
-    /// The last slot with a vote. An error if a file is not of this identity.
+    /// The last slot with a vote. An error if the files are not enough to vote with.
     pub fn last_vote(&self, files: &Files) -> Result<u64, String> {
-        let mut last = None;
+        if self.needs_tower(files) && !files.iter().any(|(name, _)| *name == self.tower) {
+            return Err(format!("there is no {}: a vote history alone needs --experimental", self.tower));
+        }
+        self.newest(files)
+    }
+
+    /// Whether the validator must find a tower. An identity that first voted under Alpenglow never had one.
+    pub fn needs_tower(&self, files: &Files) -> bool {
+        !(self.history_suffices && matches!(&files[..], [(name, _)] if *name == self.history))
+    }
+
+    /// The last slot with a vote in either file: under Alpenglow the tower no longer changes. An error if a file is not of
+    /// this identity.
+    pub fn newest(&self, files: &Files) -> Result<u64, String> {
+        let mut last = 0;
         for (name, bytes) in files {
             let odd = |why: &str| format!("{name} is invalid for this identity: {why}");
             let data = self.signed(bytes).ok_or_else(|| odd("it is damaged, or signed with another key"))?;
-            if *name == self.tower {
-                let own = data.get(..32) == Some(&self.public[..]);
-                last = Some(slot(data).filter(|_| own).ok_or_else(|| odd("it is not a tower"))?);
-            } else if *name != self.history {
+            let own = Some(data).filter(|data| data.starts_with(&self.public));
+            last = last.max(if *name == self.tower {
+                own.and_then(slot).ok_or_else(|| odd("it is not a tower"))?
+            } else if *name == self.history {
+                own.and_then(history_slot).ok_or_else(|| odd("it is not a vote history"))?
+            } else {
                 return Err(odd("unexpected file name"));
-            }
+            });
         }
-        last.ok_or_else(|| format!("there is no {}", self.tower))
+        Ok(last)
     }
 
     /// The data of a file with a valid signature of the identity. The format: kind, signature, length, data.
@@ -98,24 +131,26 @@ impl Memory {
         (fits && by.verify(data, signature).is_ok()).then_some(data)
     }
 
-    /// Replaces the files in the ledger. An older vote history is removed if `files` has none.
+    /// Replaces the validator's files. An older one is removed if `files` has none of its kind.
     pub fn write(&self, files: &Files) -> io::Result<()> {
-        self.write_to(&self.ledger, files)
+        [&self.tower, &self.history].into_iter().try_for_each(|name| store(self.folder_of(name), name, files))
     }
 
     /// Writes the files durably to a folder.
     pub fn write_to(&self, folder: &Path, files: &Files) -> io::Result<()> {
-        for name in [&self.tower, &self.history] {
-            match files.iter().find(|(one, _)| one == name) {
-                Some((_, bytes)) => replace(folder, name, bytes)?,
-                None => match fs::remove_file(folder.join(name)) {
-                    Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                    _ => {}
-                },
-            }
-        }
-        File::open(folder)?.sync_all()
+        [&self.tower, &self.history].into_iter().try_for_each(|name| store(folder, name, files))
     }
+}
+
+fn store(folder: &Path, name: &str, files: &Files) -> io::Result<()> {
+    match files.iter().find(|(one, _)| one == name) {
+        Some((_, bytes)) => replace(folder, name, bytes)?,
+        None => match fs::remove_file(folder.join(name)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        },
+    }
+    File::open(folder)?.sync_all()
 }
 
 fn vouched(name: &str, epoch: u64) -> String {
@@ -155,4 +190,13 @@ fn slot(tower: &[u8]) -> Option<u64> {
         None if tower.get(first) == Some(&1) => number(first + 1),
         None => Some(0),
     }
+}
+
+/// The highest slot with a vote in a vote history, or else its root. The unordered set of these slots follows the node's key,
+/// and the root is last; the fields between them differ among versions (`votor/src/vote_history.rs` at 0545153).
+fn history_slot(history: &[u8]) -> Option<u64> {
+    let (count, rest) = history.get(32..)?.split_first_chunk::<8>()?;
+    let (rest, root) = rest.split_last_chunk::<8>()?;
+    let voted = rest.as_chunks::<8>().0.get(..usize::try_from(u64::from_le_bytes(*count)).ok()?)?;
+    Some(voted.iter().copied().map(u64::from_le_bytes).max().unwrap_or(u64::from_le_bytes(*root)))
 }

@@ -5,7 +5,9 @@
 //! history if there is one. The seal of a signing term carries them to the next member. [`supervisor`] decides, [`leave`]
 //! removes the identity.
 //!
-//! A validator never gets the identity without a tower, nor with an older one than the newest known.
+//! A validator never gets the identity without its vote state, nor with an older one than the newest known.
+//!
+//! Experimental: written from the source of Agave, and tested against a simulated validator only.
 
 pub mod admin;
 mod leave;

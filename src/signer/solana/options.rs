@@ -15,8 +15,12 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Options {
     pub member: Member,
-    /// The validator's ledger, with the socket of its admin RPC and its towers.
+    /// The validator's ledger, with the socket of its admin RPC and its vote state.
     pub ledger: PathBuf,
+    /// The folder of its towers, if that is not the ledger.
+    pub tower: Option<PathBuf>,
+    /// Whether the user accepts behaviour that was tested on no real validator.
+    pub experimental: bool,
     /// The key pair of the staked identity. The validator reads it from the same path.
     pub keypair: PathBuf,
     /// The key pair of the unstaked identity.

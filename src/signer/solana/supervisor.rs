@@ -2,12 +2,12 @@
 //! signer.
 
 use serde_json::Value;
-use tracing::info;
+use tracing::{info, warn};
 
 pub use super::options::{Options, SolanaError};
 use super::{
     admin::{Admin, AdminError, Seen},
-    memory::{Files, Memory},
+    memory::{Files, MOST_CARRIED, Memory},
     options::public,
 };
 use crate::{
@@ -17,6 +17,12 @@ use crate::{
 
 /// Runs the signer for a validator until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), SolanaError> {
+    // Not an error: manifests from before the flag must keep working.
+    if !options.experimental {
+        warn!(
+            "--solana is experimental: it was tested on no real validator. Acknowledge that with --experimental"
+        );
+    }
     let supervisor = Supervisor::new(&options)?;
     Ok(backend::run(&options.member, supervisor).await?)
 }
@@ -101,7 +107,18 @@ impl SigningBackend for Supervisor<'_> {
         seal.carried = match &self.left {
             Some(files) => {
                 let (epoch, member) = (seal.term.epoch, self.options.member.name.clone());
-                Some(Carried { epoch, member, files: files.clone() }.into())
+                // A tower without its vote history would pass for the whole vote state, so it is all or nothing.
+                let files = if files.iter().all(|(_, bytes)| bytes.len() <= MOST_CARRIED) {
+                    files.clone()
+                } else {
+                    warn!(
+                        "the vote history has more than {MOST_CARRIED} bytes, as on a cluster without finality, and is not \
+                         handed over: only this member can continue, unless you copy the files in {} to another",
+                        self.options.state.display()
+                    );
+                    Files::new()
+                };
+                Some(Carried { epoch, member, files }.into())
             }
             None => seal.passed_on(),
         };
@@ -116,7 +133,7 @@ impl<'a> Supervisor<'a> {
         Ok(Self {
             options,
             admin: Admin::new(&options.ledger),
-            memory: Memory::new(&options.ledger, public),
+            memory: Memory::new(options, public),
             key: bs58::encode(public).into_string(),
             ready: None,
             asked: None,
@@ -168,11 +185,11 @@ impl<'a> Supervisor<'a> {
         };
         let last = self.memory.last_vote(&files)?;
         // An unreadable tower may be a newer one, so it is not overwritten.
-        let here = own?.map_or(Ok(0), |own| self.memory.last_vote(&own))?;
+        let here = own?.map_or(Ok(0), |own| self.memory.newest(&own))?;
         if here > last {
             return Err(format!(
-                "the staked identity is not set: the last vote of the new tower is for slot {last}, but that of {} is for \
-                 {here}: this validator has voted while its member was not the active signer",
+                "the staked identity is not set: the last vote handed over is for slot {last}, but that of {} or its vote \
+                 history is for {here}: this validator has voted while its member was not the active signer",
                 tower.display()
             ));
         }
@@ -183,8 +200,9 @@ impl<'a> Supervisor<'a> {
 
     /// Sets the staked identity of the process that was seen.
     async fn give(&mut self, seen: &Seen) -> Result<(), String> {
+        let needs_tower = self.memory.read()?.is_none_or(|files| self.memory.needs_tower(&files));
         (self.asked, self.unanswered) = (Some(seen.born.clone()), true);
-        let set = self.admin.set_identity(&self.options.keypair, true).await;
+        let set = self.admin.set_identity(&self.options.keypair, needs_tower).await;
         self.unanswered = !matches!(set, Ok(_) | Err(AdminError::Refused { .. }));
         let now = set.map_err(|trouble| trouble.to_string())?;
         if now.identity != self.key {
@@ -205,8 +223,8 @@ impl<'a> Supervisor<'a> {
         let last = self.memory.last_vote(&own)?;
         if last < self.last {
             return Err(format!(
-                "the last vote in {} is for slot {last}, but was for {} before: the staked identity is not set with an \
-                 older tower",
+                "the last vote in {} or its vote history is for slot {last}, but was for {} before: the staked identity \
+                 is not set with an older vote state",
                 self.memory.tower().display(),
                 self.last
             ));
