@@ -18,11 +18,12 @@ pub struct Handover {
     /// socket.
     pub launcher: Option<LauncherHandover>,
     /// The key is in a remote signer that refuses a second signature for a height itself; a Service selects the active
-    /// member.
+    /// member. Experimental: tested with no real remote signer.
     pub label: Option<LabelHandover>,
     /// Every member runs `mainstay signer --keymanager` beside its Ethereum validator client.
     pub keymanager: Option<KeymanagerHandover>,
-    /// Every member runs `mainstay signer --solana` beside its Solana validator (Agave).
+    /// Every member runs `mainstay signer --solana` beside its Solana validator (Agave). Experimental: tested on no real
+    /// validator; the signer warns unless it runs with `--experimental`.
     pub solana_identity: Option<SolanaHandover>,
     /// A suspended `CronJob` stops the previous signer and starts the next one.
     pub job: Option<JobHandover>,

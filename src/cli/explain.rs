@@ -1,5 +1,6 @@
 //! `mainstay explain`: a policy with every default filled in, in plain words.
 
+mod experimental;
 pub(super) mod filled;
 mod live;
 mod words;
@@ -60,6 +61,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let text = super::terminal::read(&args.file)?;
     let report = check::check(&[(args.file.clone(), text.clone())], args.family);
+    for warning in experimental::warnings(&text) {
+        warn(&warning);
+    }
     let policies: Vec<_> = policies(&text).into_iter().map(in_lines).collect();
     if report.errors() > 0 || policies.is_empty() {
         print(&report.to_string())?;

@@ -8,7 +8,7 @@ use kube::{Api, api::ListParams};
 
 use crate::{
     api::{
-        NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
+        FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
         policy::{NodeHealthPolicyStatus, TargetStatus},
     },
     cli::{api_server, terminal::in_lines},
@@ -33,6 +33,8 @@ pub struct Found {
     policy: NodeHealthPolicy,
     remediations: Vec<NodeRemediation>,
     slots: Vec<SlotRecord>,
+    /// The warning about its failover group.
+    experimental: Option<String>,
 }
 
 /// Reads a policy, its remediations and the ledger of its network.
@@ -51,11 +53,17 @@ pub async fn find(name: &str, namespace: Option<&str>) -> Result<Found, LiveErro
     let uid = policy.metadata.uid.clone().unwrap_or_default();
     let of_policy = |object: &NodeRemediation| object.spec.policy.uid == uid;
     let remediations = remediations.items.into_iter().filter(of_policy).map(in_lines).collect();
+    let mut experimental = None;
+    if let Some(step) = policy.spec.remediation.as_ref().and_then(|escalation| escalation.failover.as_ref()) {
+        // Failover may not be installed, or not readable for this user.
+        let group = Api::<FailoverGroup>::namespaced(client.clone(), &namespace).get(&step.group).await;
+        experimental = group.ok().and_then(super::experimental::warning);
+    }
     // A user may lack permission for cluster-wide objects; the rest is shown all the same.
     let ledger = Api::<NetworkLedger>::all(client).get_opt(&policy.spec.network).await.unwrap_or_default();
     let slots = ledger.map(|ledger| ledger.spec.slots).unwrap_or_default();
     let slots = slots.into_iter().filter(|record| record.policy == uid).collect();
-    Ok(Found { policy, remediations, slots })
+    Ok(Found { policy, remediations, slots, experimental })
 }
 
 /// Explains the policy, or only one of its targets.
@@ -69,6 +77,9 @@ pub fn explain(found: &Found, target: Option<&str>) -> Result<String, LiveError>
     }
     let _ = writeln!(page, "{name}: {:?} of network {}, mode {:?}", spec.role, spec.network, spec.mode);
     summary(&mut page, &status);
+    if let Some(warning) = &found.experimental {
+        let _ = writeln!(page, "  {warning}");
+    }
     for of in &targets {
         page.push('\n');
         one(&mut page, found, of);
@@ -216,7 +227,12 @@ mod tests {
         let record = serde_json::from_value(json!({
             "policy": "p", "slot": "gaia-1", "attempt": 1, "restarts": 1, "reroutes": 2, "lastAt": 0,
         }));
-        Found { policy: policy.unwrap(), remediations: vec![remediation.unwrap()], slots: vec![record.unwrap()] }
+        Found {
+            policy: policy.unwrap(),
+            remediations: vec![remediation.unwrap()],
+            slots: vec![record.unwrap()],
+            experimental: None,
+        }
     }
 
     #[test]

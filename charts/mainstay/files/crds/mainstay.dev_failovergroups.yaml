@@ -98,7 +98,7 @@ spec:
                   label:
                     description: |-
                       The key is in a remote signer that refuses a second signature for a height itself; a Service selects the active
-                      member.
+                      member. Experimental: tested with no real remote signer.
                     properties:
                       service:
                         description: 'The `Service` that selects `mainstay.dev/signing: "true"`, the label that only the active member''s pod has.'
@@ -129,7 +129,9 @@ spec:
                       message: 'hold: between 20s, in which two reads of the record may fail and the command can still stop, and 10m'
                       rule: '!has(self.hold) || !self.hold.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.hold) >= duration(''20s'') && duration(self.hold) <= duration(''10m''))'
                   solanaIdentity:
-                    description: Every member runs `mainstay signer --solana` beside its Solana validator (Agave).
+                    description: |-
+                      Every member runs `mainstay signer --solana` beside its Solana validator (Agave). Experimental: tested on no real
+                      validator; the signer warns unless it runs with `--experimental`.
                     properties:
                       hold:
                         default: 5m

@@ -1,0 +1,39 @@
+//! Warnings about handover methods that were tested with no real client.
+
+use crate::{
+    api::{FailoverGroup, Way},
+    cli::{check, terminal::in_lines},
+};
+
+/// The warning about a group, if its handover is experimental.
+pub fn warning(group: FailoverGroup) -> Option<String> {
+    let group = in_lines(group);
+    let (method, client) = match group.spec.handover.way()? {
+        Way::SolanaIdentity(_) => ("solanaIdentity", "validator"),
+        Way::Label(_) => ("label", "remote signer"),
+        Way::Gate | Way::Launcher(_) | Way::Keymanager(_) | Way::Job(_) => return None,
+    };
+    let name = group.metadata.name.unwrap_or_default();
+    Some(format!("FailoverGroup {name}: handover {method} is experimental: it was tested with no real {client}"))
+}
+
+/// The warnings about all groups in a YAML text.
+pub fn warnings(text: &str) -> Vec<String> {
+    let documents = check::documents(text).0.into_iter().map(|document| check::without_nulls(document.value));
+    let groups = documents.filter(|value| value["kind"] == "FailoverGroup");
+    groups.filter_map(|value| warning(serde_json::from_value(value).ok()?)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_experimental_handovers_have_a_warning() {
+        let example = include_str!("../../../examples/validator-failover/group.yaml");
+        let of = |handover| warnings(&example.replace("gate: {}", handover)).concat();
+        assert_eq!(of("gate: {}") + &of("keymanager: {}"), "");
+        assert!(of("solanaIdentity: {}").contains("val: handover solanaIdentity is experimental"));
+        assert!(of("label: {service: s}").contains("handover label is experimental"));
+    }
+}
