@@ -60,7 +60,10 @@ impl Beacon {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn beacon_api_and_metrics_agree() {
     let metrics = free_port();
-    let beacon = Beacon::start(&format!("--metrics --metrics.address 127.0.0.1 --metrics.port {metrics}")).await;
+    // The validators must run by then: after an epoch without blocks the node counts as syncing, and serves no duties.
+    let genesis = jiff::Timestamp::now().as_second() + 70;
+    let args = format!("--genesisTime {genesis} --metrics --metrics.address 127.0.0.1 --metrics.port {metrics}");
+    let beacon = Beacon::start(&args).await;
     // In a process of their own: those of `dev` would open the same metrics port again.
     let _validators = beacon.validator_client(&program("node"), "--interopIndexes 0..7", beacon.dir.path());
     let root = &beacon.get("v1/beacon/genesis").await.unwrap()["genesis_validators_root"];
