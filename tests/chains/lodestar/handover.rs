@@ -111,7 +111,9 @@ impl<'a> Pod<'a> {
     fn logged(&self, text: &str) -> usize {
         let files = fs::read_dir(&self.dir).unwrap().map(|entry| entry.unwrap().path());
         let logs = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
-        logs.map(|path| fs::read_to_string(path).unwrap().matches(text).count()).sum()
+        // After a refusal Lodestar still publishes, but an empty list.
+        let counts = |line: &&str| line.contains(text) && !line.contains("count=0");
+        logs.map(|path| fs::read_to_string(path).unwrap().lines().filter(counts).count()).sum()
     }
 
     /// Source and target epochs of the attestations in the history that the signer has stored, oldest first.
@@ -195,5 +197,5 @@ async fn new_client_obeys_a_stored_history_larger_than_its_request_limit() {
         () = wait_for("a refusal", TIMEOUT, async || pod.logged("SOURCE_LESS_THAN_LOWER_BOUND") > 0) => {}
         () = pod.run(&records) => unreachable!(),
     }
-    assert_eq!(pod.logged(PUBLISHED) + pod.logged("Published block"), 0);
+    assert_eq!((pod.logged(PUBLISHED), pod.logged("Published block")), (0, 0));
 }
