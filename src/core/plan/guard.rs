@@ -101,6 +101,8 @@ guards! {
     StaleCache Waits { Reroute Rejoin Restart Job Failover => guard_checks::stale_cache }
     /// The pod has started a short time ago.
     WarmUp Waits { Restart Job Failover => guard_checks::warm_up }
+    /// The node stands at a block that took the whole network long.
+    HeavyBlock Alerts { Restart Job => super::progress::heavy_block }
     /// The node is catching up and makes progress.
     Progress Waits { Restart Job => super::progress::progress }
     /// The pod left its Services a short time ago, and may recover by itself.

@@ -1,4 +1,4 @@
-//! The guard `Progress`.
+//! The guards that keep a restart from discarding the work of a node.
 
 use super::{Blocked, Facts, Pace, SyncFacts};
 
@@ -12,20 +12,11 @@ const HEAVY_BLOCK: u64 = 4;
 pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
     let target = facts.target;
     let within = facts.policy.limits.progress_within;
-    match target.pace {
-        Some(Pace::FallsBehind(since))
-            if !target.syncing && facts.now.mono.since(since.max(facts.breach_since())) >= within =>
-        {
-            return None;
-        }
-        Some(Pace::HeavyBlock) => {
-            let end = target.head_risen_at.plus(within.saturating_mul(HEAVY_BLOCK));
-            if facts.now.mono < end {
-                let why = "the node is at a block that took the whole network long, and may still execute it";
-                return Blocked::until(end, why);
-            }
-        }
-        _ => {}
+    if let Some(Pace::FallsBehind(since)) = target.pace
+        && !target.syncing
+        && facts.now.mono.since(since.max(facts.breach_since())) >= within
+    {
+        return None;
     }
     let moved_at = match target.sync {
         SyncFacts::Head => target.head_risen_at,
@@ -49,4 +40,13 @@ pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let what = if target.syncing { "the node is catching up" } else { "the node makes progress" };
     Blocked::until(end, format!("{what}: the last progress was {} s ago", facts.now.mono.since(moved_at) / 1000))
+}
+
+/// From outside, a node that still executes the block looks like one that is stuck at it.
+pub(super) fn heavy_block(facts: &Facts<'_>) -> Option<Blocked> {
+    let end = facts.target.head_risen_at.plus(facts.policy.limits.progress_within.saturating_mul(HEAVY_BLOCK));
+    if facts.target.pace != Some(Pace::HeavyBlock) || facts.now.mono >= end {
+        return None;
+    }
+    Blocked::until(end, "the node may still execute a block that took the whole network long: check its log")
 }

@@ -37,3 +37,10 @@ fn a_first_sync_that_reports_no_progress_needs_an_operator() {
     let held = unseen.is_held_by(Guard::Progress);
     assert!(held.until.is_none() && held.why.contains("delete the pod yourself"), "{}", held.why);
 }
+
+#[test]
+fn heavy_block_delays_the_restart_but_not_the_alert() {
+    let heavy = facts().with(|given| given.target.pace = Some(crate::core::plan::Pace::HeavyBlock));
+    heavy.is_held_by(Guard::HeavyBlock);
+    assert_eq!(super::step_of(&heavy.unhealthy_for(3_600)), Some(crate::core::plan::Step::Page));
+}
