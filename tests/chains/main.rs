@@ -13,6 +13,8 @@ mod cosmos;
 mod ethereum;
 mod liars;
 mod lodestar;
+#[path = "../ports.rs"]
+mod ports;
 mod process;
 mod prometheus;
 mod proxy;

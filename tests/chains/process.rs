@@ -3,11 +3,12 @@
 use std::{
     env,
     fs::{self, File},
-    net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
 };
+
+pub use crate::ports::free_port;
 
 /// A running program. It ends when this is dropped.
 pub struct Process {
@@ -23,11 +24,6 @@ pub fn program(name: &str) -> PathBuf {
     let path = PathBuf::from(path);
     assert!(path.exists(), "{} does not exist: use make chains", path.display());
     path
-}
-
-/// A port that is free now.
-pub fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
 impl Process {

@@ -293,8 +293,7 @@ pub fn spawn(assets: &Path, directory: &Path, name: &str, arguments: &[&str]) ->
 }
 
 pub fn free_ports<const N: usize>() -> [u16; N] {
-    let listeners: [TcpListener; N] = std::array::from_fn(|_| TcpListener::bind("127.0.0.1:0").unwrap());
-    listeners.map(|listener| listener.local_addr().unwrap().port())
+    std::array::from_fn(|_| crate::ports::free_port())
 }
 
 /// Writes a new key pair for service account tokens, as PEM.

@@ -23,6 +23,8 @@ mod load;
 mod offline;
 mod online;
 mod operator;
+#[path = "../ports.rs"]
+mod ports;
 mod proofs;
 mod readiness;
 mod refusals;
