@@ -18,6 +18,8 @@ CLUSTER   := $(TARGET)/debug/examples/cluster
 # A separate cluster with two nodes, for tests in which machines fail.
 TWO       := MAINSTAY_CLUSTER_DIR=$(CACHE)/cluster-of-two
 TWO_NODES := failover::everyday failover::naive failover::machines failover::records failover::handovers failover::story
+# Failovers on one node. They have deadlines of seconds, which four chains on two cores do not keep.
+ONE_NODE  := failover::escalation failover::switch
 MEASURES  := failover::times
 # The version that upgrades are tested from.
 RELEASED  ?= 439a1b0
@@ -52,7 +54,7 @@ NODE_TAR  := $(CACHE)/images/ethereumjs.tar
 # Debian's Node.js loads some of its modules from here when it starts.
 NODE_PARTS := $(wildcard $(addprefix /usr/share/nodejs/,acorn acorn-walk cjs-module-lexer undici))
 
-.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
+.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs test-simulated release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
   bench ready ready-two crds image launcher fmt \
   parity chains chains-full chains-lodestar programs ethereumjs bench-signals bench-planning bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
   simulate simulate-one simulate-failover
@@ -89,14 +91,16 @@ test-operator:
 	$(CARGO) test --quiet --test control_plane -- --test-threads 16
 
 test-all: needs ## The suites on real programs: API server, kubectl, Helm, chains, and a local cluster.
-	$(MAKE) --jobs 2 test-programs release-builds
-	$(MAKE) simulate
+	$(MAKE) --jobs 2 test-programs test-simulated
 	$(MAKE) e2e
 
 # What the later suites need, built while the earlier ones wait for their programs.
 release-builds:
 	nice -n 19 $(CARGO) test --quiet --release --no-run $(SIMULATED)
 	nice -n 19 $(CARGO) build --quiet --release --bin mainstay
+
+test-simulated: release-builds
+	nice -n 19 $(MAKE) simulate
 
 test-programs:
 	$(MAKE) chart
@@ -145,13 +149,15 @@ control-plane: launcher ## Tests the operator with the real API server.
 	HELM=$$($(CLUSTER) tool helm) KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --test control_plane -- --include-ignored --test-threads 4 --skip a_thousand_pods --skip upgrade::
 
 e2e: ready ## Tests the installed chart on the local cluster with real chains.
-	$(CARGO) test --test e2e -- --include-ignored --test-threads $(THREADS) --skip killed_at_every_step --skip a_wedge_that_comes_back $(MEASURES:%=--skip %) $(TWO_NODES:%=--skip %)
+	$(CARGO) test --test e2e -- --include-ignored --test-threads $(THREADS) --skip killed_at_every_step --skip a_wedge_that_comes_back $(MEASURES:%=--skip %) $(TWO_NODES:%=--skip %) $(ONE_NODE:%=--skip %)
+	$(CARGO) test --test e2e -- --include-ignored --test-threads 2 $(ONE_NODE)
 	HELM=$$($(CLUSTER) tool helm) $(CARGO) test --quiet --test rights -- --include-ignored
 	$(MAKE) e2e-failover
 
 e2e-full: ready ethereumjs ## The same, with operators killed at every step and a permanent fault: over half an hour.
 	$(CLUSTER) load-image $(NODE_TAR)
-	$(CARGO) test --test e2e -- --include-ignored --test-threads $(THREADS) $(MEASURES:%=--skip %) $(TWO_NODES:%=--skip %)
+	$(CARGO) test --test e2e -- --include-ignored --test-threads $(THREADS) $(MEASURES:%=--skip %) $(TWO_NODES:%=--skip %) $(ONE_NODE:%=--skip %)
+	$(CARGO) test --test e2e -- --include-ignored --test-threads 2 $(ONE_NODE)
 	HELM=$$($(CLUSTER) tool helm) $(CARGO) test --quiet --test rights -- --include-ignored
 	$(MAKE) e2e-failover-full
 
