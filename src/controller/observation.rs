@@ -23,6 +23,9 @@ use super::{context::Context, queries::Queries, readiness, remediation::policy_o
 const SYNC: Duration = Duration::from_secs(5);
 /// Interval between checks for expired hold durations.
 const TICK: Duration = Duration::from_millis(250);
+/// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state, and each status
+/// update causes a sync: without a pause, polls of a large fleet are not recorded in time.
+const PAUSE: Duration = Duration::from_millis(200);
 /// Capacity of the channel of poll results.
 pub const WAITING_POLLS: usize = 4096;
 
@@ -74,6 +77,7 @@ pub async fn follow(
     while !stop.is_cancelled() {
         pulse.beat();
         sync(&ctx, &mut probes, &stop);
+        pause(&ctx, &stop).await;
         let now = || ctx.clock.mono();
         tokio::select! {
             () = stop.cancelled() => {}
@@ -91,6 +95,14 @@ pub async fn follow(
             changed = remediations.changed() => wake_remediations(&ctx, changed),
             () = tokio::time::sleep(SYNC) => {}
         }
+    }
+}
+
+async fn pause(ctx: &Context, stop: &CancellationToken) {
+    let thousands = ctx.world().size() / 1000;
+    if thousands > 0 {
+        let pause = PAUSE * u32::try_from(thousands.min(10)).unwrap_or(0);
+        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
     }
 }
 
@@ -210,6 +222,7 @@ fn result(poll: &Poll) -> &'static str {
 /// Updates everything that depends on the time, until `stop`.
 pub async fn tick(ctx: Arc<Context>, pulse: server::Pulse, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(TICK);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         pulse.beat();
         let now = ctx.clock.mono();
@@ -219,6 +232,7 @@ pub async fn tick(ctx: Arc<Context>, pulse: server::Pulse, stop: CancellationTok
         };
         ctx.asks.publish(asks);
         wake(&ctx, touched);
+        pause(&ctx, &stop).await;
     }
 }
 

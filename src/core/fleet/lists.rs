@@ -29,6 +29,11 @@ impl Fleet {
         self.policies.values().map(|entry| Arc::clone(&entry.policy)).collect()
     }
 
+    /// The number of pods that policies select.
+    pub fn size(&self) -> usize {
+        self.selecting.len()
+    }
+
     /// The number of targets per health state, over all policies.
     pub fn verdicts(&self) -> BTreeMap<HealthState, u32> {
         let mut counts = BTreeMap::new();
