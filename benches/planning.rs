@@ -29,7 +29,7 @@ const SECOND: u64 = 1_000;
 const BASE: i64 = 1_800_000_000_000;
 
 fn main() -> ExitCode {
-    let (mut world, keys) = world();
+    let (mut fleet, keys) = fleet();
     // Ten minutes of health, then some nodes stall while the chain continues.
     let mut filing = Duration::ZERO;
     let mut files = 0_u32;
@@ -39,18 +39,18 @@ fn main() -> ExitCode {
             let stuck = index % (TARGETS / BREACHING) == 7;
             let height = 1_000 + if stuck { second.min(600) } else { second } / 6;
             let begun = Instant::now();
-            world.file(key, "rpc", &poll(height, now), now);
+            fleet.file(key, "rpc", &poll(height, now), now);
             filing += begun.elapsed();
             files += 1;
         }
-        world.tick(now);
+        fleet.tick(now);
     }
     let now = Now { mono: Mono(1500 * SECOND), wall: Wall(BASE + 1_500_000), server: Server(BASE + 1_500_000) };
     let mut times = Vec::new();
     let (mut breaching, mut proposed, mut most) = (0, 0, 0);
     for _ in 0..50 {
         let begun = Instant::now();
-        let snapshot = world.snapshot(&keys[0].policy, now.mono, now.server).unwrap();
+        let snapshot = fleet.snapshot(&keys[0].policy, now.mono, now.server).unwrap();
         let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
         let hours = Hours::of(&snapshot.policy, now);
         let mut round = DecisionContext::new(&snapshot, "m/m", NetworkLedgerSpec::default(), hours, own, now);
@@ -82,7 +82,7 @@ fn main() -> ExitCode {
     if right { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn world() -> (Fleet, Vec<TargetKey>) {
+fn fleet() -> (Fleet, Vec<TargetKey>) {
     let network: Network = serde_json::from_value(json!({
         "apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": "hub", "uid": "hub"},
         "spec": {"family": "CometBFT", "chainId": "hub-1", "blockTime": "6s", "allowedNamespaces": ["cosmos"]},
@@ -100,11 +100,11 @@ fn world() -> (Fleet, Vec<TargetKey>) {
     .unwrap();
     let policy = validate(&policy, network.family).unwrap();
     let pods: Vec<Arc<PodView>> = (0..TARGETS).map(|index| Arc::new(pod(index))).collect();
-    let mut world = Fleet::default();
-    world.sync(vec![network], vec![policy], &pods, Mono(0), Mono(0));
+    let mut fleet = Fleet::default();
+    fleet.sync(vec![network], vec![policy], &pods, Mono(0), Mono(0));
     let policy = Key { namespace: "cosmos".into(), name: "rpc".into() };
     let keys = pods.iter().map(|pod| TargetKey { policy: policy.clone(), uid: pod.uid.clone() });
-    (world, keys.collect())
+    (fleet, keys.collect())
 }
 
 fn pod(index: usize) -> PodView {

@@ -279,9 +279,9 @@ fn memory() {
             Arc::new(pod)
         })
         .collect();
-    let mut world = Fleet::default();
+    let mut fleet = Fleet::default();
     let network = validate_network(&network).unwrap();
-    drop(world.sync(vec![network], policies.collect(), &pods, Mono(0), Mono(0)));
+    drop(fleet.sync(vec![network], policies.collect(), &pods, Mono(0), Mono(0)));
     let begun = Instant::now();
     for round in 1..4_u64 {
         let at = Mono(round * 5_000);
@@ -296,7 +296,7 @@ fn memory() {
                     [(Signal::Reachable, Ok(Value::Whole(1))), (Signal::RpcLatency, Ok(Value::Micros(900)))];
                 let values = values.chain(common).collect();
                 let poll = Poll { asked_at: at, observed_at: at, values, ..Poll::default() };
-                world.file(&target, &format!("m{part}"), &poll, at);
+                fleet.file(&target, &format!("m{part}"), &poll, at);
             }
         }
     }
@@ -307,5 +307,5 @@ fn memory() {
     let failure = if kib <= 200 * 1024 { "" } else { ": TOO MUCH" };
     println!("{MANY} targets with 50 signals: {} MiB resident (promised at most 200){failure}", kib / 1024);
     println!("polls stored and evaluated per second: {filed:.0}");
-    drop(world);
+    drop(fleet);
 }

@@ -134,7 +134,7 @@ fn live(
     let (polls, end) = polls(history);
     let mut polls = polls.into_iter().peekable();
     let mut target = TargetState::new(policy, Mono(0));
-    target.judge(view, Mono(0));
+    target.evaluate(view, Mono(0));
     let mut kinds = Vec::new();
     for now in (1..=end).map(Mono) {
         let reported = polls.next_if(|poll| poll.observed_at == now);
@@ -143,7 +143,7 @@ fn live(
             target.file(poll, 0, STALE_AFTER);
         }
         if wake || reported.is_some() || now.0 == end {
-            target.judge(view, now);
+            target.evaluate(view, now);
         }
         kinds.push(target.verdict().kind);
     }
@@ -184,10 +184,10 @@ proptest! {
     ) {
         let policy = policy(rules);
         live(&policy, &view, &history, |target, now| {
-            let judged = Mono(now.0 - 1);
+            let evaluated = Mono(now.0 - 1);
             let mut target = target.clone();
-            target.judge(&view, judged);
-            assert!(target.next(&view, judged).is_none_or(|at| at > judged));
+            target.evaluate(&view, evaluated);
+            assert!(target.next(&view, evaluated).is_none_or(|at| at > evaluated));
             false
         });
     }
@@ -227,7 +227,7 @@ proptest! {
             let value = reported.map(|breaches| Value::Whole(u64::from(!breaches))).ok_or(Unknown::NoAnswer);
             let poll = Poll { asked_at: now, observed_at: now, values: vec![(Signal::Peers, value)], ..Poll::default() };
             target.file(&poll, 0, STALE_AFTER);
-            target.judge(&view, now);
+            target.evaluate(&view, now);
             let breaches = known.iter().rev().take(of as usize).filter(|breaches| **breaches).count();
             prop_assert_eq!(target.verdict().kind == HealthState::Unhealthy, breaches >= samples as usize);
         }
@@ -255,7 +255,7 @@ proptest! {
             if let Some(poll) = newest.filter(|poll| poll.observed_at.0 == now) {
                 target.file(poll, 0, STALE_AFTER);
             }
-            target.judge(&view, Mono(now));
+            target.evaluate(&view, Mono(now));
             prop_assert_eq!(target.verdict().kind == HealthState::Unhealthy, naive.firing, "at {} ms", now);
         }
     }

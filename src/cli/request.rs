@@ -67,7 +67,7 @@ pub enum RequestError {
     #[error("{0}")]
     Policy(#[from] policy::Problem),
     #[error("the escalation of policy {0} has no step {1}")]
-    NotInLadder(String, &'static str),
+    NotInEscalation(String, &'static str),
     #[error("pod {0} has no controller that would recreate it")]
     Bare(String),
     #[error("failed to read pod {0}: {1}")]
@@ -152,7 +152,7 @@ fn request(
     by: &str,
 ) -> Result<NodeRemediation, RequestError> {
     let action = action(policy, step, about)
-        .ok_or_else(|| RequestError::NotInLadder(policy.id.name.clone(), step.name()))?;
+        .ok_or_else(|| RequestError::NotInEscalation(policy.id.name.clone(), step.name()))?;
     let slot = pod.slot().ok_or_else(|| RequestError::Bare(pod.name.clone()))?;
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),

@@ -43,7 +43,7 @@ impl Events {
     }
 
     /// Writes an Event about an object, and returns whether that succeeded. A failure is only logged.
-    pub async fn tell(&self, regarding: &ObjectReference, reported: Note) -> bool {
+    pub async fn report(&self, regarding: &ObjectReference, reported: Note) -> bool {
         let Note { warning, reason, action, note } = reported;
         let event = Event {
             type_: if warning { EventType::Warning } else { EventType::Normal },
@@ -95,7 +95,7 @@ mod tests {
         let (client, fake) = Fake::answering([made(), made(), made()]);
         let events = Events::new(client, Some("mainstay-0".into()));
         for action in ["RestartAttempt1", "RestartAttempt2", "RestartAttempt2"] {
-            assert!(events.tell(&pod(), reported(action)).await);
+            assert!(events.report(&pod(), reported(action)).await);
         }
         let lines: Vec<_> = fake.requests().iter().map(|request| request.method.clone()).collect();
         assert_eq!(lines, ["POST", "POST", "PATCH"]);
@@ -108,7 +108,7 @@ mod tests {
     async fn failure_is_reported_without_an_error() {
         for answer in [Answer::Hang, Answer::Reset, Answer::status(403, "Forbidden")] {
             let (client, fake) = Fake::answering([answer]);
-            assert!(!Events::new(client, None).tell(&pod(), reported("Nothing")).await);
+            assert!(!Events::new(client, None).report(&pod(), reported("Nothing")).await);
             assert_eq!(fake.requests().len(), 1);
         }
     }

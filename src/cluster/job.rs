@@ -187,7 +187,7 @@ fn made_of(cron_job: &DynamicObject, order: &JobOrder) -> DynamicObject {
     let written = spec["activeDeadlineSeconds"].as_u64().unwrap_or(most);
     spec["activeDeadlineSeconds"] = json!(written.min(most));
     if let Purpose::Handover { env, .. } = &order.purpose {
-        tell(&mut spec["template"]["spec"], env);
+        set_env(&mut spec["template"]["spec"], env);
         // The next phase depends on its result, so it must not expire.
         spec.as_object_mut().and_then(|spec| spec.remove("ttlSecondsAfterFinished"));
     }
@@ -210,7 +210,7 @@ fn made_of(cron_job: &DynamicObject, order: &JobOrder) -> DynamicObject {
 }
 
 /// Sets the variables in every container, replacing those of the same name.
-fn tell(pod: &mut Value, env: &[(&'static str, String)]) {
+fn set_env(pod: &mut Value, env: &[(&'static str, String)]) {
     for list in ["initContainers", "containers"] {
         for container in pod[list].as_array_mut().into_iter().flatten() {
             let written = container["env"].as_array().into_iter().flatten();

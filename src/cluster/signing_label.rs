@@ -44,7 +44,7 @@ pub async fn set_signing_label(actuator: &Client, namespace: &str, pod: &Labelle
 }
 
 /// What is wrong with the Service for the signing member, and how to correct it; `None` if it is correct.
-pub async fn service_trouble(actuator: &Client, namespace: &str, name: &str) -> Result<Option<String>, Failed> {
+pub async fn service_error(actuator: &Client, namespace: &str, name: &str) -> Result<Option<String>, Failed> {
     let services: Api<Service> = Api::namespaced(actuator.clone(), namespace);
     // A list, because Mainstay already has the permission to list Services.
     let params = ListParams::default().fields(&format!("metadata.name={name}"));
@@ -105,12 +105,12 @@ mod tests {
         ];
         for (answer, expected) in table {
             let (client, fake) = Fake::answering([answer]);
-            let reported = service_trouble(&client, "cosmos", "signer").await.unwrap();
+            let reported = service_error(&client, "cosmos", "signer").await.unwrap();
             assert_eq!(reported.is_some(), expected.is_some(), "{reported:?}");
             assert!(reported.unwrap_or_default().contains(expected.unwrap_or_default()));
             assert!(fake.requests()[0].query().contains("fieldSelector=metadata.name%3Dsigner"));
         }
         let (client, _) = Fake::answering([Answer::status(403, "Forbidden")]);
-        assert!(service_trouble(&client, "cosmos", "signer").await.is_err());
+        assert!(service_error(&client, "cosmos", "signer").await.is_err());
     }
 }

@@ -15,7 +15,7 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
     let mut reported = Skew::default().reason();
     loop {
         let now = ctx.now();
-        let skew = ctx.server.compare(now);
+        let skew = ctx.clients.server.compare(now);
         if skew.reason() != reported {
             reported = skew.reason();
             if skew.is_any() {

@@ -11,8 +11,7 @@ use std::{
 use crate::{
     api::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder},
     cluster::{
-        StopRef,
-        clients::{CacheAge, Clients, ServerClock},
+        clients::Clients,
         event::Events,
         ledger::Stored,
         watch::{Key, Store, WatchState},
@@ -30,7 +29,7 @@ use crate::{
     telemetry::{self, Clock},
 };
 
-use super::{compared_heights::ComparedHeights, queue::Queue};
+use super::{installation::Installation, queue::Queue};
 
 pub struct Stores {
     pub networks: Store<Network>,
@@ -76,34 +75,17 @@ pub struct Context {
     pub stores: Stores,
     pub queues: Queues,
     /// The fleet state as this process observes it.
-    pub world: Mutex<Fleet>,
+    pub fleet: Mutex<Fleet>,
     /// The HTTP client of the probes and of requests to the other replicas.
     pub probes: telemetry::Client,
-    /// The HTTP client for the Prometheus server in the configuration.
-    pub prometheus: telemetry::Client,
-    /// The heights that the nodes of each network are asked for.
-    pub asks: ComparedHeights,
     pub lead: Leadership,
     pub notifier: Notifier,
     pub events: Events,
     pub metrics: Metrics,
     /// The clocks of this machine.
     pub clock: Arc<dyn Clock>,
-    /// The API server's clock.
-    pub server: ServerClock,
-    pub cache_age: CacheAge,
     pub config: Config,
-    /// This installation: `namespace/name`.
-    pub installation: String,
-    /// The watched namespaces; empty means all.
-    pub namespaces: Vec<String>,
-    /// The namespace that Mainstay runs in.
-    pub namespace: String,
-    /// The pod of this process, if any: distinguishes it from the other replicas.
-    pub pod: String,
-    pub stop: StopRef,
-    /// Name of the admission policy that makes approvers use their own name.
-    pub guard: String,
+    pub installation: Installation,
     pub known: Known,
 }
 
@@ -154,7 +136,7 @@ impl Context {
     /// Now, on all three clocks. Until the API server first responds, its clock is assumed to equal this machine's.
     pub fn now(&self) -> Now {
         let (mono, wall) = (self.clock.mono(), self.clock.wall());
-        Now { mono, wall, server: self.server.now(mono).unwrap_or(Server(wall.0)) }
+        Now { mono, wall, server: self.clients.server.now(mono).unwrap_or(Server(wall.0)) }
     }
 
     /// Whether a network is known to belong to another installation, so that this one must not act on it.
@@ -178,7 +160,7 @@ impl Context {
 
     /// A policy with its targets, and whether the other networks that it needs have a running remediation.
     pub fn snapshot(&self, key: &Key, now: Now) -> Option<PolicySnapshot> {
-        let mut snapshot = self.world().snapshot(key, now.mono, now.server)?;
+        let mut snapshot = self.fleet().snapshot(key, now.mono, now.server)?;
         if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
             // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;
@@ -204,29 +186,17 @@ impl Context {
     }
 
     /// Locks the fleet state.
-    pub fn world(&self) -> MutexGuard<'_, Fleet> {
+    pub fn fleet(&self) -> MutexGuard<'_, Fleet> {
         // Every writer leaves the state consistent, so a panic elsewhere does not invalidate it.
-        self.world.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Whether this installation watches any of these namespaces.
-    pub fn looks_after_any(&self, namespaces: &[String]) -> bool {
-        self.namespaces.is_empty() || namespaces.iter().any(|namespace| self.namespaces.contains(namespace))
+        self.fleet.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The facts about Mainstay itself that guards check.
     pub fn own_facts(&self) -> OwnFacts {
         OwnFacts {
-            cache_age: self.cache_age.age("pods", self.clock.mono()).unwrap_or(u64::MAX),
+            cache_age: self.clients.cache_age.age("pods", self.clock.mono()).unwrap_or(u64::MAX),
             schema_current: self.known.schema_current.load(Ordering::Relaxed),
             approvals_guarded: self.known.approvals_guarded.load(Ordering::Relaxed),
         }
-    }
-
-    /// Whether a pod belongs to Mainstay or to the cluster's own components.
-    pub fn is_protected(&self, pod: &PodView) -> bool {
-        pod.namespace == "kube-system"
-            || (pod.namespace == self.namespace
-                && pod.labels.get("app.kubernetes.io/name").is_some_and(|name| name == "mainstay"))
     }
 }

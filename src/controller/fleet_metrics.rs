@@ -55,11 +55,11 @@ pub fn register(ctx: &Arc<Context>) {
 }
 
 fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {
-    let plans = ctx.world().networks();
+    let plans = ctx.fleet().networks();
     let known: Vec<_> = plans
         .iter()
         .filter(|plan| !ctx.is_foreign(&plan.name))
-        .filter_map(|plan| ctx.world().network(&plan.name, now))
+        .filter_map(|plan| ctx.fleet().network(&plan.name, now))
         .collect();
     families.gauge("mainstay_network_height", "Height of the network by a quorum of votes", |family| {
         for network in &known {
@@ -194,7 +194,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
     if detail == TargetMetrics::None {
         return;
     }
-    let keys = ctx.world().keys();
+    let keys = ctx.fleet().keys();
     // The healthy ones last: they are left out first. The lock is held for one policy at a time.
     let each = |write: &mut dyn FnMut(&Watched<'_>, Labels<'_>)| {
         for healthy in [false, true] {
@@ -203,7 +203,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
             }
             for Key { namespace, name } in &keys {
                 let key = Key { namespace: namespace.clone(), name: name.clone() };
-                for target in ctx.world().watched(&key, now) {
+                for target in ctx.fleet().watched(&key, now) {
                     if (target.verdict().kind == HealthState::Healthy) == healthy {
                         let labels = [
                             ("network", target.network.name.as_str()),

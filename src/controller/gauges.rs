@@ -13,7 +13,7 @@ pub fn register(ctx: &Arc<Context>) {
     let weak = Arc::downgrade(ctx);
     ctx.metrics.before_scrape(move |metrics| {
         let Some(ctx) = weak.upgrade() else { return };
-        let verdicts = ctx.world().verdicts();
+        let verdicts = ctx.fleet().verdicts();
         for kind in HealthState::ALL {
             let count = i64::from(verdicts.get(&kind).copied().unwrap_or(0));
             metrics.targets.get_or_create(&server::Verdict { verdict: kind.name() }).set(count);
@@ -29,7 +29,7 @@ pub fn register(ctx: &Arc<Context>) {
         ];
         metrics.oldest_reconcile.set(seconds(oldest.into_iter().max().unwrap_or(0)));
         for kind in ["pods", "networks", "nodehealthpolicies", "noderemediations"] {
-            if let Some(age) = ctx.cache_age.age(kind, now) {
+            if let Some(age) = ctx.clients.cache_age.age(kind, now) {
                 metrics.cache_age.get_or_create(&server::CacheKind { kind }).set(seconds(age));
             }
         }

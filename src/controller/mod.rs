@@ -8,6 +8,7 @@ mod dashboard;
 mod failover;
 mod fleet_metrics;
 mod gauges;
+mod installation;
 mod network;
 mod observation;
 mod peers;

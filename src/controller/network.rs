@@ -29,16 +29,16 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
             return None;
         };
         // Its allowed namespaces are unknown: only its owner, or an installation for all namespaces, writes its status.
-        if ctx.namespaces.is_empty() || owns(&ctx, &name).await {
+        if ctx.installation.namespaces.is_empty() || owns(&ctx, &name).await {
             report::unreadable_network(&ctx, &invalid, now).await;
         }
         return Some(TICK);
     };
-    let Some(snapshot) = ctx.world().network(&name, now.mono) else {
+    let Some(snapshot) = ctx.fleet().network(&name, now.mono) else {
         report::invalid_network(&ctx, &object, now).await;
         return Some(TICK);
     };
-    if !ctx.looks_after_any(&snapshot.plan.allowed_namespaces) {
+    if !ctx.installation.looks_after_any(&snapshot.plan.allowed_namespaces) {
         return None;
     }
     let known = ctx.known.ledger(&name);
@@ -46,7 +46,7 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
         let settled = ledger::settled(record, now.server);
         // The waiting period after an uninstall starts when `retired_at` is written, not at each reconcile.
         if settled.retired_at == record.retired_at {
-            ownership::claim(&settled, &ctx.installation, now.server)
+            ownership::claim(&settled, &ctx.installation.name, now.server)
         } else {
             Ok(settled)
         }
@@ -77,7 +77,7 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
 
 async fn owns(ctx: &Context, network: &str) -> bool {
     let record = ledgers::get(&ctx.clients.actuator, network).await;
-    record.is_ok_and(|record| record.installation == ctx.installation)
+    record.is_ok_and(|record| record.installation == ctx.installation.name)
 }
 
 /// Releases orphaned concurrency locks, but only after a live read shows that the remediation has ended or is gone.

@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -14,10 +14,13 @@ use crate::{
         signal::{Mono, Poll, Signal},
     },
     server,
-    telemetry::{AnySource, Client, Probe, Runner, Source, Target, reference_every},
+    telemetry::{AnySource, Client, Probe, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every},
 };
 
-use super::{context::Context, queries::Queries, readiness, remediation::policy_of, running::Running};
+use super::{
+    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, remediation::policy_of,
+    run::named, running::Running,
+};
 
 /// Longest interval between syncs of the fleet state with the caches.
 const SYNC: Duration = Duration::from_secs(5);
@@ -27,7 +30,7 @@ const TICK: Duration = Duration::from_millis(250);
 /// update causes a sync: without a pause, polls of a large fleet are not recorded in time.
 const PAUSE: Duration = Duration::from_millis(200);
 /// Capacity of the channel of poll results.
-pub const WAITING_POLLS: usize = 4096;
+const WAITING_POLLS: usize = 4096;
 
 /// Identifies one probe of one target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -51,26 +54,36 @@ struct Probes {
     running: Running<Wanted>,
     references: Running<(NetworkPlan, Reference)>,
     queries: Queries,
+    heights: Arc<ComparedHeights>,
     out: mpsc::Sender<(ProbeKey, Poll)>,
 }
 
-/// Syncs the fleet state whenever a cache changes and every few seconds, until `stop`.
-pub async fn follow(
-    ctx: Arc<Context>,
-    polls: mpsc::Sender<(ProbeKey, Poll)>,
-    simultaneous: usize,
-    pulse: server::Pulse,
-    stop: CancellationToken,
+/// Starts the tasks. The pulses are those of the syncs and of the ticks.
+pub(super) fn start(
+    ctx: &Arc<Context>,
+    queries: Queries,
+    pulses: (server::Pulse, server::Pulse),
+    tasks: &mut JoinSet<&'static str>,
+    stop: &CancellationToken,
 ) {
-    let runner = Runner::new(Arc::clone(&ctx.clock), polls.clone(), simultaneous);
-    let mut probes = Probes {
-        runner,
+    let (polls, waiting) = mpsc::channel(WAITING_POLLS);
+    let heights = Arc::new(ComparedHeights::default());
+    let probes = Probes {
+        runner: Runner::new(Arc::clone(&ctx.clock), polls.clone(), SIMULTANEOUS_POLLS),
         client: ctx.probes.clone(),
         running: Running::default(),
         references: Running::default(),
-        queries: Queries::default(),
+        queries,
+        heights: Arc::clone(&heights),
         out: polls,
     };
+    tasks.spawn(named("sync", follow(Arc::clone(ctx), probes, pulses.0, stop.clone())));
+    tasks.spawn(named("store", file(Arc::clone(ctx), waiting)));
+    tasks.spawn(named("tick", tick(Arc::clone(ctx), heights, pulses.1, stop.clone())));
+}
+
+/// Syncs the fleet state whenever a cache changes and every few seconds, until `stop`.
+async fn follow(ctx: Arc<Context>, mut probes: Probes, pulse: server::Pulse, stop: CancellationToken) {
     let stores = &ctx.stores;
     let (mut pods, mut policies) = (stores.pods.subscribe(), stores.policies.subscribe());
     let (mut networks, mut remediations) = (stores.networks.subscribe(), stores.remediations.subscribe());
@@ -99,7 +112,7 @@ pub async fn follow(
 }
 
 async fn pause(ctx: &Context, stop: &CancellationToken) {
-    let thousands = ctx.world().size() / 1000;
+    let thousands = ctx.fleet().size() / 1000;
     if thousands > 0 {
         let pause = PAUSE * u32::try_from(thousands.min(10)).unwrap_or(0);
         stop.run_until_cancelled(tokio::time::sleep(pause)).await;
@@ -135,21 +148,21 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         })
         .collect();
     let now = ctx.clock.mono();
-    let age = ctx.cache_age.age("pods", now).unwrap_or(0);
+    let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
     let (wanted, policies) = {
-        let mut world = ctx.world();
-        let wanted = world.sync(networks.clone(), policies, &ctx.stores.pods.list(), seen_at, now);
-        (wanted, world.evaluated())
+        let mut fleet = ctx.fleet();
+        let wanted = fleet.sync(networks.clone(), policies, &ctx.stores.pods.list(), seen_at, now);
+        (wanted, fleet.evaluated())
     };
-    probes.follow(ctx, wanted.into_iter().collect(), stop);
+    probes.follow(wanted.into_iter().collect(), stop);
     probes.follow_references(ctx, &networks, stop);
     let out = probes.out.clone();
     probes.queries.follow(ctx, &policies, &out, stop);
 }
 
 impl Probes {
-    fn follow(&mut self, ctx: &Context, wanted: HashSet<Wanted>, stop: &CancellationToken) {
+    fn follow(&mut self, wanted: HashSet<Wanted>, stop: &CancellationToken) {
         let (runner, client) = (&self.runner, &self.client);
         self.running.follow(wanted, stop, |probe, running| {
             let key = ProbeKey::new(probe.target.clone(), &probe.source);
@@ -163,7 +176,7 @@ impl Probes {
             };
             if let Some(source) = AnySource::at(target, &probe.source, client) {
                 let every = Duration::from_millis(probe.source.every);
-                let asks = ctx.asks.of(&network.name);
+                let asks = self.heights.of(&network.name);
                 let share = probe.target.policy.namespace.clone();
                 tokio::spawn(runner.run(Probe { key, source, share, every, asks }, running));
             }
@@ -176,35 +189,42 @@ impl Probes {
             .flat_map(|network| network.references.iter().map(|reference| (network.clone(), reference.clone())));
         let client = &self.client;
         self.references.follow(wanted.collect(), stop, |(network, reference), running| {
-            let task = watch_reference(Arc::clone(ctx), client.clone(), network, reference);
+            let task =
+                watch_reference(Arc::clone(ctx), client.clone(), Arc::clone(&self.heights), network, reference);
             tokio::spawn(running.run_until_cancelled_owned(task));
         });
     }
 }
 
 /// Polls one reference until it is cancelled.
-async fn watch_reference(ctx: Arc<Context>, client: Client, network: NetworkPlan, reference: Reference) {
+async fn watch_reference(
+    ctx: Arc<Context>,
+    client: Client,
+    heights: Arc<ComparedHeights>,
+    network: NetworkPlan,
+    reference: Reference,
+) {
     let every = reference_every(Duration::from_millis(network.block_time));
     let timeout = every.min(Duration::from_secs(5));
     let source = AnySource::of_reference(network.family, &network.chain_id, &reference, &client, timeout);
     let Some(mut source) = source else { return };
-    let asks = ctx.asks.of(&network.name);
+    let asks = heights.of(&network.name);
     loop {
         let heights = Arc::clone(&asks.borrow());
         let poll = source.poll(ctx.clock.as_ref(), &heights).await;
         let now = ctx.clock.mono();
-        let touched = ctx.world().file_reference(&network.name, &reference.name, &poll, now);
+        let touched = ctx.fleet().file_reference(&network.name, &reference.name, &poll, now);
         wake(&ctx, touched);
         tokio::time::sleep(every).await;
     }
 }
 
 /// Records poll results until all senders are gone.
-pub async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(ProbeKey, Poll)>) {
+async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(ProbeKey, Poll)>) {
     while let Some((key, poll)) = polls.recv().await {
         ctx.metrics.polls.get_or_create(&server::Poll { source: key.kind, result: result(&poll) }).inc();
         let now = ctx.clock.mono();
-        let touched = ctx.world().file(&key.target, &key.source, &poll, now);
+        let touched = ctx.fleet().file(&key.target, &key.source, &poll, now);
         wake(&ctx, touched);
     }
 }
@@ -220,17 +240,17 @@ fn result(poll: &Poll) -> &'static str {
 }
 
 /// Updates everything that depends on the time, until `stop`.
-pub async fn tick(ctx: Arc<Context>, pulse: server::Pulse, stop: CancellationToken) {
+async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::Pulse, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         pulse.beat();
         let now = ctx.clock.mono();
         let (touched, asks) = {
-            let mut world = ctx.world();
-            (world.tick(now), world.asks())
+            let mut fleet = ctx.fleet();
+            (fleet.tick(now), fleet.asks())
         };
-        ctx.asks.publish(asks);
+        heights.publish(asks);
         wake(&ctx, touched);
         pause(&ctx, &stop).await;
     }

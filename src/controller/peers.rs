@@ -34,7 +34,9 @@ impl Others {
     /// Their observations of a pod (uid) under a policy (uid).
     pub async fn say(&mut self, ctx: &Context, policy: &str, pod: &str) -> PeerView {
         if self.found.is_none() {
-            let found = cluster::other_replicas(&ctx.clients.actuator, &ctx.namespace, &ctx.pod).await;
+            let found =
+                cluster::other_replicas(&ctx.clients.actuator, &ctx.installation.namespace, &ctx.installation.pod)
+                    .await;
             self.found = Some(found.map_err(|error| error.to_string()));
         }
         self.reported(&ctx.probes, policy, pod).await

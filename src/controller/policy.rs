@@ -88,7 +88,7 @@ async fn decide(
     seat_the_pending(&mut ledger, snapshot, journal);
 
     let hours = Hours::of(&snapshot.policy, now);
-    let mut round = DecisionContext::new(snapshot, &ctx.installation, ledger, hours, ctx.own_facts(), now);
+    let mut round = DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let under_way = || journal.iter().filter(|entry| !entry.phase().is_final());
     let open: BTreeSet<&str> = under_way().map(|entry| entry.spec.target.slot.as_str()).collect();
     let asked: BTreeSet<&str> = under_way()
@@ -163,7 +163,7 @@ async fn begin(
             &ctx.clients.actuator,
             &policy.id.namespace,
             &target.facts.pod,
-            &ctx.stop,
+            &ctx.installation.stop,
             now.server,
             cluster::Also {
                 services: proposal.step.is_a_rotation(),
@@ -176,7 +176,7 @@ async fn begin(
                     order: "",
                 }),
             },
-            &|pod| ctx.is_protected(pod),
+            &|pod| ctx.installation.is_protected(pod),
         )
         .await?;
         let live = Live { peers, ..live };

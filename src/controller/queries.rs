@@ -11,7 +11,7 @@ use crate::{
         policy::{Policy, Source, SourceKind},
         signal::{Mono, Poll, Signal, Unknown},
     },
-    telemetry::{History, Prometheus, Query},
+    telemetry::{Client, History, Prometheus, Query},
 };
 
 use super::{context::Context, observation::ProbeKey, running::Running};
@@ -24,10 +24,17 @@ pub(super) struct Wanted {
     source: Source,
 }
 
-#[derive(Default)]
-pub(super) struct Queries(Running<Wanted>);
+pub(super) struct Queries {
+    running: Running<Wanted>,
+    /// The HTTP client for the Prometheus server in the configuration.
+    client: Client,
+}
 
 impl Queries {
+    pub fn new(client: Client) -> Self {
+        Self { running: Running::default(), client }
+    }
+
     /// Starts the queries that these policies need and stops the others.
     pub fn follow(
         &mut self,
@@ -36,10 +43,14 @@ impl Queries {
         out: &mpsc::Sender<(ProbeKey, Poll)>,
         stop: &CancellationToken,
     ) {
-        self.0.follow(policies.iter().flat_map(|policy| wanted(policy)).collect(), stop, |query, running| {
-            let task = ask(Arc::clone(ctx), query, out.clone());
-            tokio::spawn(running.run_until_cancelled_owned(task));
-        });
+        self.running.follow(
+            policies.iter().flat_map(|policy| wanted(policy)).collect(),
+            stop,
+            |query, running| {
+                let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
+                tokio::spawn(running.run_until_cancelled_owned(task));
+            },
+        );
     }
 }
 
@@ -50,7 +61,7 @@ fn wanted(policy: &Policy) -> impl Iterator<Item = Wanted> + '_ {
 }
 
 /// Queries periodically until it is cancelled.
-async fn ask(ctx: Arc<Context>, wanted: Wanted, out: mpsc::Sender<(ProbeKey, Poll)>) {
+async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sender<(ProbeKey, Poll)>) {
     let Wanted { policy, source } = wanted;
     let SourceKind::Prometheus { query: name, target_label, signal, .. } = &source.kind else { return };
     let query = |text: String| Query {
@@ -62,16 +73,16 @@ async fn ask(ctx: Arc<Context>, wanted: Wanted, out: mpsc::Sender<(ProbeKey, Pol
         timeout: Duration::from_millis(source.timeout),
     };
     // Loads the history, so that a restart of Mainstay does not restart the hold durations of rules.
-    if let Ok((server, text)) = server(&ctx, name).await {
+    if let Ok((server, text)) = server(&ctx, &client, name).await {
         match server.history(&query(text), HISTORY, ctx.clock.as_ref()).await {
             Ok(history) => remember(&ctx, &policy, &source, *signal, &history),
             Err(why) => tracing::debug!(policy = %policy.name, query = name, %why, "could not load the history"),
         }
     }
     loop {
-        let targets = ctx.world().pods_of(&policy);
+        let targets = ctx.fleet().pods_of(&policy);
         let names: Vec<String> = targets.iter().map(|(name, _)| name.clone()).collect();
-        let reported = match server(&ctx, name).await {
+        let reported = match server(&ctx, &client, name).await {
             Ok((server, text)) => server.ask(&query(text), &names, ctx.clock.as_ref()).await,
             Err(why) => {
                 let now = ctx.clock.mono();
@@ -99,7 +110,7 @@ const HISTORY: Duration = Duration::from_secs(3600);
 
 fn remember(ctx: &Context, policy: &Key, source: &Source, signal: Signal, history: &History) {
     let (now, wall) = (ctx.clock.mono(), ctx.clock.wall());
-    for (name, uid) in ctx.world().pods_of(policy) {
+    for (name, uid) in ctx.fleet().pods_of(policy) {
         let Some(points) = history.get(&name) else { continue };
         let polls: Vec<Poll> = points
             .iter()
@@ -115,13 +126,13 @@ fn remember(ctx: &Context, policy: &Key, source: &Source, signal: Signal, histor
             })
             .collect();
         let target = TargetKey { policy: policy.clone(), uid };
-        ctx.world().remember(&target, &source.name, &polls, now);
+        ctx.fleet().remember(&target, &source.name, &polls, now);
         ctx.queues.policies.push(policy.clone(), now);
     }
 }
 
 /// The configured server and the text of the named query.
-async fn server(ctx: &Context, name: &str) -> Result<(Prometheus, String), String> {
+async fn server(ctx: &Context, client: &Client, name: &str) -> Result<(Prometheus, String), String> {
     let prometheus = ctx.config.prometheus.as_ref();
     let prometheus = prometheus.ok_or("the operator's configuration has no section `prometheus`")?;
     let text = prometheus.queries.get(name).ok_or_else(|| {
@@ -132,5 +143,5 @@ async fn server(ctx: &Context, name: &str) -> Result<(Prometheus, String), Strin
     // Credentials are read at each use, because they may rotate.
     let headers =
         tokio::task::spawn_blocking(move || access.headers()).await.map_err(|error| error.to_string())??;
-    Ok((Prometheus::new(ctx.prometheus.clone(), prometheus.server.url.as_str(), headers), text.clone()))
+    Ok((Prometheus::new(client.clone(), prometheus.server.url.as_str(), headers), text.clone()))
 }

@@ -41,7 +41,7 @@ pub(super) fn wake_all(ctx: &Context) {
 }
 
 fn waits(ctx: &Context, pod: &PodView) -> bool {
-    pod.waits_at_its_gate() && !ctx.is_protected(pod)
+    pod.waits_at_its_gate() && !ctx.installation.is_protected(pod)
 }
 
 /// Opens the gate of one pod. Returns after how long to try again (milliseconds).
@@ -59,7 +59,9 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
         return None;
     }
     let (actuator, now) = (&ctx.clients.actuator, ctx.now().server);
-    let opened = cluster::open_gate(actuator, &key.namespace, &key.name, now, &|pod| ctx.is_protected(pod)).await;
+    let opened =
+        cluster::open_gate(actuator, &key.namespace, &key.name, now, &|pod| ctx.installation.is_protected(pod))
+            .await;
     let outcome = match opened {
         Ok(outcome) => outcome?,
         Err(error) => {
@@ -79,7 +81,7 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
             pod.name
         );
         let reported = Note { warning: true, reason: "GateNotOpened".into(), action: OPEN.into(), note };
-        ctx.events.tell(&object_ref(&pod), reported).await;
+        ctx.events.report(&object_ref(&pod), reported).await;
     }
     again
 }

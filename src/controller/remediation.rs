@@ -1,4 +1,4 @@
-//! Runs remediations: performs the effects that `remediation::step` returns, and passes the outcomes back to it.
+//! Runs remediations: performs the effects that the executor returns, and passes the outcomes back to it.
 
 use std::sync::Arc;
 
@@ -8,8 +8,8 @@ use crate::{
     core::{
         fleet::PolicySnapshot,
         plan::{Step, Switch, ledger},
-        remediation::{self, Effect, End, Event, Observation, Order, SeatOutcome},
-        signal::{Mono, Server},
+        remediation::{self, Effect, End, Event, Executor, Observation, Order, SeatOutcome},
+        signal::Server,
     },
 };
 
@@ -19,10 +19,6 @@ mod act;
 mod look;
 pub mod unreadable;
 
-/// Interval between checks of a target that is being verified (milliseconds).
-const LOOK_AGAIN: u64 = 1_000;
-/// The same for jobs and orders, which take longer and cost an API request each (milliseconds).
-const READ_AGAIN: u64 = 5_000;
 /// Interval while the network belongs to another installation (milliseconds).
 const TICK: u64 = 30_000;
 /// How long the other installation has to end a deleted remediation (milliseconds).
@@ -77,10 +73,6 @@ struct Life<'a> {
     services: Vec<String>,
     /// How the pod is taken out of rotation, as of the last check.
     switch: Switch,
-    /// When the last check began.
-    looked_at: Mono,
-    /// When this process last wrote the phase `Acting`.
-    announced_at: Mono,
 }
 
 impl<'a> Life<'a> {
@@ -89,17 +81,7 @@ impl<'a> Life<'a> {
         let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
         let created_at = ctx.known.ages.created(&uid, stamped(&object), ctx.now()).0;
         let order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
-        Some(Self {
-            ctx,
-            object,
-            order,
-            key,
-            uid,
-            services: Vec::new(),
-            switch: Switch::default(),
-            looked_at: Mono(0),
-            announced_at: Mono(0),
-        })
+        Some(Self { ctx, object, order, key, uid, services: Vec::new(), switch: Switch::default() })
     }
 
     async fn run(&mut self) -> Option<u64> {
@@ -115,22 +97,33 @@ impl<'a> Life<'a> {
             return None;
         }
         let end = End::of(status.phase, &status.reason, status.acted_at);
-        let (mut state, mut effect) = remediation::resume(status.phase, self.deadline(status.deadline), &end);
-        loop {
-            if !self.ctx.leads() {
-                return None;
-            }
-            let event = match self.perform(&effect).await {
-                Performed::Event(event) => *event,
-                Performed::Later(millis) => return Some(millis),
-                Performed::Over => return None,
+        let mut executor = Executor::resume(status.phase, self.deadline(status.deadline), &end);
+        while self.ctx.leads() {
+            let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
+                Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
+                Ok(Effect::TakeSeat { simulated }) => self.take_seat(simulated).await,
+                Ok(Effect::Write(entry)) => self.write(&entry).await,
+                Ok(Effect::Act { resource_version }) => self.act(&resource_version).await,
+                Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
+                Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
+                Ok(Effect::LetGo) => self.let_go().await,
+                Ok(Effect::Later(millis)) => return Some(millis),
+                Ok(Effect::Nothing) => break,
+                Err(why) => Event::Failed(why),
             };
+            let effect = executor.effect().clone();
             if let Event::Failed(why) = &event {
                 tracing::warn!(remediation = self.key.name, ?effect, why, "an effect could not be performed");
                 report::reconcile_error(&self.ctx.metrics, "remediation", "effect");
             }
-            (state, effect) = remediation::step(&self.order, &state, event);
+            let written = event == Event::Written;
+            executor.finish(&self.order, event, self.ctx.clock.mono());
+            // After the executor has noted the time of the write: reporting may take long.
+            if written && let Effect::Write(entry) = effect {
+                report::transition(self.ctx, &self.object, &entry, self.ctx.now()).await;
+            }
         }
+        None
     }
 
     /// The deadline, corrected for the clock that wrote it.
@@ -140,46 +133,19 @@ impl<'a> Life<'a> {
         written.map(|at| ages.deadline(&self.uid, (Server(at), most), stamped, now).0)
     }
 
-    async fn perform(&mut self, effect: &Effect) -> Performed {
-        match effect {
-            Effect::Look => self.look().await.into(),
-            Effect::TakeSeat { simulated } => self.take_seat(*simulated).await.into(),
-            Effect::Write(entry) => self.write(entry).await.into(),
-            Effect::Act { resource_version } => self.act(resource_version).await.into(),
-            Effect::Observe { deadline } => self.observe(*deadline).await,
-            Effect::Release { acted, exhausted } => self.release(*acted, *exhausted).await.into(),
-            Effect::LetGo => self.let_go().await.into(),
-            Effect::Later(millis) => Performed::Later(*millis),
-            Effect::Nothing => Performed::Over,
-        }
-    }
-
     async fn take_seat(&self, simulated: bool) -> Event {
         let (ctx, spec) = (self.ctx, &self.object.spec);
         let Some(snapshot) = self.snapshot() else {
             return Event::Failed("the policy or its network is gone".into());
         };
-        let policy = &snapshot.policy;
-        let now = ctx.now();
-        let target = snapshot.targets.iter().find(|target| target.facts.slot == spec.target.slot);
-        let long_health = target.and_then(|target| target.facts.long_health(policy, now));
-        let now = now.server;
-        let ask = ledger::Ask {
-            installation: &ctx.installation,
-            policy,
-            network_max: snapshot.network.max_concurrent,
-            network_budget: &snapshot.network.budget,
-            remediation: self.reference(),
-            slot: &spec.target.slot,
-            attempt: self.attempt(),
-            step: self.order.step,
-            services: self.services.clone(),
-            simulated,
-            long_health,
-            // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
-            deadline: now.plus(2 * self.order.within),
-            now,
-        };
+        let ask = snapshot.lock_request(
+            &ctx.installation.name,
+            self.reference(),
+            &self.claim(),
+            self.order.within,
+            ctx.now(),
+        );
+        let ask = ledger::Ask { services: self.services.clone(), simulated, ..ask };
         match ledgers::swap(&ctx.clients.actuator, &spec.network, |record| ledger::take(record, &ask)).await {
             Ok(_) => Event::Seated(SeatOutcome::Taken),
             Err(ledgers::SwapError::Refused(refused)) => {
@@ -189,29 +155,25 @@ impl<'a> Life<'a> {
         }
     }
 
-    /// Writes the journal by compare-and-swap, and only then reports the transition.
+    /// Writes the journal by compare-and-swap.
     async fn write(&mut self, entry: &remediation::Entry) -> Event {
         let now = self.ctx.now();
         let status = report::journal_status(&self.object, entry, now.server);
         match journal::write_status(&self.ctx.clients.actuator, &self.object, status).await {
             Ok(written) => {
                 self.object = written;
-                if entry.phase == Phase::Acting {
-                    self.announced_at = self.ctx.clock.mono();
-                }
-                report::transition(self.ctx, &self.object, entry, now).await;
                 Event::Written
             }
             Err(error) => Event::Failed(error.to_string()),
         }
     }
 
-    async fn observe(&self, deadline: i64) -> Performed {
+    async fn observe(&self, deadline: i64) -> Event {
         let now = self.ctx.now();
         let spec = &self.object.spec;
         let healed = |stays| {
             let (slot, uid) = (&spec.target.slot, &spec.target.uid);
-            self.ctx.world().observe(&self.policy_key(), slot, uid, stays, now.mono)
+            self.ctx.fleet().observe(&self.policy_key(), slot, uid, stays, now.mono)
         };
         let observation = match self.order.step {
             Step::Reroute | Step::Rejoin => {
@@ -226,17 +188,9 @@ impl<'a> Life<'a> {
         if self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none() {
             let observation =
                 Observation::Unknown("its policy is gone and the remediation is being deleted".into());
-            return Event::Observed { observation, now: now.server.0.max(deadline) }.into();
+            return Event::Observed { observation, now: now.server.0.max(deadline) };
         }
-        if self.order.is_settled_by(&observation) || now.server >= Server(deadline) {
-            Event::Observed { observation, now: now.server.0 }.into()
-        } else {
-            Performed::Later(if matches!(self.order.step, Step::Job | Step::Failover) {
-                READ_AGAIN
-            } else {
-                LOOK_AGAIN
-            })
-        }
+        Event::Observed { observation, now: now.server.0 }
     }
 
     /// The state of its job; `None` once the job is complete and the health of the target counts.
@@ -337,19 +291,6 @@ impl<'a> Life<'a> {
 /// When it was created, by the clock of the API server that stored it.
 fn stamped(object: &NodeRemediation) -> Server {
     Server(object.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_millisecond()))
-}
-
-/// The result of an effect.
-enum Performed {
-    Event(Box<Event>),
-    Later(u64),
-    Over,
-}
-
-impl From<Event> for Performed {
-    fn from(event: Event) -> Self {
-        Self::Event(Box::new(event))
-    }
 }
 
 /// The policy of a remediation.

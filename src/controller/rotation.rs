@@ -64,11 +64,11 @@ fn orphaned(ctx: &Context, pod: &Arc<PodView>) -> Option<String> {
     };
     let name = known.metadata.name.clone().unwrap_or_default();
     let key = Key { namespace: pod.namespace.clone(), name: name.clone() };
-    if ctx.world().excluded(&key).is_some() {
+    if ctx.fleet().excluded(&key).is_some() {
         return Some(format!("policy {name} is not evaluated"));
     }
     // A stored policy that is invalid keeps its last state.
-    let policy = ctx.world().policy(&rotation.by)?;
+    let policy = ctx.fleet().policy(&rotation.by)?;
     if policy.escalation.reroute.is_none() || !policy.mode.acts() {
         return Some(format!("policy {name} no longer re-routes"));
     }
@@ -78,12 +78,12 @@ fn orphaned(ctx: &Context, pod: &Arc<PodView>) -> Option<String> {
 async fn bring_back(ctx: &Context, pod: &PodView, why: &str) {
     let actuator = &ctx.clients.actuator;
     let now = ctx.now().server;
-    let protected = |pod: &PodView| ctx.is_protected(pod);
+    let protected = |pod: &PodView| ctx.installation.is_protected(pod);
     let live = cluster::read_live(
         actuator,
         &pod.namespace,
         &pod.name,
-        &ctx.stop,
+        &ctx.installation.stop,
         now,
         cluster::Also::default(),
         &protected,
@@ -112,6 +112,6 @@ async fn bring_back(ctx: &Context, pod: &PodView, why: &str) {
             action: Step::Rejoin.name().into(),
             note: format!("{} is back in rotation: {why}", pod.name),
         };
-        ctx.events.tell(&object_ref(pod), reported).await;
+        ctx.events.report(&object_ref(pod), reported).await;
     }
 }

@@ -4,7 +4,6 @@ use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use tokio::{
     signal::unix::{SignalKind, signal},
-    sync::mpsc,
     task::JoinSet,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -31,8 +30,11 @@ use super::{
     caches::{CountRestarts, scope, watch_all},
     clocks,
     context::{Context, Queues},
-    dashboard, failover, fleet_metrics, gauges, network, observation, policy, queue, readiness, remediation,
-    schema,
+    dashboard, failover, fleet_metrics, gauges,
+    installation::Installation,
+    network, observation, policy,
+    queries::Queries,
+    queue, readiness, remediation, schema,
 };
 
 /// How Mainstay was started.
@@ -87,12 +89,10 @@ pub enum RunError {
     Task(&'static str),
 }
 
-/// Probes that run at once, over all targets.
-const SIMULTANEOUS_POLLS: usize = telemetry::SIMULTANEOUS_POLLS;
 /// Interval between updates of the heartbeat's metric if no sink gets the heartbeat.
 const UNHEARD: Duration = Duration::from_secs(60);
 /// How long a shutdown waits for running work.
-const FAREWELL: Duration = Duration::from_secs(20);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs until SIGTERM or SIGINT.
 pub async fn run(options: Options) -> Result<(), RunError> {
@@ -148,33 +148,32 @@ pub async fn run(options: Options) -> Result<(), RunError> {
         counters: Arc::new(CountRestarts(metrics.clone())),
     };
     let stores = watch_all(&env, &scope, options.failover, &mut essential);
+    let queries = Queries::new(prometheus(&config, reach, &addresses(&cluster))?);
     let ctx = Arc::new(Context {
         events: Events::new(clients.actuator.clone(), Some(options.identity.clone())),
         notifier: Notifier::new(&config, metrics.clone())?,
-        server: clients.server.clone(),
-        cache_age: clients.cache_age.clone(),
         stores,
         queues: Queues::default(),
-        world: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
-        asks: super::compared_heights::ComparedHeights::default(),
+        fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
         probes: telemetry::Client::new(reach, &addresses(&cluster))?,
-        prometheus: prometheus(&config, reach, &addresses(&cluster))?,
         lead,
         metrics,
         clock,
         config,
-        installation: options.installation.clone(),
-        namespaces: options.namespaces,
-        namespace: namespace.to_owned(),
-        pod: options.pod,
-        stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
+        installation: Installation {
+            name: options.installation.clone(),
+            namespaces: options.namespaces,
+            namespace: namespace.to_owned(),
+            pod: options.pod,
+            stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
+            // The name that the chart gives to cluster-scoped objects of this release.
+            approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
+        },
         known: super::context::Known::default(),
-        // The name that the chart gives to cluster-scoped objects of this release.
-        guard: format!("{}-approval", options.installation.replace('/', ".")),
         clients,
     });
     let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
-    start(&ctx, &failover, &vitals, &mut essential, &acted, &stop);
+    start(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
     show_details(&ctx, &vitals, options.dashboard, &stop);
 
     let mut terminate = signal(SignalKind::terminate()).map_err(|_| RunError::Task("signals"))?;
@@ -196,7 +195,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
         }
         ctx.notifier.idle().await;
     };
-    if tokio::time::timeout(FAREWELL, farewell).await.is_err() {
+    if tokio::time::timeout(SHUTDOWN_TIMEOUT, farewell).await.is_err() {
         tracing::warn!("shutdown timed out; the next leader resumes unfinished remediations");
     }
     result
@@ -226,6 +225,7 @@ fn prometheus(config: &Config, reach: Reach, denied: &[IpAddr]) -> Result<teleme
 fn start(
     ctx: &Arc<Context>,
     failover: &Arc<failover::Controller>,
+    queries: Queries,
     vitals: &ServedState,
     essential: &mut JoinSet<&'static str>,
     acted: &TaskTracker,
@@ -234,14 +234,8 @@ fn start(
     show(ctx, vitals);
     gauges::register(ctx);
     fleet_metrics::register(ctx);
-    let (polls, waiting) = mpsc::channel(observation::WAITING_POLLS);
     let pulse = |name| vitals.liveness.pulse(name, Duration::from_secs(120));
-    essential.spawn(named(
-        "sight",
-        observation::follow(Arc::clone(ctx), polls, SIMULTANEOUS_POLLS, pulse("sight"), stop.clone()),
-    ));
-    essential.spawn(named("file", observation::file(Arc::clone(ctx), waiting)));
-    essential.spawn(named("tick", observation::tick(Arc::clone(ctx), pulse("tick"), stop.clone())));
+    observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
@@ -283,7 +277,7 @@ fn start(
     }
 
     let config = ctx.config.heartbeat.clone().unwrap_or(Heartbeat { every: UNHEARD, sinks: Vec::new() });
-    let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.clone());
+    let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.name.clone());
     let ctx = Arc::clone(ctx);
     let sees = move || {
         let ctx = Arc::clone(&ctx);
@@ -376,7 +370,7 @@ async fn follow_caches(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
 fn show(ctx: &Arc<Context>, vitals: &ServedState) {
     let weak = Arc::downgrade(ctx);
     vitals.peer_api.opens(move |policy, pod| match weak.upgrade() {
-        Some(ctx) => ctx.world().peer_observation(policy, pod, ctx.clock.mono()),
+        Some(ctx) => ctx.fleet().peer_observation(policy, pod, ctx.clock.mono()),
         None => PeerObservation::Unknown { why: "the replica is shutting down".into() },
     });
 }

@@ -90,9 +90,10 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
                 every = (every * 2).min(EVERY);
             }
         }
-        ctx.known
-            .approvals_guarded
-            .store(approvals::guarded(&ctx.clients.reader, &ctx.guard).await.is_some(), Relaxed);
+        ctx.known.approvals_guarded.store(
+            approvals::guarded(&ctx.clients.reader, &ctx.installation.approval_policy).await.is_some(),
+            Relaxed,
+        );
         if ctx.leads() {
             policy::sweep(&ctx).await;
             remediation::unreadable::sweep(&ctx).await;

@@ -71,7 +71,7 @@ pub async fn run(
     let mut hung_up = unix::signal(unix::SignalKind::hangup())?;
     // Handles signals, so that the operator process and all files are removed.
     tokio::select! {
-        ended = tell(scenario, once, definitions, described) => return ended,
+        ended = report(scenario, once, definitions, described) => return ended,
         _ = tokio::signal::ctrl_c() => {}
         _ = terminated.recv() => {}
         _ = hung_up.recv() => {}
@@ -79,7 +79,7 @@ pub async fn run(
     if once { Err(DemoError::Interrupted) } else { Ok(()) }
 }
 
-async fn tell(
+async fn report(
     scenario: &str,
     once: bool,
     definitions: Vec<Value>,

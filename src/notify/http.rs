@@ -256,7 +256,7 @@ impl Target {
                                 Ordering::Relaxed,
                             );
                         }
-                        self.judge(answer, &hidden).await
+                        self.evaluate(answer, &hidden).await
                     }
                     // Without the URL, because chat services put a secret into its path.
                     Err(error) => {
@@ -273,7 +273,7 @@ impl Target {
     /// given up at once.
     ///
     /// `hidden`: what an error page may repeat, and must not be logged.
-    async fn judge(&self, answer: Response, hidden: &[String]) -> Outcome {
+    async fn evaluate(&self, answer: Response, hidden: &[String]) -> Outcome {
         let status = answer.status();
         if status.is_success() {
             return Outcome::Delivered;

@@ -40,7 +40,7 @@ impl fmt::Debug for DetailsApi {
     }
 }
 
-pub(super) async fn tell(
+pub(super) async fn report(
     State(served): State<ServedState>,
     Path((policy, pod)): Path<(String, String)>,
 ) -> Response {

@@ -35,7 +35,7 @@ pub use peer_api::PeerApi;
 /// Maximum number of concurrent requests; others get 503 with `Retry-After`.
 const MAX_REQUESTS: usize = 64;
 /// How long a shutdown waits for running requests.
-const FAREWELL: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// Why the HTTP server failed.
@@ -69,8 +69,8 @@ pub fn router(vitals: ServedState) -> Router {
         .route("/livez", get(livez))
         .route("/readyz", get(readyz))
         .route("/metrics", get(metrics))
-        .route(peer_api::PATH, get(peer_api::tell))
-        .route(details_api::PATH, get(details_api::tell))
+        .route(peer_api::PATH, get(peer_api::report))
+        .route(details_api::PATH, get(details_api::report))
         .with_state(vitals)
         .layer(middleware::from_fn_with_state(seats, bounded))
 }
@@ -93,7 +93,7 @@ pub async fn serve(
     tokio::select! {
         ended = server => ended.map_err(ServeError::Serve),
         // A client that never finishes its request must not delay the exit.
-        () = async { while left.changed().await.is_ok() {} time::sleep(FAREWELL).await } => Ok(()),
+        () = async { while left.changed().await.is_ok() {} time::sleep(SHUTDOWN_TIMEOUT).await } => Ok(()),
     }
 }
 

@@ -37,7 +37,7 @@ impl fmt::Debug for PeerApi {
     }
 }
 
-pub(super) async fn tell(
+pub(super) async fn report(
     State(vitals): State<ServedState>,
     Path((policy, pod)): Path<(String, String)>,
 ) -> Response {

@@ -23,16 +23,19 @@ async fn stuck_or_ended_task_fails_liveness() {
     let vitals = ServedState::default();
     let router = router(vitals.clone());
     assert_eq!(get(&router, "/livez").await.0, 200, "no essential task is registered yet");
-    let judge = vitals.liveness.pulse("judge", Duration::from_secs(10));
+    let evaluate = vitals.liveness.pulse("evaluate", Duration::from_secs(10));
     drop(vitals.liveness.pulse("lease", Duration::from_secs(30)));
     advance(Duration::from_secs(10)).await;
     assert_eq!(get(&router, "/livez").await.0, 200);
     advance(Duration::from_secs(1)).await;
-    assert_eq!(get(&router, "/livez").await, (500, "text/plain; charset=utf-8".into(), "stuck: judge\n".into()));
-    judge.beat();
+    assert_eq!(
+        get(&router, "/livez").await,
+        (500, "text/plain; charset=utf-8".into(), "stuck: evaluate\n".into())
+    );
+    evaluate.beat();
     assert_eq!(get(&router, "/livez").await.0, 200);
     advance(Duration::from_secs(20)).await;
-    assert_eq!(get(&router, "/livez").await.2, "stuck: judge, lease\n");
+    assert_eq!(get(&router, "/livez").await.2, "stuck: evaluate, lease\n");
 }
 
 #[tokio::test]

@@ -4,26 +4,27 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::info;
 
+pub use super::supervise::TermState;
 use super::{
+    boot_clock::boot_time,
     counts::Counts,
-    launcher::{boot_time, look},
-    member::{Member, Pages, StartError, told_to_end},
-    registry::{self, Registry},
+    member::{Member, Pages, StartError, termination_signal},
+    registry::Registry,
+    supervise::{Supervised, supervise},
 };
-use crate::core::failover::{Boot, HandOver, LaunchedSigner, Record, signing::Launcher};
+use crate::core::failover::{Boot, LaunchedSigner, Record, signing::Launcher};
 
 /// How long a process that shuts down tries to seal its signing term, in addition to the time for removing the key.
-const FAREWELL: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Adds a key or an identity to a client, and removes it again. "The key" below means either. An error is a message for the
 /// log: the step is tried again.
 pub trait SigningBackend {
     /// Name of the backend in log messages.
-    const GIVER: &'static str;
+    const NAME: &'static str;
     /// The handover that this backend serves.
     const KEPT: LaunchedSigner;
     /// What a removal has observed so far.
@@ -73,37 +74,13 @@ enum Stage<R> {
     Leaving(u64, R),
 }
 
-/// The state of the signing term.
-#[derive(Debug)]
-pub struct TermState {
-    /// Decides until when the client may have the key.
-    pub launcher: Launcher,
-    /// The signing record, as it was read last.
-    pub record: Option<Record>,
-    pub counts: Counts,
-}
-
-impl TermState {
-    fn show(&self, is_there: bool, needs_help: bool) {
-        let epoch = self.record.as_ref().map_or(0, |record| record.term.epoch.0);
-        self.counts.stand(is_there, epoch, 0, needs_help);
-    }
-
-    /// The record, if it names this pod as the active signer.
-    pub fn own(&self) -> Option<&Record> {
-        let mine =
-            |record: &&Record| record.holder().is_some_and(|holder| holder.pod.uid == self.launcher.me.pod.uid);
-        self.record.as_ref().filter(mine)
-    }
-}
-
 /// Runs a backend until a signal ends it, or its signing term is sealed.
 pub async fn run<T: SigningBackend>(member: &Member, mut backend: T) -> Result<(), StartError> {
     let boot = member.drawn()?.boot;
     let (registry, listener) = member.connect().await?;
     let counts = Counts::default();
-    let asked = told_to_end()?;
-    info!(identity = member.identity, boot = format!("{:032x}", boot.0), "the signer for {} is running", T::GIVER);
+    let asked = termination_signal()?;
+    info!(identity = member.identity, boot = format!("{:032x}", boot.0), "the signer for {} is running", T::NAME);
 
     let (stop, over) = (CancellationToken::new(), CancellationToken::new());
     let pages = Pages::serve(listener, &counts, &over);
@@ -118,7 +95,7 @@ pub async fn run<T: SigningBackend>(member: &Member, mut backend: T) -> Result<(
     ended
 }
 
-/// The main loop. Ends after `stop`, after the signing term is sealed, or with [`StartError::Lost`].
+/// Ends after `stop`, after the signing term is sealed, or with [`StartError::Lost`].
 pub async fn stand<R: Registry, T: SigningBackend>(
     member: &Member,
     registry: &R,
@@ -127,58 +104,39 @@ pub async fn stand<R: Registry, T: SigningBackend>(
     backend: &mut T,
     stop: &CancellationToken,
 ) -> Result<(), StartError> {
-    let mut held = TermState { launcher: Launcher::new(member.me(boot), T::KEPT), record: None, counts };
-    let (mut stage, mut enough, mut said) = (Stage::Out, None, String::new());
-    loop {
-        if stop.is_cancelled() && enough.is_none() {
-            info!("shutting down");
-            held.launcher = held.launcher.retired();
-            let (grace, settle) = backend.times();
-            enough = Some(Instant::now() + Duration::from_millis(grace + settle) + FAREWELL);
-        }
-        // A key that is removed in this iteration is sealed in the next.
-        let was_over = held.launcher.over && matches!(stage, Stage::Out);
-        let looked = see(registry, &mut held, backend).await;
-        let words = match &looked {
-            Ok(_) => act(backend, &mut held, &mut stage).await.err().unwrap_or_default(),
-            Err(trouble) => {
-                held.counts.api_errors.inc();
-                // The permission to sign expires by itself while the API server is unreachable.
-                let _ = act(backend, &mut held, &mut stage).await;
-                trouble.to_string()
-            }
-        };
-        let is_calm = words.is_empty() && matches!(stage, Stage::Out);
-        tell::<T>(&held, words, &mut said);
-        if matches!(looked, Ok(false)) && was_over {
-            return Ok(());
-        }
-        if is_calm && held.record.as_ref().is_some_and(|record| held.launcher.is_lost(record)) {
-            return Err(StartError::Lost);
-        }
-        if enough.is_some_and(|enough| Instant::now() >= enough) {
-            warn!("failed to seal in time: the next signing term needs proof that this pod has ended");
-            return Ok(());
-        }
-        tokio::select! {
-            () = sleep(member.every) => {}
-            () = stop.cancelled(), if enough.is_none() => {}
-        }
-    }
+    let term = TermState { launcher: Launcher::new(member.me(boot), T::KEPT), record: None, counts };
+    supervise(registry, member.every, term, &mut KeyedClient { backend, stage: Stage::Out }, stop).await
 }
 
-/// Adds, removes or checks the key, as the signing term requires.
-async fn act<T: SigningBackend>(
-    backend: &mut T,
-    term: &mut TermState,
-    stage: &mut Stage<T::Removal>,
-) -> Result<(), String> {
-    let now = boot_time();
-    let may = term.launcher.may_run(now.saturating_add(backend.times().0));
-    let done = step(backend, term, stage, may, now).await;
-    let has_key = matches!(stage, Stage::In);
-    term.show(has_key, may && backend.is_stuck(has_key));
-    done
+struct KeyedClient<'a, T: SigningBackend> {
+    backend: &'a mut T,
+    stage: Stage<T::Removal>,
+}
+
+impl<T: SigningBackend> Supervised for KeyedClient<'_, T> {
+    const NAME: &'static str = T::NAME;
+
+    async fn act(&mut self, term: &mut TermState) -> Result<(), String> {
+        let now = boot_time();
+        let may = term.launcher.may_run(now.saturating_add(self.backend.times().0));
+        let done = step(self.backend, term, &mut self.stage, may, now).await;
+        let has_key = matches!(self.stage, Stage::In);
+        term.show(has_key, may && self.backend.is_stuck(has_key));
+        done
+    }
+
+    fn is_idle(&self) -> bool {
+        matches!(self.stage, Stage::Out)
+    }
+
+    fn shutdown_timeout(&self) -> Option<Duration> {
+        let (grace, settle) = self.backend.times();
+        Some(Duration::from_millis(grace + settle) + SHUTDOWN_TIMEOUT)
+    }
+
+    fn sealed(&self, seal: Record) -> Record {
+        self.backend.sealed(seal)
+    }
 }
 
 async fn step<T: SigningBackend>(
@@ -215,33 +173,4 @@ async fn step<T: SigningBackend>(
             Ok(())
         }
     }
-}
-
-/// Reads the record once, and writes the launcher's changes.
-async fn see<R: Registry, T: SigningBackend>(
-    registry: &R,
-    held: &mut TermState,
-    backend: &T,
-) -> Result<bool, registry::RegistryError> {
-    look(registry, |record, sent| {
-        let (next, wish) = held.launcher.seen(record, sent);
-        held.launcher = next;
-        held.record = Some(record.clone());
-        wish.map(|wish| if wish.sealed.is_some() { backend.sealed(wish) } else { wish })
-    })
-    .await
-}
-
-/// Logs a message if it differs from the last one.
-fn tell<T: SigningBackend>(held: &TermState, mut words: String, said: &mut String) {
-    let in_this_way = |record: &Record| matches!(record.hand_over, HandOver::Launcher(kept, _) if kept == T::KEPT);
-    if words.is_empty() && held.own().is_some_and(|record| !in_this_way(record)) {
-        words = format!("the handover of this FailoverGroup needs another signer than this one for {}", T::GIVER);
-    }
-    if words != *said && !words.is_empty() {
-        warn!("{words}");
-    } else if words != *said {
-        info!("resolved: {said}");
-    }
-    *said = words;
 }

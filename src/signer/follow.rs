@@ -21,7 +21,7 @@ const WRITES: usize = 4;
 /// Shortest pause between two reads, also when a request of the node triggers one early.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a process that shuts down tries to release its unused reserved heights.
-const FAREWELL: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the record every `every` until `stop`, then releases the unused reserved heights and returns.
 pub async fn follow<M: Medium, R: Registry>(
@@ -36,9 +36,9 @@ pub async fn follow<M: Medium, R: Registry>(
     while !stop.is_cancelled() {
         // A cancelled write may still arrive; the version check then rejects the next one.
         let Some(seen) = stop.run_until_cancelled(look(guard, registry)).await else { break };
-        if let Err(trouble) = seen {
+        if let Err(error) = seen {
             counts.api_errors.inc();
-            let words = trouble.to_string();
+            let words = error.to_string();
             if words != said {
                 warn!("{words}; signing continues up to the confirmed ceiling, and not above it");
             }
@@ -50,7 +50,7 @@ pub async fn follow<M: Medium, R: Registry>(
         stop.run_until_cancelled(rest(PAUSE, every, &hurry)).await;
     }
     lock(guard).stop();
-    if give_back(guard, registry, FAREWELL).await {
+    if give_back(guard, registry, SHUTDOWN_TIMEOUT).await {
         info!("the unused reserved heights are released");
     } else {
         warn!("failed to release the unused reserved heights: the next process signs only above them");
@@ -74,7 +74,7 @@ pub async fn give_back<M: Medium, R: Registry>(
             match settle(guard, registry).await {
                 Ok(true) => return,
                 Ok(false) => {}
-                Err(trouble) => warn!("{trouble}; retrying to release the unused reserved heights"),
+                Err(error) => warn!("{error}; retrying to release the unused reserved heights"),
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -103,7 +103,7 @@ async fn settle<M: Medium, R: Registry>(
         seen = match registry.write(&seen, &wanted).await {
             Ok(seen) => seen,
             Err(RegistryError::Conflict) => registry.read().await?,
-            Err(trouble) => return Err(trouble),
+            Err(error) => return Err(error),
         };
     }
     Ok(false)

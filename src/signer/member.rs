@@ -77,7 +77,7 @@ impl Member {
 }
 
 /// Completes when this process receives SIGTERM or SIGINT.
-pub fn told_to_end() -> Result<impl Future<Output = ()>, StartError> {
+pub fn termination_signal() -> Result<impl Future<Output = ()>, StartError> {
     let mut terminate = signal(SignalKind::terminate()).map_err(StartError::Signals)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(StartError::Signals)?;
     Ok(async move {

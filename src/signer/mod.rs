@@ -16,6 +16,7 @@
 #[deny(clippy::disallowed_methods)]
 pub mod answer;
 pub mod backend;
+mod boot_clock;
 pub mod chain;
 pub mod client;
 #[deny(clippy::disallowed_methods)]
@@ -44,6 +45,7 @@ pub mod solana;
 pub mod state;
 pub mod status_server;
 pub mod store;
+mod supervise;
 
 pub use answer::{Outcome, Signer};
 pub use counts::Counts;

@@ -24,7 +24,7 @@ use super::{
     durable_guard::DurableGuard,
     follow::follow,
     key::{Key, KeyError},
-    member::{Member, Pages, StartError, told_to_end},
+    member::{Member, Pages, StartError, termination_signal},
     signature_log::SignatureLog,
     store::{Slots, StoreError},
 };
@@ -78,7 +78,7 @@ pub async fn run(options: Options) -> Result<(), SignerError> {
     let boot = me.boot;
     let counts = Counts::default();
     let unusable = |error| SignerError::State { path: options.state.clone(), error };
-    let mut signal = std::pin::pin!(told_to_end()?);
+    let mut signal = std::pin::pin!(termination_signal()?);
     // Lock the state before anything is read from it: another process may still change it.
     let slots = tokio::select! {
         slots = alone(&options.state, DYING) => slots?,

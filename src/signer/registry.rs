@@ -78,7 +78,7 @@ impl Identity {
         Ok(Seen { version, spec: object.spec, record })
     }
 
-    fn trouble(&self, error: kube::Error) -> RegistryError {
+    fn error(&self, error: kube::Error) -> RegistryError {
         match error {
             kube::Error::Api(status) if status.is_conflict() => RegistryError::Conflict,
             kube::Error::Api(status) if status.is_not_found() => RegistryError::Absent(self.name.clone()),
@@ -95,7 +95,7 @@ impl Identity {
         call: impl Future<Output = Result<SigningIdentity, kube::Error>>,
     ) -> Result<Seen, RegistryError> {
         match tokio::time::timeout(DEADLINE, call).await {
-            Ok(answer) => self.seen(answer.map_err(|error| self.trouble(error))?),
+            Ok(answer) => self.seen(answer.map_err(|error| self.error(error))?),
             Err(_) => Err(RegistryError::Failed(format!("no answer within {} s", DEADLINE.as_secs()))),
         }
     }

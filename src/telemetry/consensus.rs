@@ -149,9 +149,9 @@ impl Consensus {
                     report.reported.blocks.push(Block { height: finalized.epoch.0, hash, app_hash: None });
                 }
             }
-            Err(trouble) => {
-                report.put(Signal::Finalized, Err(trouble.unknown()));
-                report.put(Signal::FinalityLag, Err(trouble.unknown()));
+            Err(error) => {
+                report.put(Signal::Finalized, Err(error.unknown()));
+                report.put(Signal::FinalityLag, Err(error.unknown()));
             }
         }
     }
@@ -193,15 +193,15 @@ impl Node for Consensus {
             Signal::Syncing,
             flag(syncing.is_syncing || syncing.is_optimistic == Some(true) || syncing.el_offline == Some(true)),
         );
-        report.tell(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
+        report.report(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
         let slot_at = |slot: u64| {
             let into = i64::try_from(slot.saturating_mul(spec.slot_millis)).unwrap_or(i64::MAX);
             spec.genesis.saturating_add(into.saturating_mul(1000))
         };
         report.put(Signal::BlockTimeSkew, number::since(slot_at(head), clock.wall()));
         let peers = session.get::<Data<Peers>>("/eth/v1/node/peer_count").await;
-        report.tell(Signal::Peers, peers, |peers| Value::Whole(peers.data.connected.0));
-        report.tell(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
+        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.data.connected.0));
+        report.report(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
         // By the clock, not by the head: finality also lags when the chain stands still.
         let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis).max(0);
         let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;

@@ -77,8 +77,8 @@ impl Execution {
         let head = match session.call::<Option<Header>>("eth_getBlockByNumber", json!(["latest", false])).await {
             Ok(Some(head)) => head,
             Ok(None) => return report.put(Signal::Head, Err(Unknown::Invalid("there is no latest block".into()))),
-            Err(trouble) => {
-                let why = trouble.unknown();
+            Err(error) => {
+                let why = error.unknown();
                 report.put(Signal::Head, Err(why.clone()));
                 return report.put(Signal::BlockHash, Err(why));
             }
@@ -130,7 +130,7 @@ impl Execution {
             Ok(None) => report.put(Signal::Finalized, Err(Unknown::Invalid("no block is final yet".into()))),
             // Clients without the `finalized` tag answer with all kinds of errors.
             Err(AskError::Unusable(_)) => report.put(Signal::Finalized, Err(Unknown::Unsupported)),
-            Err(trouble) => report.put(Signal::Finalized, Err(trouble.unknown())),
+            Err(error) => report.put(Signal::Finalized, Err(error.unknown())),
         }
     }
 
@@ -139,11 +139,11 @@ impl Execution {
         if let Some(progress) = syncing.as_ref().ok().and_then(Syncing::progress) {
             report.set(SYNC_PROGRESS, Value::Whole(progress));
         }
-        report.tell(Signal::Syncing, syncing, |syncing| flag(syncing.holds()));
+        report.report(Signal::Syncing, syncing, |syncing| flag(syncing.holds()));
         let peers = ask!(self.support, "net_peerCount", session.call::<Quantity>("net_peerCount", json!([])));
-        report.tell(Signal::Peers, peers, |peers| Value::Whole(peers.0));
+        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.0));
         let pool = ask!(self.support, "txpool_status", session.call::<Pool>("txpool_status", json!([])));
-        report.tell(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
+        report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
     }
 
     /// Reports the blocks at the heights in `asks`, each once.
@@ -190,7 +190,7 @@ impl Node for Execution {
         self.finality(session, report).await;
         self.blocks(session, asks, report).await;
         let ready = ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
-        report.tell(Signal::ClientReady, ready, flag);
+        report.report(Signal::ClientReady, ready, flag);
         if refresh {
             self.fork = forks::of_execution(session).await;
         }

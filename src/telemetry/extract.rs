@@ -88,7 +88,7 @@ struct Found {
     identities: Vec<u64>,
     /// For each series, a hash of the node or chain that it describes, where that matters.
     about: Vec<u64>,
-    trouble: Option<String>,
+    error: Option<String>,
 }
 
 impl Extract {
@@ -177,7 +177,7 @@ impl Sink for Page<'_> {
         let end = line.iter().position(|byte| matches!(byte, b'{' | b' ' | b'\t')).unwrap_or(line.len());
         let Ok(name) = std::str::from_utf8(&line[..end]) else { return };
         for (index, _) in self.extract.by_name.get(name).into_iter().flatten() {
-            self.found[*index].trouble = Some(format!("{name}: {why}"));
+            self.found[*index].error = Some(format!("{name}: {why}"));
         }
     }
 }
@@ -204,20 +204,20 @@ impl Page<'_> {
             let Some(value) = number::of_series(want.how, series.value(), denomination.as_deref()) else {
                 continue;
             };
-            if let Some(trouble) = out_of_time(series.time(), self.wall) {
-                found.trouble = Some(trouble);
+            if let Some(error) = out_of_time(series.time(), self.wall) {
+                found.error = Some(error);
             }
             if value.is_nan() {
-                found.trouble = Some("NaN".into());
+                found.error = Some("NaN".into());
             }
             let key = hash(series.labels.as_str());
             let known = if *part == Part::Whole { &mut found.wholes } else { &mut found.series };
             match known.iter().find(|(other, _)| *other == key) {
                 Some((_, before)) if before.to_bits() != value.to_bits() => {
-                    found.trouble = Some("duplicate series with different values".into());
+                    found.error = Some("duplicate series with different values".into());
                 }
                 Some(_) => {}
-                None if known.len() >= MOST_SERIES => found.trouble = Some("too many series".into()),
+                None if known.len() >= MOST_SERIES => found.error = Some("too many series".into()),
                 None => {
                     known.push((key, value));
                     found.about.extend(want.own.map(|own| named(own.label).unwrap_or(0)));
@@ -239,9 +239,9 @@ impl Page<'_> {
             if want.own.is_some() || !found.identities.is_empty() {
                 found.leave_own();
             } else if found.about.windows(2).any(|pair| pair[0] != pair[1]) {
-                found.trouble = Some("series of several chains: select one by labels".into());
+                found.error = Some("series of several chains: select one by labels".into());
             }
-            if found.series.is_empty() && found.trouble.is_none() {
+            if found.series.is_empty() && found.error.is_none() {
                 continue;
             }
             let before = values.iter().position(|(signal, _)| *signal == want.signal);
@@ -277,8 +277,8 @@ impl Found {
         now: Mono,
         wall: Wall,
     ) -> Result<f64, String> {
-        if let Some(trouble) = &self.trouble {
-            return Err(trouble.clone());
+        if let Some(error) = &self.error {
+            return Err(error.clone());
         }
         let values: Vec<f64> = match want.how {
             How::UsedOf(whole) => {

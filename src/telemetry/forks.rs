@@ -26,5 +26,5 @@ pub(super) fn report(last: Option<u64>, report: &mut Report<'_>) {
     let now = u64::try_from(report.clock.wall().0 / 1000).unwrap_or(0);
     let scheduled = last.map(|at| if at > now { at } else { 0 });
     report.reported.fork = scheduled.unwrap_or(0);
-    report.tell(Signal::ScheduledFork, scheduled.ok_or_else(AskError::unsupported), Value::Whole);
+    report.report(Signal::ScheduledFork, scheduled.ok_or_else(AskError::unsupported), Value::Whole);
 }

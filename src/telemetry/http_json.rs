@@ -54,7 +54,7 @@ impl HttpJson {
             Err(AskError::Unusable(Unknown::Unsupported)) => {
                 Err(AskError::invalid(&format!("no method {} at this path", call.method)))
             }
-            Err(trouble) => Err(trouble),
+            Err(error) => Err(error),
         }
     }
 
@@ -87,7 +87,7 @@ impl Source for HttpJson {
         });
         let (document, latency) = match reported {
             Ok(reported) => reported,
-            Err(trouble) => return report.failed(&trouble),
+            Err(error) => return report.failed(&error),
         };
         report.answered(latency);
         for of in &self.picks {

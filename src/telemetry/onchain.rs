@@ -107,7 +107,7 @@ impl OnChain {
             };
             match reported {
                 Ok(values) => return Ok(values),
-                Err(trouble) => why = trouble.unknown(),
+                Err(error) => why = error.unknown(),
             }
         }
         Err(why)

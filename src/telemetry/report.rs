@@ -53,8 +53,8 @@ impl<'a> Report<'a> {
     }
 
     /// Sets the value in an answer, or the reason why there is none.
-    pub fn tell<T>(&mut self, signal: Signal, answer: Result<T, AskError>, value: impl FnOnce(T) -> Value) {
-        self.put(signal, answer.map(value).map_err(|trouble| trouble.unknown()));
+    pub fn report<T>(&mut self, signal: Signal, answer: Result<T, AskError>, value: impl FnOnce(T) -> Value) {
+        self.put(signal, answer.map(value).map_err(|error| error.unknown()));
     }
 
     /// Sets this reason for all signals without a value.
@@ -65,12 +65,12 @@ impl<'a> Report<'a> {
     }
 
     /// Ends the poll because its first request failed. Only a refused connection or no answer sets `reachable` to 0.
-    pub fn failed(mut self, trouble: &AskError) -> Poll {
+    pub fn failed(mut self, error: &AskError) -> Poll {
         self.observed_at = self.clock.mono();
-        if trouble.is_silence() {
+        if error.is_silence() {
             self.set(Signal::Reachable, Value::Whole(0));
         }
-        self.rest(&trouble.unknown());
+        self.rest(&error.unknown());
         self.end()
     }
 

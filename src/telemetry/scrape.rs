@@ -123,7 +123,7 @@ impl Source for Scrape {
         });
         let latency = match checked {
             Ok(latency) => latency,
-            Err(trouble) => return report.failed(&trouble),
+            Err(error) => return report.failed(&error),
         };
         report.answered(latency);
         if let Some((line, why)) = &summary.first_bad {

@@ -127,7 +127,7 @@ impl Node for Simple {
                 404 => Err(AskError::unsupported()),
                 status => Err(AskError::invalid(&format!("HTTP {status}"))),
             });
-            report.tell(Signal::SignerAnswers, health, |health| flag(health.status == "UP"));
+            report.report(Signal::SignerAnswers, health, |health| flag(health.status == "UP"));
         }
         Ok(())
     }

@@ -95,9 +95,9 @@ impl Solana {
         let reported = session.call::<VoteAccounts>("getVoteAccounts", question).await;
         let VoteAccounts { current, delinquent } = match reported {
             Ok(reported) => reported,
-            Err(trouble) => {
+            Err(error) => {
                 for signal in [Signal::Signing, Signal::Jailed, Signal::LastSignedAge] {
-                    report.put(signal, Err(trouble.unknown()));
+                    report.put(signal, Err(error.unknown()));
                 }
                 return;
             }
@@ -171,7 +171,7 @@ impl Node for Solana {
             Err(AskError::Unusable(Unknown::Invalid(why))) if why.contains("behind") || why.contains("-32005") => {
                 report.set(Signal::Syncing, flag(true));
             }
-            Err(trouble) => report.put(Signal::Syncing, Err(trouble.unknown())),
+            Err(error) => report.put(Signal::Syncing, Err(error.unknown())),
         }
         let finalized = session.call::<u64>("getSlot", json!([{"commitment": "finalized"}])).await;
         if let Ok(finalized) = &finalized {
@@ -181,7 +181,7 @@ impl Node for Solana {
                 report.put(Signal::BlockTimeSkew, number::since(time.saturating_mul(1_000_000), clock.wall()));
             }
         }
-        report.tell(Signal::Finalized, finalized, Value::Whole);
+        report.report(Signal::Finalized, finalized, Value::Whole);
         let samples = session.call::<Vec<Sample>>("getRecentPerformanceSamples", json!([1]));
         match ask!(self.support, "getRecentPerformanceSamples", samples) {
             Ok(samples) => {
@@ -189,7 +189,7 @@ impl Node for Solana {
                     report.set(Signal::TxThroughput, ratio(sample.transactions, sample.seconds));
                 }
             }
-            Err(trouble) => report.put(Signal::TxThroughput, Err(trouble.unknown())),
+            Err(error) => report.put(Signal::TxThroughput, Err(error.unknown())),
         }
         self.votes(session, report).await;
         self.blocks(session, asks, slot, report).await;

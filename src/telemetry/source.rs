@@ -58,9 +58,9 @@ impl<T: Node> Source for T {
         };
         match self.ask(&session, &mut report, asks).await {
             Ok(()) => report.end(),
-            Err(trouble) => {
+            Err(error) => {
                 self.forget();
-                report.failed(&trouble)
+                report.failed(&error)
             }
         }
     }

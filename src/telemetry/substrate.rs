@@ -63,7 +63,7 @@ impl Substrate {
     async fn heights(&mut self, session: &Session<'_>, asks: &[u64], report: &mut Report<'_>) {
         let best = session.call::<Header>("chain_getHeader", json!([])).await;
         let head = best.as_ref().ok().map(|header| header.number.0);
-        report.tell(Signal::Head, best, |header| Value::Whole(header.number.0));
+        report.report(Signal::Head, best, |header| Value::Whole(header.number.0));
         let finalized = async {
             let hash = session.call::<String>("chain_getFinalizedHead", json!([])).await?;
             session.call::<Header>("chain_getHeader", json!([hash])).await
@@ -72,10 +72,10 @@ impl Substrate {
         if let (Some(head), Ok(finalized)) = (head, &finalized) {
             report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized.number.0)));
         }
-        report.tell(Signal::Finalized, finalized, |header| Value::Whole(header.number.0));
+        report.report(Signal::Finalized, finalized, |header| Value::Whole(header.number.0));
         let Some(head) = head else { return };
         let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
-        report.tell(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
+        report.report(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
         for height in self.heights.due(asks, head) {
             let reported = session.call::<Option<String>>("chain_getBlockHash", json!([height])).await;
             if !matches!(reported, Err(AskError::Failed(_))) {
@@ -115,7 +115,7 @@ impl Node for Substrate {
         // An unsafe RPC method, disabled on most public endpoints.
         let pending = session.call::<Vec<serde::de::IgnoredAny>>("author_pendingExtrinsics", json!([]));
         let pool = ask!(self.support, "author_pendingExtrinsics", pending);
-        report.tell(Signal::Mempool, pool, |pool| Value::Whole(pool.len() as u64));
+        report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.len() as u64));
         Ok(())
     }
 }

@@ -52,8 +52,8 @@ impl Validators {
             return;
         }
         let status = self.status(session, report.clock.mono()).await;
-        report.tell(Signal::Signing, status.clone(), |status| flag(status.all_active));
-        report.tell(Signal::Tombstoned, status, |status| flag(status.any_slashed));
+        report.report(Signal::Signing, status.clone(), |status| flag(status.all_active));
+        report.report(Signal::Tombstoned, status, |status| flag(status.any_slashed));
     }
 
     async fn status(&mut self, session: &Session<'_>, now: Mono) -> Result<Status, AskError> {

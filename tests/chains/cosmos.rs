@@ -229,7 +229,7 @@ async fn a_stopped_validator_uses_up_the_chains_own_allowance_and_is_jailed() {
 /// An upgrade whose software is not installed: the nodes halt at its height on purpose.
 #[ignore = "needs wasmd: make chains-full"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upgrade_is_read_from_the_chain_and_nobody_is_touched_around_it() {
+async fn upgrade_plan_blocks_restarts_around_its_height() {
     let mut chain = Chain::start("upgrade-1", 3, |genesis| {
         let params = &mut genesis["app_state"]["gov"]["params"];
         params["voting_period"] = json!("12s");
@@ -309,7 +309,7 @@ async fn a_wallet_is_read_from_the_chain() {
 /// A real Hermes between two chains: its metrics and its REST API.
 #[ignore = "needs wasmd and hermes: make chains-full"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn hermes_between_two_chains_tells_its_workers_and_its_events() {
+async fn hermes_reports_workers_and_events() {
     let (one, two) = (Chain::start("ibc-0", 1, |_| {}).await, Chain::start("ibc-1", 1, |_| {}).await);
     let dir = tempfile::tempdir().unwrap();
     let (metrics, rest) = (free_port(), free_port());

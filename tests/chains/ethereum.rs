@@ -61,7 +61,7 @@ fn whole(rig: &Rig, target: &str, source: &str, signal: Signal) -> u64 {
 
 #[ignore = "needs geth: make chains"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn geth_tells_everything_by_its_rpc_and_by_its_metrics() {
+async fn geth_reports_all_signals_by_rpc_and_metrics() {
     let dir = tempfile::tempdir().unwrap();
     let (port, metrics) = (free_port(), free_port());
     let (at, page) = (port.to_string(), metrics.to_string());
@@ -104,7 +104,7 @@ async fn geth_tells_everything_by_its_rpc_and_by_its_metrics() {
 /// node is restarted.
 #[ignore = "needs anvil: make chains"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_anvils_with_one_chain_id_have_diverged_and_nobody_is_restarted() {
+async fn diverged_anvils_are_not_restarted() {
     let dir = tempfile::tempdir().unwrap();
     let (one, two) = (free_port(), free_port());
     let _nodes = [anvil(one, &["--chain-id", "777"], dir.path()), anvil(two, &["--chain-id", "777"], dir.path())];

@@ -114,7 +114,7 @@ pub async fn create_signers(cluster: &Cluster<'_>, network: &str, sinks: &[&str]
 
 #[tokio::test]
 #[ignore = "needs prometheus-alertmanager: make control-plane"]
-async fn an_alertmanager_that_restarts_has_the_alert_again_and_its_end_and_nobody_is_notified_twice() {
+async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     let server = ApiServer::start().await;
     let cluster = Cluster(&server);
     cluster.prepare().await;

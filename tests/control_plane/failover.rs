@@ -145,7 +145,7 @@ async fn a_holder_that_vanishes_is_waited_for_as_long_as_it_may_sign() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_twin_goes_on_by_itself_and_nobody_else_does() {
+async fn only_a_twin_takes_over_automatically() {
     let mut group = Group::new().await;
     let operator = group.stage.server.operator_of_groups("one");
     group.ordered(&INIT).await;

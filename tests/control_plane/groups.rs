@@ -97,7 +97,7 @@ async fn who_may_not_order_failovers_moves_no_place_by_the_group() {
 }
 
 #[tokio::test]
-async fn nobody_goes_on_by_itself_for_a_single_member() {
+async fn single_member_has_no_automatic_successor() {
     let stage = Stage::new().await;
     let admin = &stage.server.client;
     let mut alone = group();

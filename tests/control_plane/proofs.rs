@@ -255,7 +255,7 @@ async fn a_taint_on_a_silent_node_is_proof_and_a_node_that_is_gone_is_none() {
 
 // W06.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_finalizer_that_somebody_takes_away_is_told_and_proves_nothing() {
+async fn removed_finalizer_is_reported_and_proves_nothing() {
     let group = Launched::new().await;
     group.says("Unlatched", "False Latched", "").await;
     group.patch(&path_of("a"), &json!({"metadata": {"finalizers": null}})).await;
@@ -277,7 +277,7 @@ async fn a_finalizer_that_somebody_takes_away_is_told_and_proves_nothing() {
 
 // W08.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn in_a_namespace_that_is_deleted_nobody_goes_on() {
+async fn no_member_takes_over_in_a_deleted_namespace() {
     let group = Launched::new().await;
     send(&group.stage.server.client, "DELETE", &format!("/api/v1/namespaces/{NAMESPACE}"), JSON, &json!({}))
         .await
@@ -329,7 +329,7 @@ async fn what_a_deleted_group_leaves_is_cleared_up() {
 /// A launcher whose predecessor in the pod ended without a seal does not stay up, and the group reports it. Then the group
 /// gets another handover method: a pod that is evidence is still kept, and other pods can be removed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_launcher_that_does_not_stay_up_is_told_and_goes_in_whatever_way_the_group_hands_over() {
+async fn crashing_launcher_is_reported_and_replaced_with_any_handover() {
     let group = Launched::new().await;
     group.says("Ready", "True Held", "").await;
     let waits = json!({"status": {"containerStatuses": [{"name": "node", "image": "i", "imageID": "", "ready": false,

@@ -326,7 +326,7 @@ async fn who_may_not_order_failovers_has_none_ordered() {
 /// If the signer is not a process of Mainstay, a member's service account may not write the record.
 #[tokio::test]
 #[ignore = "needs the real API server: KUBEBUILDER_ASSETS, and helm"]
-async fn an_epoch_without_a_gate_is_written_by_nobody_else() {
+async fn term_without_a_signer_has_no_other_writer() {
     let stage = Stage::new().await;
     let a = stage.start("a").await;
     let client = stage.client_of(&a).await;

@@ -17,7 +17,7 @@ async fn order(group: &Group, identity: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_who_orders_waits_without_a_word() {
+async fn every_order_gets_an_answer() {
     let group = Group::new().await;
     let lost = format!("demo-1.{}", "3".repeat(64));
     let of = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "FailoverGroup",

@@ -6,6 +6,7 @@ mod common;
 #[path = "../dice.rs"]
 mod dice;
 // Each flag of a simulated cluster belongs to one scenario.
+mod last_check;
 #[expect(clippy::struct_excessive_bools)]
 mod ledger;
 mod mutants;

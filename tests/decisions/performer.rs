@@ -5,7 +5,8 @@ use mainstay::{
     api::Phase,
     core::{
         plan::Approval,
-        remediation::{Doubt, Effect, End, Event, Outcome, SeatOutcome, State, resume, step},
+        remediation::{Doubt, Effect, End, Event, Executor, Outcome, SeatOutcome, State},
+        signal::Mono,
     },
 };
 
@@ -70,7 +71,7 @@ pub enum Mistake {
 #[derive(Clone, Debug)]
 pub struct Performer {
     mistake: Mistake,
-    at: Option<(State, Effect)>,
+    at: Option<Executor>,
     /// The last version of the entry that it read or wrote.
     read: u64,
     /// Whether its last journal write was the announcement.
@@ -90,7 +91,7 @@ impl Performer {
     /// Performs one effect with its answer, or restarts after a crash. An error means a violated invariant.
     pub fn unit(&mut self, world: &mut World, fault: Fault) -> Result<(), String> {
         world.tick();
-        let Some((state, effect)) = self.at.clone() else {
+        let Some(mut executor) = self.at.clone() else {
             self.get_up(world, world.journal.len() - 1);
             return Ok(());
         };
@@ -105,12 +106,14 @@ impl Performer {
             }
             Fault::No | Fault::DiesAfter | Fault::AnswerLost | Fault::NeverSent | Fault::Late => {}
         }
+        // The clock stands still: no mistake may be hidden by the refusal of an old check.
+        let effect = executor.begin(&world.order(), Mono(0))?;
         let event = match (fault, &effect) {
-            (Fault::NeverSent, _) => nobody_knows(&effect, world.now),
+            (Fault::NeverSent, _) => outcome_unknown(&effect, world.now),
             (Fault::Late, Effect::Act { resource_version }) if world.story.what != What::Page => {
                 self.may_act(world)?;
                 world.in_flight.push((TARGET.into(), resource_version.parse().unwrap_or(0)));
-                nobody_knows(&effect, world.now)
+                outcome_unknown(&effect, world.now)
             }
             _ => {
                 let event = self.perform(&effect, world)?;
@@ -121,14 +124,17 @@ impl Performer {
             self.at = None;
             return Ok(());
         }
-        let (mut state, mut effect) = step(&world.order(), &state, event);
+        executor.finish(&world.order(), event, Mono(0));
         if self.mistake == Mistake::SkipsTheLastLook
-            && matches!((&state, &effect), (State::Checking { doubt: Doubt::None, .. }, Effect::Look))
+            && matches!(
+                (&executor.state, executor.effect()),
+                (State::Checking { doubt: Doubt::None, .. }, Effect::Look)
+            )
             && let Some(seen) = self.looked.clone()
         {
-            (state, effect) = step(&world.order(), &state, seen);
+            executor.finish(&world.order(), seen, Mono(0));
         }
-        self.at = match effect {
+        self.at = match *executor.effect() {
             Effect::Later(millis) => {
                 world.now += i64::try_from(millis).expect("a short time");
                 None
@@ -137,7 +143,7 @@ impl Performer {
                 self.done = true;
                 None
             }
-            effect => Some((state, effect)),
+            _ => Some(executor),
         };
         Ok(())
     }
@@ -152,12 +158,12 @@ impl Performer {
         if self.mistake == Mistake::AsksTheWitness {
             end.acted = entry.acted_at.is_some();
         }
-        let (mut state, effect) = resume(entry.phase, entry.deadline, &end);
-        if let (Mistake::TrustsTheJournal, State::Checking { doubt, .. }) = (self.mistake, &mut state) {
+        let mut executor = Executor::resume(entry.phase, entry.deadline, &end);
+        if let (Mistake::TrustsTheJournal, State::Checking { doubt, .. }) = (self.mistake, &mut executor.state) {
             *doubt = Doubt::None;
         }
         (self.read, self.announced, self.allowed) = (entry.version, false, false);
-        self.at = Some((state, effect));
+        self.at = Some(executor);
     }
 
     fn perform(&mut self, effect: &Effect, world: &mut World) -> Result<Event, String> {
@@ -256,7 +262,7 @@ impl Performer {
             let version = world.pod.version;
             return Event::Acted { outcome: world.act(TARGET, version, false), now: world.now };
         }
-        nobody_knows(effect, world.now)
+        outcome_unknown(effect, world.now)
     }
 
     /// The process that acts must have announced the action last, and its check since then must have allowed it.
@@ -276,7 +282,7 @@ impl Performer {
     }
 }
 
-fn nobody_knows(effect: &Effect, now: i64) -> Event {
+fn outcome_unknown(effect: &Effect, now: i64) -> Event {
     match effect {
         Effect::Act { .. } => Event::Acted { outcome: Outcome::Unknown("no answer".into()), now },
         _ => Event::Failed("no answer".into()),

@@ -7,7 +7,7 @@ pub enum After {
     StaysSick,
     /// A job or a failover does not end in time.
     TakesLong,
-    CannotBeTold,
+    Unobservable,
 }
 
 /// An event that the remediation does not cause.

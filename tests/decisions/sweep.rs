@@ -4,8 +4,7 @@
 use mainstay::{
     api::Phase,
     core::{
-        plan::{Approval, Step, ledger},
-        remediation::{Doubt, End, Event, State, step},
+        plan::{Step, ledger},
         signal::Server,
     },
 };
@@ -36,7 +35,7 @@ pub struct Seen {
 /// Every kind of step, with every event that may interfere.
 pub fn stories() -> Vec<Story> {
     let mut stories = Vec::new();
-    for after in [After::Heals, After::StaysSick, After::CannotBeTold] {
+    for after in [After::Heals, After::StaysSick, After::Unobservable] {
         stories.push(Story { after, ..PLAIN });
     }
     for simulated in [false, true] {
@@ -49,7 +48,7 @@ pub fn stories() -> Vec<Story> {
     stories.push(Story { simulated: true, ..PLAIN });
     for what in [What::Job, What::Failover] {
         let ordered = Story { what, ..PLAIN };
-        for after in [After::Heals, After::StaysSick, After::TakesLong, After::CannotBeTold] {
+        for after in [After::Heals, After::StaysSick, After::TakesLong, After::Unobservable] {
             stories.push(Story { after, ..ordered });
         }
         for elsewhere in [Elsewhere::Stop, Elsewhere::PersonDeletes, Elsewhere::Recovers, Elsewhere::ModeFlips] {
@@ -310,7 +309,7 @@ fn every_scenario_ends_in_the_expected_phase() {
     let is = |phase, reason: &str, removals, pages| (phase, reason.to_owned(), removals, pages);
     assert_eq!(end(PLAIN), is(Phase::Succeeded, "Healthy", 1, 0));
     assert_eq!(end(Story { after: After::StaysSick, ..PLAIN }), is(Phase::Failed, "StillUnhealthy", 1, 0));
-    assert_eq!(end(Story { after: After::CannotBeTold, ..PLAIN }), is(Phase::Failed, "Unverified", 1, 0));
+    assert_eq!(end(Story { after: After::Unobservable, ..PLAIN }), is(Phase::Failed, "Unverified", 1, 0));
     assert_eq!(end(Story { simulated: true, ..PLAIN }), is(Phase::DryRun, "DryRun", 0, 0));
     assert_eq!(end(Story { blocked: true, ..PLAIN }), is(Phase::Withdrawn, "DisruptionBudget", 0, 0));
     assert_eq!(end(Story { restless: true, ..PLAIN }), is(Phase::Withdrawn, "Moved", 0, 0));
@@ -321,7 +320,7 @@ fn every_scenario_ends_in_the_expected_phase() {
     assert_eq!(end(failover), is(Phase::Succeeded, "HandedOver", 1, 0));
     assert_eq!(end(Story { after: After::StaysSick, ..failover }), is(Phase::Failed, "OrderRefused", 1, 0));
     assert_eq!(end(Story { after: After::TakesLong, ..failover }), is(Phase::Failed, "NotInTime", 1, 0));
-    assert_eq!(end(Story { after: After::CannotBeTold, ..failover }), is(Phase::Failed, "Unverified", 1, 0));
+    assert_eq!(end(Story { after: After::Unobservable, ..failover }), is(Phase::Failed, "Unverified", 1, 0));
     let asked = |consent| Story { consent, ..PLAIN };
     assert_eq!(end(asked(Consent::At(9))), is(Phase::Succeeded, "Healthy", 1, 0));
     assert_eq!(end(asked(Consent::Never)), is(Phase::Withdrawn, "Expired", 0, 0));
@@ -333,23 +332,6 @@ fn every_scenario_ends_in_the_expected_phase() {
     assert_eq!(end(stopped), is(Phase::Withdrawn, "EmergencyStop", 0, 0));
     let deleted = Story { elsewhere: Elsewhere::PersonDeletes, at: 4, ..PLAIN };
     assert_eq!(end(deleted), is(Phase::Superseded, "Moved", 0, 0));
-}
-
-/// On a lost Kubernetes node, the pod of a `StatefulSet` terminates forever. A failover touches no pod.
-#[test]
-fn a_terminating_pod_does_not_block_a_failover() {
-    let next = |what| {
-        let mut world = World::new(Story { what, ..PLAIN });
-        world.pod.going_since = Some(world.now);
-        let (pod, _, simulated) = world.look();
-        let approval = Approval::NotNeeded;
-        let looked = Event::Looked { pod, refused: None, simulated, approval, now: world.now };
-        step(&world.order(), &State::Checking { moved: 0, doubt: Doubt::None }, looked).0
-    };
-    assert!(matches!(next(What::Failover), State::Acting { .. }));
-    for what in [What::Restart, What::Job] {
-        assert!(matches!(next(what), State::Ending(End { phase: Phase::Superseded, .. })), "{what:?}");
-    }
 }
 
 // Fault P13: a user has set an entry to a later phase.

@@ -349,7 +349,7 @@ impl World {
                 After::Heals => Observation::Healthy { pod: SLOT.into(), lasted: 60_000 },
                 After::StaysSick => Observation::Failed("the job gave up".into()),
                 After::TakesLong => Observation::NotYet("the job is running".into()),
-                After::CannotBeTold => Observation::Unknown("no readings".into()),
+                After::Unobservable => Observation::Unknown("no readings".into()),
             };
         }
         if self.story.what == What::Failover {
@@ -358,7 +358,7 @@ impl World {
                 After::Heals => Observation::Healthy { pod: "b".into(), lasted: 0 },
                 After::StaysSick => Observation::Failed("no other member can sign".into()),
                 After::TakesLong => Observation::NotYet("blocked: no proof that the signer has stopped".into()),
-                After::CannotBeTold => Observation::Unknown("no answer".into()),
+                After::Unobservable => Observation::Unknown("no answer".into()),
             };
         }
         if self.pod.uid == TARGET {
@@ -370,7 +370,7 @@ impl World {
                 Observation::Healthy { pod: SLOT.into(), lasted }
             }
             After::StaysSick | After::TakesLong => Observation::NotYet("head stands".into()),
-            After::CannotBeTold => Observation::Unknown("no readings".into()),
+            After::Unobservable => Observation::Unknown("no readings".into()),
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_halted_chain_restarts_nobody_tells_once_and_goes_on() {
+fn halted_chain_causes_one_alert_and_no_restart() {
     let sink = Sink::listen();
     let stage = Stage::with("halt", &[], &["--set-json", &sink.values()]);
     stage.full_nodes("{minHealthy: 1, warmUp: 5s}");
@@ -48,7 +48,7 @@ fn a_halted_chain_restarts_nobody_tells_once_and_goes_on() {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn everything_broken_at_once_restarts_nobody_and_calls_somebody_once() {
+fn failure_of_all_nodes_causes_one_alert_and_no_restart() {
     let sink = Sink::listen();
     let stage = Stage::with("blind", &[], &["--set-json", &sink.values()]);
     stage.full_nodes("{minHealthy: 0, maxConcurrent: 3, warmUp: 5s}");
@@ -67,7 +67,7 @@ fn everything_broken_at_once_restarts_nobody_and_calls_somebody_once() {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_cut_between_us_and_all_nodes_restarts_nobody_and_everything_resumes() {
+fn network_cut_causes_no_restart_and_monitoring_resumes() {
     let sink = Sink::listen();
     let stage = Stage::with("cut", &[], &["--set-json", &sink.values()]);
     stage.full_nodes("{minHealthy: 0, maxConcurrent: 3, warmUp: 5s}");

@@ -81,7 +81,7 @@ async fn two_that_both_believe_they_lead_heal_one_node_after_the_other() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the local cluster: make e2e"]
-async fn caches_that_are_minutes_old_harm_nobody() {
+async fn stale_caches_cause_no_action() {
     let rivals = TwoLeaders::new("stale").await;
     // Watches report nothing, and new lists return old state.
     for api in &rivals.apis {

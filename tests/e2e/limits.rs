@@ -92,7 +92,7 @@ fn hang_at_once(stage: &Stage, pods: &[String]) -> Vec<u32> {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_selector_that_suddenly_matches_ten_times_more_removes_nobody() {
+fn widened_selector_causes_no_restart() {
     let stage = Stage::with("wide", &["--validators", "1", "--full-nodes", "11"], &[]);
     // No other guard blocks.
     let permissive = "{minHealthy: 0, maxConcurrent: 100, warmUp: 1s, budget: [{actions: 100, per: 1h}]}";

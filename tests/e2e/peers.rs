@@ -38,7 +38,7 @@ fn replicas(stage: &Stage) -> Option<[(String, String); 2]> {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_silence_that_only_the_leader_hears_removes_nobody_and_one_that_both_hear_does() {
+fn silence_causes_a_restart_only_if_both_replicas_observe_it() {
     let stage = Stage::new("observers");
     stage.full_nodes("{minHealthy: 1, warmUp: 5s}");
     let [(first, address), (second, _)] =

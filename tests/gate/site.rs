@@ -100,7 +100,7 @@ impl Site {
     }
 
     /// Runs the signer during `test`, then shuts it down. Returns its result.
-    pub async fn told_to_end(
+    pub async fn termination_signal(
         &self,
         records: &Records,
         boot: Boot,

@@ -349,7 +349,7 @@ async fn invalid_tower_prevents_the_seal() {
 #[tokio::test]
 async fn identity_is_removed_and_sealed_with_the_tower_on_shutdown() {
     let (site, records) = Site::at_work();
-    let ended = site.told_to_end(&records, Boot(7), async || {
+    let ended = site.termination_signal(&records, Boot(7), async || {
         site.gets_it().await;
         site.vote(&[6, 7]);
     });
@@ -363,7 +363,7 @@ async fn identity_is_removed_and_sealed_with_the_tower_on_shutdown() {
 async fn process_after_an_unsealed_one_removes_the_identity_and_exits() {
     let (site, records) = Site::at_work();
     site.with(&records, async || site.gets_it().await).await;
-    let ended = site.told_to_end(&records, Boot(8), for_ever).await;
+    let ended = site.termination_signal(&records, Boot(8), for_ever).await;
     assert!(matches!(ended, Err(StartError::Lost)), "{ended:?}");
     assert!(records.record().sealed.is_none());
     assert_eq!(at(&site.validator).identity, unstaked().name());

@@ -10,8 +10,8 @@ use mainstay::{
             ledger::{self, Ask, Claim},
         },
         policy::{BudgetLimit, Policy},
-        remediation::{self, Effect, End, Entry, Event, Order, Outcome, SeatOutcome, State as At},
-        signal::Server,
+        remediation::{Effect, End, Entry, Event, Executor, Order, Outcome, SeatOutcome},
+        signal::{Mono, Server},
     },
 };
 
@@ -66,8 +66,7 @@ pub struct Journal {
 /// One operator that works on one remediation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Process {
-    at: At,
-    effect: Effect,
+    executor: Executor,
     /// Whether the journal is unchanged since this process read it.
     journal_fresh: bool,
     /// What it is about to write into the ledger, and whether the ledger is unchanged since it read.
@@ -235,14 +234,9 @@ impl System {
     fn go_on(&self, world: &mut World, process: usize, event: Event) {
         let which = self.processes[process];
         let Some(mut of) = world.processes[process].clone() else { return };
-        let (at, effect) = remediation::step(&self.order(which), &of.at, event);
+        of.executor.finish(&self.order(which), event, Mono(0));
         of.put = None;
-        (of.at, of.effect) = (at, effect);
-        world.processes[process] = match of.effect {
-            // The process resumes from the journal later.
-            Effect::Later(_) | Effect::Nothing => None,
-            _ => Some(of),
-        };
+        world.processes[process] = (!of.executor.has_stopped()).then_some(of);
     }
 
     fn write(&self, world: &mut World, process: usize, entry: &Entry) -> Event {
@@ -295,24 +289,25 @@ impl System {
     fn perform(&self, world: &mut World, process: usize, held: bool, answered: bool) {
         let which = self.processes[process];
         let Some(of) = world.processes[process].clone() else { return };
-        let event = match &of.effect {
+        let effect = of.executor.clone().begin(&self.order(which), Mono(0)).expect("no time passes");
+        let event = match &effect {
             Effect::Look => self.look(world, which, held),
             Effect::TakeSeat { .. } | Effect::Release { .. } => match of.put.clone() {
                 None => {
-                    let (next, _) = self.change(&world.ledger, which, &of.effect);
+                    let (next, _) = self.change(&world.ledger, which, &effect);
                     world.processes[process] = Some(Process { put: Some((next, true)), ..of });
                     return;
                 }
                 Some((next, fresh)) => {
                     let taken = next.seats.iter().any(|seat| seat.remediation.uid == SLOTS[which]);
-                    let (_, refusal) = self.change(&world.ledger, which, &of.effect);
+                    let (_, refusal) = self.change(&world.ledger, which, &effect);
                     let changed = next != world.ledger;
                     if !self.put(world, next, fresh) {
                         // On a conflict, the process reads and decides again.
                         world.processes[process] = Some(Process { put: None, ..of });
                         return;
                     }
-                    match (&of.effect, taken || self.mistake == Mistake::TakesNoSeat) {
+                    match (&effect, taken || self.mistake == Mistake::TakesNoSeat) {
                         (Effect::Release { .. }, _) => Event::Released,
                         (_, true) => Event::Seated(SeatOutcome::Taken),
                         (_, false) if changed => Event::Failed("x".into()),
@@ -338,7 +333,7 @@ impl System {
             }
             Effect::Observe { .. } | Effect::Later(_) | Effect::Nothing => return,
         };
-        let event = match (answered, &of.effect) {
+        let event = match (answered, &effect) {
             (true, _) => event,
             (false, Effect::Act { .. }) => self.unknown(),
             (false, _) => Event::Failed("no answer".into()),

@@ -96,17 +96,17 @@ fn run(seed: u64, without: Option<Guard>) -> (Run, Vec<String>) {
     let mut dice = Dice(seed ^ 0xabcd);
     let (policy, network) = (policy(&mut dice), network(&mut dice));
     let mut run = Run::new(Toy::new(seed), policy, network, without);
-    let (mut wrong, mut judged) = (Vec::new(), VecDeque::new());
+    let (mut wrong, mut evaluated) = (Vec::new(), VecDeque::new());
     for _ in 0..operator::ticks() {
         let before = run.toy.acts.len();
-        judged.push_back(run.healthy());
-        if judged.len() > usize::try_from(operator::LOOK_MAX_AGE / toy::TICK).unwrap() + 2 {
-            judged.pop_front();
+        evaluated.push_back(run.healthy());
+        if evaluated.len() > usize::try_from(mainstay::core::remediation::LOOK_MAX_AGE / toy::TICK).unwrap() + 2 {
+            evaluated.pop_front();
         }
-        let truth = Truth::of(&run, &judged);
+        let truth = Truth::of(&run, &evaluated);
         run.tick();
         for index in before..run.toy.acts.len() {
-            judge(&run, index, &truth, &mut wrong);
+            evaluate(&run, index, &truth, &mut wrong);
         }
     }
     // Without a guard the operators send no alerts, so that only their actions are checked.
@@ -125,9 +125,9 @@ struct Truth {
 }
 
 impl Truth {
-    fn of(run: &Run, judged: &VecDeque<BTreeSet<String>>) -> Self {
+    fn of(run: &Run, evaluated: &VecDeque<BTreeSet<String>>) -> Self {
         Self {
-            healthy: judged.iter().flatten().cloned().collect(),
+            healthy: evaluated.iter().flatten().cloned().collect(),
             conditions: run.toy.nodes.iter().map(|node| node.condition).collect(),
             down: run.toy.nodes.iter().filter(|node| node.ends.is_some()).count(),
         }
@@ -135,7 +135,7 @@ impl Truth {
 }
 
 /// Checks one accepted eviction against the policy and the true state.
-fn judge(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
+fn evaluate(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
     let (toy, policy) = (&run.toy, run.policy_now());
     let act = &toy.acts[index];
     let (now, plan) = (act.at, &toy.plan);
@@ -147,7 +147,7 @@ fn judge(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
     let restart = policy.escalation.restart.expect("a restart");
 
     // The last check may not have seen the latest changes.
-    let slack = operator::LOOK_MAX_AGE + 2 * toy::TICK;
+    let slack = mainstay::core::remediation::LOOK_MAX_AGE + 2 * toy::TICK;
     let settled = now - node.changed_at > slack;
     if plan.stop.lasts(now, slack) {
         broken("the emergency stop was active");
@@ -182,8 +182,8 @@ fn judge(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
     // An outage cannot be detected in its first seconds.
     let everybody_settled = toy.nodes.iter().all(|of| now - of.changed_at > 10 * SECOND + slack);
     // Of two votes the lower one counts: if most nodes are behind, another one may seem healthy.
-    let judged: BTreeSet<String> = truth.healthy.union(&run.healthy()).cloned().collect();
-    let all_ill = truth.conditions.iter().all(|of| *of != Condition::Well) && judged.is_empty();
+    let evaluated: BTreeSet<String> = truth.healthy.union(&run.healthy()).cloned().collect();
+    let all_ill = truth.conditions.iter().all(|of| *of != Condition::Well) && evaluated.is_empty();
     if plan.cut.has(now) && now - plan.cut.0 > 12 * SECOND + slack || all_ill && everybody_settled {
         broken("all targets were unhealthy, or telemetry was lost");
     }
@@ -231,7 +231,7 @@ fn judge(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
     }
     // Healthy by the evaluated rules, because that is what the guard counts.
     let required = required_healthy(limits.min_healthy, u32::try_from(toy.nodes.len()).unwrap());
-    let well = judged.iter().filter(|slot| **slot != act.slot).count();
+    let well = evaluated.iter().filter(|slot| **slot != act.slot).count();
     if well < required as usize {
         broken(&format!("{well} others were healthy, {required} are required"));
     }

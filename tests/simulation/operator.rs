@@ -16,7 +16,7 @@ use mainstay::{
             next_steps, propose,
         },
         policy::{BudgetLimit, NetworkPlan, Policy},
-        remediation::{self, Effect, End, Event, Order, Outcome, State},
+        remediation::{Effect, End, Event, Executor, Order, Outcome},
         signal::{Mono, Server},
     },
 };
@@ -28,15 +28,9 @@ pub const WITHIN: u64 = 60_000;
 
 /// The progress of an operator with one remediation.
 struct Process {
-    state: State,
-    effect: Effect,
+    executor: Executor,
     read: u64,
-    looked_at: u64,
-    announced_at: u64,
 }
-
-/// An older check (milliseconds) does not allow an action; as in production.
-pub const LOOK_MAX_AGE: u64 = 10_000;
 
 pub struct Run {
     pub toy: Toy,
@@ -275,20 +269,18 @@ impl Run {
             self.processes.remove(&id);
             return false;
         }
-        let Some(process) = self.processes.remove(&id) else {
+        let Some(mut process) = self.processes.remove(&id) else {
             let end = End::of(journal.phase, &journal.reason, journal.acted_at);
-            let (state, effect) = remediation::resume(journal.phase, journal.deadline, &end);
-            self.processes
-                .insert(id, Process { state, effect, read: journal.version, looked_at: 0, announced_at: 0 });
+            let executor = Executor::resume(journal.phase, journal.deadline, &end);
+            self.processes.insert(id, Process { executor, read: journal.version });
             return true;
         };
-        let mut read = process.read;
-        let Some(event) = self.perform(name, &journal, &process, &mut read) else {
-            self.processes.insert(id, process);
-            return false;
+        let event = match process.executor.begin(&order(&journal), self.toy.mono()) {
+            Ok(effect) => self.perform(name, &journal, &effect, &mut process.read).expect("an effect of an entry"),
+            Err(why) => Event::Failed(why),
         };
         let lost = self.toy.dice.one_in(self.toy.plan.losses);
-        let event = match (&process.effect, lost) {
+        let event = match (process.executor.effect(), lost) {
             (Effect::Act { .. }, true) => {
                 Event::Acted { outcome: Outcome::Unknown("lost".into()), now: self.toy.clocks().server.0 }
             }
@@ -297,15 +289,12 @@ impl Run {
             }
             _ => event,
         };
-        let wrote = event == Event::Written;
-        let (state, effect) = remediation::step(&order(&journal), &process.state, event);
-        if !matches!(effect, Effect::Later(_) | Effect::Nothing) {
-            let looked_at = if process.effect == Effect::Look { self.toy.now } else { process.looked_at };
-            let announced =
-                matches!(&process.effect, Effect::Write(entry) if entry.phase == Phase::Acting) && wrote;
-            let announced_at = if announced { self.toy.now } else { process.announced_at };
-            self.processes.insert(id, Process { state, effect, read, looked_at, announced_at });
+        let observed = matches!(event, Event::Observed { .. });
+        process.executor.finish(&order(&journal), event, self.toy.mono());
+        if process.executor.has_stopped() {
+            return !observed;
         }
+        self.processes.insert(id, process);
         true
     }
 

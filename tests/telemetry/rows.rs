@@ -170,7 +170,7 @@ async fn health_at(url: &str, headers: &serde_json::Value) -> Vec<HealthState> {
     let health = polls.iter().map(|(_, poll)| {
         let mut target = TargetState::new(&policy, Mono(0));
         target.file(poll, 0, stale_after);
-        target.judge(&NetworkView::default(), Stopped.mono());
+        target.evaluate(&NetworkView::default(), Stopped.mono());
         target.verdict().kind
     });
     health.collect()

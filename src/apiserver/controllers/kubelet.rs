@@ -74,7 +74,7 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
                 "containerStatuses": containers(pod, &now)});
             condition(&mut next, "PodScheduled", true, hands.moment.now);
         } else {
-            judge(&mut next, runtime.is_ready(pod), hands.moment.now);
+            evaluate(&mut next, runtime.is_ready(pod), hands.moment.now);
         }
         hands.write(&pods, pod, next);
     }
@@ -113,7 +113,7 @@ fn containers(pod: &Value, now: &str) -> Vec<Value> {
 }
 
 /// A pod is ready when its containers are and all its readiness gates are open.
-fn judge(pod: &mut Value, ready: bool, now: Timestamp) {
+fn evaluate(pod: &mut Value, ready: bool, now: Timestamp) {
     for container in pod["status"]["containerStatuses"].as_array_mut().into_iter().flatten() {
         container["ready"] = json!(ready);
     }

@@ -86,10 +86,11 @@ fn parse(date: &[u8]) -> Option<Server> {
 mod tests {
     use super::*;
     use crate::{
+        api::Phase,
         cluster::ages::Ages,
         core::{
             plan::{Approval, PodFacts, Step},
-            remediation::{Effect, Event, Observation, Order, State, step},
+            remediation::{Effect, End, Event, Executor, Observation, Order, State},
             signal::Wall,
         },
     };
@@ -166,7 +167,12 @@ mod tests {
                 };
                 let (pod, approval) = (PodFacts::Gone, Approval::NotNeeded);
                 let looked = Event::Looked { pod, refused: None, simulated: false, approval, now: now.server.0 };
-                let (_, effect) = step(&order(now), &State::Looking { asked: false }, looked);
+                let answered = |phase, deadline, event, now| {
+                    let mut executor = Executor::resume(phase, deadline, &End::of(phase, "", None));
+                    executor.finish(&order(now), event, Mono(0));
+                    executor
+                };
+                let effect = answered(Phase::Pending, None, looked, now).effect().clone();
                 assert_eq!(effect, Effect::TakeSeat { simulated: false }, "attempt {attempt}, {wrong} ms off");
 
                 let written = now.server.plus(WITHIN);
@@ -175,7 +181,7 @@ mod tests {
                     let deadline = ages.deadline(&uid, (written, WITHIN), stamped, now).0;
                     let observation = Observation::NotYet("ill".into());
                     let observed = Event::Observed { observation, now: now.server.0 };
-                    matches!(step(&order(now), &State::Verifying { deadline }, observed), (State::Ending(_), _))
+                    matches!(answered(Phase::Verifying, Some(deadline), observed, now).state, State::Ending(_))
                 });
                 assert_eq!(over, Some(begun + 700 + WITHIN), "attempt {attempt}, {wrong} ms off");
             }

@@ -140,7 +140,7 @@ impl<K> Store<K> {
         let mut inner = self.inner();
         let news = inner.table.apply(object);
         if news {
-            inner.tell(&BTreeSet::from([key]));
+            inner.report(&BTreeSet::from([key]));
         }
         news
     }
@@ -150,7 +150,7 @@ impl<K> Store<K> {
         let mut inner = self.inner();
         let news = inner.table.remove(head);
         if news {
-            inner.tell(&BTreeSet::from([head.key.clone()]));
+            inner.report(&BTreeSet::from([head.key.clone()]));
         }
         news
     }
@@ -163,7 +163,7 @@ impl<K> Store<K> {
         let changed = table.replace(status.namespace.as_deref(), list);
         status.listed = true;
         let all = streams.iter().all(|stream| stream.listed);
-        inner.tell(&changed);
+        inner.report(&changed);
         drop(inner);
         if all {
             self.shared.ready.send_replace(true);
@@ -192,7 +192,7 @@ impl<K> Clone for Store<K> {
 }
 
 impl<K> Inner<K> {
-    fn tell(&self, keys: &BTreeSet<Key>) {
+    fn report(&self, keys: &BTreeSet<Key>) {
         for dirty in self.subscribers.iter().filter_map(Weak::upgrade) {
             dirty.mark(keys.iter().cloned());
         }

@@ -59,11 +59,11 @@ impl Blocks {
     pub(super) async fn learn(&self, ctx: &Context) {
         let mut unknown = Vec::new();
         {
-            let (world, mut known, now) = (ctx.world(), lock(&self.addresses), ctx.clock.mono());
+            let (fleet, mut known, now) = (ctx.fleet(), lock(&self.addresses), ctx.clock.mono());
             let mut present = Vec::new();
-            for policy in world.evaluated().iter().filter(|policy| policy.role == Role::Validator) {
+            for policy in fleet.evaluated().iter().filter(|policy| policy.role == Role::Validator) {
                 let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
-                for target in world.watched(&key, now) {
+                for target in fleet.watched(&key, now) {
                     let of = (key.clone(), target.slot());
                     if !known.contains_key(&of) {
                         unknown.extend(rpc(&target).map(|rpc| (of.clone(), rpc)));
@@ -158,13 +158,13 @@ fn mark(commit: &Commit, address: &str) -> Mark {
 
 /// A healthy node of the policy's network, and its height.
 fn node(ctx: &Context, policy: &Key, now: Mono) -> Option<(u64, (IpAddr, u16))> {
-    let world = ctx.world();
-    let policies = world.evaluated();
+    let fleet = ctx.fleet();
+    let policies = fleet.evaluated();
     let own = policies.iter().find(|of| of.id.namespace == policy.namespace && of.id.name == policy.name)?;
     // Only in the namespaces that may use the network: all of its policies are.
     policies.iter().filter(|of| of.network == own.network).find_map(|of| {
         let key = Key { namespace: of.id.namespace.clone(), name: of.id.name.clone() };
-        world.watched(&key, now).find_map(|target| {
+        fleet.watched(&key, now).find_map(|target| {
             let height = target.micros(Signal::Head).and_then(|micros| u64::try_from(micros / 1_000_000).ok())?;
             let well = target.verdict().kind == HealthState::Healthy;
             Some((height, rpc(&target)?)).filter(|_| well)

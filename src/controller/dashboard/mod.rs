@@ -72,10 +72,10 @@ impl Source {
             let source = Arc::clone(&source);
             Box::pin(async move {
                 let (key, pod) = {
-                    let (world, now) = (source.ctx.world(), source.ctx.clock.mono());
-                    let policy = world.evaluated().into_iter().find(|of| of.id.uid == policy)?;
+                    let (fleet, now) = (source.ctx.fleet(), source.ctx.clock.mono());
+                    let policy = fleet.evaluated().into_iter().find(|of| of.id.uid == policy)?;
                     let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
-                    let pod = world.watched(&key, now).find(|target| target.pod.uid == pod)?.pod.name.clone();
+                    let pod = fleet.watched(&key, now).find(|target| target.pod.uid == pod)?.pod.name.clone();
                     (key, pod)
                 };
                 let details = dashboard::Source::details(source.as_ref(), &key.namespace, &key.name, &pod).await?;
@@ -89,7 +89,7 @@ impl Source {
         let stores = &ctx.stores;
         let mut banners: Vec<_> = stop
             .map(|why| {
-                let namespace = &ctx.stop.namespace;
+                let namespace = &ctx.installation.stop.namespace;
                 format!("Emergency stop: {why}. No pod is touched until `mainstay resume -n {namespace}`.")
             })
             .into_iter()
@@ -101,9 +101,9 @@ impl Source {
         if let Some(waiting) = stores.waiting() {
             banners.push(format!("The data is incomplete: the operator waits for {waiting}."));
         }
-        let world = ctx.world();
-        let live = world.networks().into_iter().filter_map(|plan| {
-            let head = world.network(&plan.name, now.mono)?.head?;
+        let fleet = ctx.fleet();
+        let live = fleet.networks().into_iter().filter_map(|plan| {
+            let head = fleet.network(&plan.name, now.mono)?.head?;
             Some((
                 plan.name.clone(),
                 LiveNetwork { height: head.height, risen_at: head.rise().map(|rise| at(now, rise)) },
@@ -125,7 +125,7 @@ impl Source {
         let mut known = self.stop.lock().await;
         if known.0.is_none_or(|at| now.since(at) >= STOP_EVERY) {
             // If it cannot be read, the guard of each step says so.
-            if let Ok(stop) = read_stop(&self.ctx.clients.actuator, &self.ctx.stop).await {
+            if let Ok(stop) = read_stop(&self.ctx.clients.actuator, &self.ctx.installation.stop).await {
                 known.1 = match stop {
                     Stop::Go => None,
                     Stop::Stopped(why) => Some(why),
@@ -158,13 +158,13 @@ impl dashboard::Source for Source {
         let now = self.ctx.clock.mono();
         let policies = self.ctx.stores.policies.list();
         let mut found = Vec::new();
-        let world = self.ctx.world();
+        let fleet = self.ctx.fleet();
         for policy in policies.iter().filter(|policy| filter.accepts(policy)) {
             let Some((namespace, name)) = policy.metadata.namespace.clone().zip(policy.metadata.name.clone())
             else {
                 continue;
             };
-            for target in world.watched(&Key { namespace, name }, now) {
+            for target in fleet.watched(&Key { namespace, name }, now) {
                 if filter.finds(&target.pod.name) && filter.wants(target.verdict().kind.name()) {
                     found.push((rank(target.verdict().kind), target));
                 }
@@ -179,7 +179,7 @@ impl dashboard::Source for Source {
         let key = Key { namespace: namespace.to_owned(), name: policy.to_owned() };
         let now = self.ctx.now();
         let details =
-            self.ctx.world().watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
+            self.ctx.fleet().watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
                 let validator = (target.policy.role == Role::Validator).then(|| target.slot());
                 (details(&target, now), validator)
             });

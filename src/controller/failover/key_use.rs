@@ -77,7 +77,7 @@ pub async fn warn(ctx: &Context, group: &FailoverGroup, before: &KeyUse, now: &K
     if let (None, Some(why), false) = (before.problem(), now.problem(), is_shown) {
         let note = why.to_owned();
         let reported = event::Note { warning: true, reason: KIND.into(), action: "NoFailover".into(), note };
-        ctx.events.tell(&group.object_ref(&()), reported).await;
+        ctx.events.report(&group.object_ref(&()), reported).await;
     }
 }
 
@@ -107,7 +107,7 @@ fn members(ctx: &Context) -> BTreeMap<(String, String), (String, String)> {
 /// Asks every pod that may sign on this network, in a group or not. A pod that another group has just asked is skipped,
 /// unless it has never answered and the answer is awaited.
 async fn ask_all(ctx: Arc<Context>, reported: Reported, network: String, waits: bool) {
-    let (now, validators) = (ctx.clock.mono(), ctx.world().validators(&network));
+    let (now, validators) = (ctx.clock.mono(), ctx.fleet().validators(&network));
     let (members, pods) = (members(&ctx), ctx.stores.pods.list());
     let allowed = allowed_by(&ctx, &network);
     let mut due = Vec::new();

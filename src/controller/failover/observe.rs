@@ -120,7 +120,7 @@ pub async fn observe(
     seen.facts.key_elsewhere = memory.key.elsewhere().map(str::to_owned);
     memory.key.exclude_unfit(&mut seen.facts.members);
     let uids: Vec<_> = seen.pods.iter().map(|(_, pod)| pod.uid.clone()).collect();
-    seen.facts.punished = memory.is_punished(ctx.world().punished_at(&group.spec.network, &uids, now));
+    seen.facts.punished = memory.is_punished(ctx.fleet().punished_at(&group.spec.network, &uids, now));
     let shown = group.status.as_ref().and_then(|status| status.holder.clone());
     seen.facts.last_signer = memory.former.clone().or(shown);
     seen.facts.lost_record = last_signer(group);
@@ -153,7 +153,7 @@ async fn by_phase(
                     memory.saw_waiting(waiting, now);
                 }
                 memory.waits(now).clone_into(waiting);
-                let network = ctx.world().network(&group.spec.network, now);
+                let network = ctx.fleet().network(&group.spec.network, now);
                 seen.facts.head = network.and_then(|network| network.head).map(|head| Height(head.height));
                 external::activate(Current { of, group, memory, record, holder }, seen).await?;
             } else if seen.pod(member).is_none() {
@@ -232,11 +232,11 @@ async fn pods(ctx: &Context, namespace: &str, group: &FailoverGroup) -> Result<V
 }
 
 fn candidates(ctx: &Context, group: &FailoverGroup, pods: &[(String, PodView)], now: Mono) -> Vec<Candidate> {
-    let world = ctx.world();
+    let fleet = ctx.fleet();
     let candidate = |(member, pod): &(String, PodView)| {
         let node = pod.node.clone().unwrap_or_default();
         let of = Pod { member: member.clone(), uid: pod.uid.clone(), node };
-        Candidate { pod: of.into(), rank: world.standby(pod, &group.spec.standby, now) }
+        Candidate { pod: of.into(), rank: fleet.standby(pod, &group.spec.standby, now) }
     };
     pods.iter().map(candidate).collect()
 }
@@ -263,7 +263,7 @@ async fn is_automatic(ctx: &Context, group: &FailoverGroup) -> Result<bool, Fail
     if !group.spec.automatic {
         return Ok(false);
     }
-    let stop = cluster::read_stop(&ctx.clients.actuator, &ctx.stop).await;
+    let stop = cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await;
     Ok(stop? == Stop::Go)
 }
 

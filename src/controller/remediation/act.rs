@@ -12,19 +12,9 @@ use crate::{
     notify::Delivery,
 };
 
-/// Maximum age of the last check and of the journal entry when a step is performed (milliseconds).
-const LOOK_MAX_AGE: u64 = 10_000;
-
 impl Life<'_> {
     /// Performs the step once; the state machine handles an unknown outcome.
     pub(super) async fn act(&self, resource_version: &str) -> Event {
-        // If the process or machine was suspended, its data is outdated and another replica may have finished the step.
-        // Nothing was done yet, and every retry writes `Acting` to the journal again before it acts.
-        let now = self.ctx.clock.mono();
-        let unannounced = self.order.step != Step::Page && now.since(self.announced_at) > LOOK_MAX_AGE;
-        if unannounced || now.since(self.looked_at) > LOOK_MAX_AGE {
-            return Event::Failed("the last check or journal write is too old to act on".into());
-        }
         let Action { reroute: _, rejoin: _, restart, job, failover: _, page: _ } = &self.object.spec.action;
         let outcome = match (self.order.step, restart, job) {
             (Step::Restart, Some(restart), _) => self.restart(restart.method, resource_version).await,

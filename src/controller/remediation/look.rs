@@ -21,21 +21,16 @@ use crate::{
 
 impl Life<'_> {
     /// Reads the live state and evaluates the guards.
-    pub(super) async fn look(&mut self) -> Event {
-        self.looked_at = self.ctx.clock.mono();
-        self.look_around().await.unwrap_or_else(Event::Failed)
-    }
-
-    async fn look_around(&mut self) -> Result<Event, String> {
+    pub(super) async fn look(&mut self) -> Result<Event, String> {
         let (ctx, spec) = (self.ctx, &self.object.spec);
         let actuator = &ctx.clients.actuator;
         let record = ledgers::get(actuator, &spec.network).await.map_err(|error| error.to_string())?;
-        if let Some(why) = ownership::owned_by_another(&record, &ctx.installation, ctx.now().server) {
+        if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
             return Err(why);
         }
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
-        let protected = |pod: &crate::core::fleet::PodView| ctx.is_protected(pod);
+        let protected = |pod: &crate::core::fleet::PodView| ctx.installation.is_protected(pod);
         // Always asked: only the snapshot below shows whether the target is silent.
         let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
             Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
@@ -46,7 +41,7 @@ impl Life<'_> {
             actuator,
             &self.key.namespace,
             &spec.target.pod,
-            &ctx.stop,
+            &ctx.installation.stop,
             ctx.now().server,
             self.also(),
             &protected,
@@ -82,7 +77,7 @@ impl Life<'_> {
             return refuse(Guard::Failover, why);
         }
         let hours = Hours::of(&snapshot.policy, now);
-        let round = DecisionContext::new(&snapshot, &ctx.installation, record, hours, ctx.own_facts(), now);
+        let round = DecisionContext::new(&snapshot, &ctx.installation.name, record, hours, ctx.own_facts(), now);
         let facts = round.facts(&target, &live);
         let refused = first_held(all(&facts, self.order.step));
         let approval = self.approval(&facts).await.map_err(|error| error.to_string())?;
@@ -130,8 +125,13 @@ impl Life<'_> {
             Approval::Wanted(_) => {
                 let ctx = self.ctx;
                 let which = (self.key.name.as_str(), self.uid.as_str());
-                let given =
-                    approvals::given(&ctx.clients.actuator, &ctx.guard, &self.key.namespace, which).await?;
+                let given = approvals::given(
+                    &ctx.clients.actuator,
+                    &ctx.installation.approval_policy,
+                    &self.key.namespace,
+                    which,
+                )
+                .await?;
                 Ok(plan::approval(facts, &asked, &given))
             }
             approval => Ok(approval),

@@ -137,7 +137,7 @@ impl Health {
     }
 }
 
-fn judge(object: &NodeRemediation, sinks: &[String], health: Health, now: Wall) -> Entry {
+fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wall) -> Entry {
     let status = object.status.clone().unwrap_or_default();
     let page = object.spec.action.page.is_some();
     let alert = match (status.phase, page) {
@@ -178,7 +178,7 @@ pub(super) async fn of_policy(
     let (mut undecided, mut missing, mut ended) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for object in journal {
         let health = Health::of(snapshot, &object.spec.target.slot, now);
-        match judge(object, &snapshot.policy.sinks, health, now.wall) {
+        match evaluate(object, &snapshot.policy.sinks, health, now.wall) {
             Entry::Stands(alert) => firing.push(alert),
             Entry::Over { alert, for_good } => {
                 if for_good {
@@ -221,14 +221,14 @@ pub(super) fn update(
 
 /// The alert about clock skew: one per installation, to the sinks of all policies.
 pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
-    let policies = ctx.world().evaluated();
+    let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let notice = Notice {
-        dedupe_key: format!("{}/ClockSkew", ctx.installation),
+        dedupe_key: format!("{}/ClockSkew", ctx.installation.name),
         severity: Severity::Page,
         title: "clocks of the cluster differ".into(),
         text: skew.message(),
-        labels: BTreeMap::from([("installation".into(), ctx.installation.clone())]),
+        labels: BTreeMap::from([("installation".into(), ctx.installation.name.clone())]),
         starts_at: timestamp(now.wall),
     };
     let alert = Alert { sinks: sinks.into_iter().collect(), notice };
@@ -284,7 +284,7 @@ mod tests {
     #[test]
     fn delivered_page_is_active_while_its_target_is_unhealthy() {
         let paged = remediation(&json!({"page": {"sinks": ["oncall"], "text": "silent"}}), "Succeeded", "Paged");
-        let judged = |object: &NodeRemediation, health| key(judge(object, &[], health, Wall(5 * MINUTE)));
+        let evaluated = |object: &NodeRemediation, health| key(evaluate(object, &[], health, Wall(5 * MINUTE)));
         let same = |what| Some((what, "p/val-0/r1".to_owned()));
         for (health, what) in [
             (Health::Ill, "stands"),
@@ -295,23 +295,23 @@ mod tests {
             (Health::Unseen, "undecided"),
             (Health::Missing, "missing"),
         ] {
-            assert_eq!(judged(&paged, health), same(what), "{health:?}");
+            assert_eq!(evaluated(&paged, health), same(what), "{health:?}");
         }
         let mut ended = paged.clone();
         ended.metadata.annotations = Some([(ALERT_ENDED.to_owned(), "1970-01-01T00:05:00Z".to_owned())].into());
-        assert_eq!(judged(&ended, Health::Ill), None, "the next incident has its own page");
+        assert_eq!(evaluated(&ended, Health::Ill), None, "the next incident has its own page");
         let sending = remediation(&json!({"page": {}}), "Acting", "");
-        assert_eq!(judged(&sending, Health::Ill), same("undecided"));
+        assert_eq!(evaluated(&sending, Health::Ill), same("undecided"));
         for (phase, reason) in [("Withdrawn", "Refused"), ("DryRun", "")] {
             let unsent = remediation(&json!({"page": {}}), phase, reason);
-            assert_eq!(judged(&unsent, Health::Ill), None, "{phase}");
+            assert_eq!(evaluated(&unsent, Health::Ill), None, "{phase}");
         }
     }
 
     #[test]
     fn active_page_goes_to_the_current_sinks_of_the_policy() {
         let paged = remediation(&json!({"page": {"sinks": ["oncall"], "text": "silent"}}), "Succeeded", "Paged");
-        let Entry::Stands(alert) = judge(&paged, &["night".to_owned()], Health::Ill, Wall(5 * MINUTE)) else {
+        let Entry::Stands(alert) = evaluate(&paged, &["night".to_owned()], Health::Ill, Wall(5 * MINUTE)) else {
             panic!("the alert is not active");
         };
         assert_eq!(alert.sinks, ["night"]);
@@ -320,16 +320,16 @@ mod tests {
     #[test]
     fn restart_has_an_alert_only_if_its_outcome_is_unknown() {
         let restart = json!({"restart": {"method": "Eviction", "within": "10m", "clear": "10s"}});
-        let judged = |phase, reason, health| {
-            key(judge(&remediation(&restart, phase, reason), &[], health, Wall(5 * MINUTE)))
+        let evaluated = |phase, reason, health| {
+            key(evaluate(&remediation(&restart, phase, reason), &[], health, Wall(5 * MINUTE)))
         };
-        assert_eq!(judged("Succeeded", "Healthy", WELL), None);
-        assert_eq!(judged("Failed", "StillUnhealthy", Health::Ill), None);
+        assert_eq!(evaluated("Succeeded", "Healthy", WELL), None);
+        assert_eq!(evaluated("Failed", "StillUnhealthy", Health::Ill), None);
         let alert = |what| Some((what, "r1/Failed".to_owned()));
-        assert_eq!(judged("Failed", "Unverified", Health::Ill), alert("stands"));
-        assert_eq!(judged("Failed", "Unverified", Health::Unseen), alert("stands"));
-        assert_eq!(judged("Failed", "Unverified", WELL_FOR_GOOD), alert("over"));
-        let question = judged("AwaitingApproval", "Approval", Health::Ill);
+        assert_eq!(evaluated("Failed", "Unverified", Health::Ill), alert("stands"));
+        assert_eq!(evaluated("Failed", "Unverified", Health::Unseen), alert("stands"));
+        assert_eq!(evaluated("Failed", "Unverified", WELL_FOR_GOOD), alert("over"));
+        let question = evaluated("AwaitingApproval", "Approval", Health::Ill);
         assert_eq!(question, Some(("stands", "p/val-0/approval".to_owned())));
     }
 

@@ -50,7 +50,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         },
         diverged(snapshot.split.as_ref()),
         upgrading(snapshot.upgrade.as_ref()),
-        clock_skew(ctx.server.skew(now.mono)),
+        clock_skew(ctx.clients.server.skew(now.mono)),
     ];
     let conditions: Vec<_> = reported
         .into_iter()
@@ -156,7 +156,7 @@ pub fn network_owner(name: &str) -> String {
 /// Updates the alerts of a network. They go to the sinks of all its policies.
 fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &[Condition], now: Now) {
     let name = &snapshot.plan.name;
-    let policies = ctx.world().evaluated();
+    let policies = ctx.fleet().evaluated();
     let of_network = policies.iter().filter(|policy| policy.network == *name);
     let sinks: BTreeSet<_> = of_network.flat_map(|policy| ctx.sinks_of(policy)).collect();
     let subject = Subject {

@@ -264,8 +264,8 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let meta = &object.metadata;
     let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
     let (networks, excluded) = {
-        let world = ctx.world();
-        (world.networks(), world.excluded(&Key { namespace: namespace.clone(), name }).cloned())
+        let fleet = ctx.fleet();
+        (fleet.networks(), fleet.excluded(&Key { namespace: namespace.clone(), name }).cloned())
     };
     let known = object.status.clone().unwrap_or_default();
     let shown = |reported: NewCondition| condition(&known.conditions, reported, meta.generation, now.wall);

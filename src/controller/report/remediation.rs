@@ -83,7 +83,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
         action: format!("{action}-{}", object.spec.attempt),
         note: format!("{}: {} ({})", object.spec.target.pod, entry.message, entry.reason),
     };
-    ctx.events.tell(&object.object_ref(&()), reported).await;
+    ctx.events.report(&object.object_ref(&()), reported).await;
     if entry.phase.is_final() || entry.phase == Phase::Verifying {
         tell_sinks(ctx, object, entry, now);
     }

@@ -150,13 +150,13 @@ mod tests {
         Case { signer_pod: Some(signer_pod), machine: Some(machine(true, "r2")), watch, now: 1_000 + WAIT }
     }
 
-    fn judge(case: &Case) -> Result<Proof, String> {
+    fn evaluate(case: &Case) -> Result<Proof, String> {
         is_off(&holder(), case.signer_pod.as_ref(), case.machine.as_ref(), &case.watch, case.now, WAIT)
     }
 
     #[test]
     fn machine_is_off_if_all_evidence_agrees() {
-        assert_eq!(judge(&off()), Ok(Proof::NodeOff(holder())));
+        assert_eq!(evaluate(&off()), Ok(Proof::NodeOff(holder())));
     }
 
     // W07.
@@ -178,7 +178,7 @@ mod tests {
         for (why, spoil) in table {
             let mut case = off();
             spoil(&mut case);
-            let said = judge(&case).expect_err(why);
+            let said = evaluate(&case).expect_err(why);
             assert!(said.contains(why), "{why}: {said}");
         }
     }

@@ -30,9 +30,9 @@ impl Fleet {
         let mut state = TargetState::new(&entry.policy, first.observed_at);
         for poll in polls {
             state.file(poll, rank, stale_after);
-            state.judge(&view, poll.observed_at);
+            state.evaluate(&view, poll.observed_at);
         }
-        state.judge(&view, now);
+        state.evaluate(&view, now);
         // Samples of other sources from these few seconds are lost; their next polls replace them.
         target.state = state;
         target.remembers = true;
@@ -68,8 +68,8 @@ mod tests {
         });
         let (policy, network) = (policy_of("p", Family::Other, &policy), network("net", "Other", &["n"]));
         let start = Mono(86_400_000);
-        let mut world = Fleet::default();
-        world.sync(vec![network], vec![policy], &[pod("n", "u", "x")], start, start);
+        let mut fleet = Fleet::default();
+        fleet.sync(vec![network], vec![policy], &[pod("n", "u", "x")], start, start);
         let key = TargetKey { policy: Key { namespace: "n".into(), name: "p".into() }, uid: "u".into() };
         let poll = |ago: u64| Poll {
             asked_at: Mono(start.0 - ago),
@@ -78,11 +78,11 @@ mod tests {
             ..Poll::default()
         };
         let kind =
-            |world: &Fleet| world.snapshot(&key.policy, start, Server(0)).unwrap().targets[0].facts.verdict.kind;
-        world.file(&key, "h", &poll(0), start);
-        assert_eq!(kind(&world), HealthState::Suspect, "a breach with `for: 10m` has just begun");
+            |fleet: &Fleet| fleet.snapshot(&key.policy, start, Server(0)).unwrap().targets[0].facts.verdict.kind;
+        fleet.file(&key, "h", &poll(0), start);
+        assert_eq!(kind(&fleet), HealthState::Suspect, "a breach with `for: 10m` has just begun");
         let history: Vec<Poll> = (0..60).rev().map(|step| poll(step * 15_000)).collect();
-        world.remember(&key, "h", &history, start);
-        assert_eq!(kind(&world), HealthState::Unhealthy, "it has lasted for a quarter of an hour");
+        fleet.remember(&key, "h", &history, start);
+        assert_eq!(kind(&fleet), HealthState::Unhealthy, "it has lasted for a quarter of an hour");
     }
 }

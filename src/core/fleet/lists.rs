@@ -65,7 +65,8 @@ impl Fleet {
             .iter()
             .filter(|source| matches!(source.kind, SourceKind::CometBft { rest: Some(_), .. }));
         let ranks = chains.filter_map(|source| policy.rank(&source.name));
-        let reported = ranks.filter_map(|rank| target.state.latest_values.told_by(Signal::Tombstoned, rank, now));
+        let reported =
+            ranks.filter_map(|rank| target.state.latest_values.reported_by(Signal::Tombstoned, rank, now));
         reported.filter(|reported| reported.value.micros() > Some(0)).map(|reported| reported.observed_at).max()
     }
 
@@ -128,42 +129,42 @@ mod tests {
     };
 
     /// Two nodes, `u1` and `u2`, of the policy `p`.
-    fn world(now: Mono) -> Fleet {
+    fn fleet(now: Mono) -> Fleet {
         let every = json!({"name": "rpc", "cometbft": {"port": "rpc"}, "every": "2s", "timeout": "1s"});
         let policy = testing::policy("p", Family::CometBFT, &json!({"telemetry": [every]}));
         let (network, pods) =
             (testing::network("net", "CometBFT", &["n"]), ["u1", "u2"].map(|uid| pod("n", uid, "x")));
-        let mut world = Fleet::default();
-        world.sync(vec![network], vec![policy], &pods, now, now);
-        world
+        let mut fleet = Fleet::default();
+        fleet.sync(vec![network], vec![policy], &pods, now, now);
+        fleet
     }
 
-    fn polled(world: &mut Fleet, uid: &str, reachable: u64, now: Mono) {
+    fn polled(fleet: &mut Fleet, uid: &str, reachable: u64, now: Mono) {
         let key = TargetKey { policy: Key { namespace: "n".into(), name: "p".into() }, uid: uid.into() };
         let values = vec![(Signal::Reachable, Ok(Value::Whole(reachable)))];
-        world.file(&key, "rpc", &Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, now);
+        fleet.file(&key, "rpc", &Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, now);
     }
 
     #[test]
     fn silent_pod_is_reported_only_with_fresh_evidence() {
         let start = Mono(86_400_000);
-        let mut world = world(start);
+        let mut fleet = fleet(start);
         let unknown = |said: PeerObservation, why: &str| {
             assert!(
                 matches!(&said, PeerObservation::Unknown { why: said } if said.contains(why)),
                 "{said:?}, not {why}"
             );
         };
-        unknown(world.peer_observation("p", "u1", start), "not observed yet");
-        polled(&mut world, "u1", 0, start);
-        unknown(world.peer_observation("p", "u1", start), "no other probe");
-        polled(&mut world, "u2", 1, start);
-        polled(&mut world, "u1", 0, start.plus(2_000));
-        assert_eq!(world.peer_observation("p", "u1", start.plus(2_500)), PeerObservation::Silent { age: 500 });
-        assert_eq!(world.peer_observation("p", "u2", start.plus(2_500)), PeerObservation::Reaches { age: 2_500 });
-        unknown(world.peer_observation("p", "u1", start.plus(9_000)), "last observed");
+        unknown(fleet.peer_observation("p", "u1", start), "not observed yet");
+        polled(&mut fleet, "u1", 0, start);
+        unknown(fleet.peer_observation("p", "u1", start), "no other probe");
+        polled(&mut fleet, "u2", 1, start);
+        polled(&mut fleet, "u1", 0, start.plus(2_000));
+        assert_eq!(fleet.peer_observation("p", "u1", start.plus(2_500)), PeerObservation::Silent { age: 500 });
+        assert_eq!(fleet.peer_observation("p", "u2", start.plus(2_500)), PeerObservation::Reaches { age: 2_500 });
+        unknown(fleet.peer_observation("p", "u1", start.plus(9_000)), "last observed");
         for (policy, pod) in [("p", "u3"), ("q", "u1"), ("", "")] {
-            unknown(world.peer_observation(policy, pod, start), "does not watch");
+            unknown(fleet.peer_observation(policy, pod, start), "does not watch");
         }
     }
 
@@ -186,13 +187,13 @@ mod tests {
             policies.push(policy);
             pods.push(pod(&namespace, &uid, &app));
         }
-        let mut world = Fleet::default();
+        let mut fleet = Fleet::default();
         for second in 0..3 {
             let now = Mono(second * 1000);
-            world.sync(vec![network.clone()], policies.clone(), &pods, now, now);
+            fleet.sync(vec![network.clone()], policies.clone(), &pods, now, now);
         }
         let key = Key { namespace: "n-7".into(), name: "app-42".into() };
-        let snapshot = world.snapshot(&key, Mono(3000), crate::core::signal::Server(0)).unwrap();
+        let snapshot = fleet.snapshot(&key, Mono(3000), crate::core::signal::Server(0)).unwrap();
         let targets: Vec<&str> = snapshot.targets.iter().map(|target| target.facts.uid.as_str()).collect();
         assert_eq!(targets, ["n-7/42"]);
         assert!(!snapshot.targets[0].facts.contested);

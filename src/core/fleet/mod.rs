@@ -91,6 +91,8 @@ struct NetworkEntry {
 #[derive(Debug)]
 struct PolicyEntry {
     policy: Arc<Policy>,
+    /// The rank of the source whose heads are votes; kept because every poll needs it.
+    voting: Option<u8>,
     /// When it was first seen.
     since: Mono,
     targets: BTreeMap<String, TargetEntry>,
@@ -194,7 +196,7 @@ impl Fleet {
                             }
                             target.state.adopt(policy, now);
                         }
-                        entry.policy = Arc::new(policy.clone());
+                        (entry.policy, entry.voting) = (Arc::new(policy.clone()), policy.voting_rank());
                     }
                 }
                 _ => {
@@ -202,6 +204,7 @@ impl Fleet {
                         key.clone(),
                         PolicyEntry {
                             policy: Arc::new(policy.clone()),
+                            voting: policy.voting_rank(),
                             since: now,
                             targets: BTreeMap::new(),
                             sizes: Sizes::default(),
@@ -272,7 +275,7 @@ impl Fleet {
         for (policy, source) in readers {
             let key = TargetKey { policy, uid: key.uid.clone() };
             self.store(&key, &source, poll, now, &mut touched);
-            self.judge(&key.policy, &key.uid, now, &mut touched);
+            self.evaluate(&key.policy, &key.uid, now, &mut touched);
         }
         touched
     }
@@ -283,7 +286,7 @@ impl Fleet {
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         target.state.file(poll, rank, asked.stale_after());
-        if entry.policy.votes_with(source) {
+        if entry.voting == Some(rank) {
             let seen = seen(poll, asked.stale_after());
             if let Ok(height) = seen.head {
                 target.first_head.get_or_insert(height);
@@ -332,17 +335,17 @@ impl Fleet {
             .flat_map(|(key, entry)| entry.targets.keys().map(|uid| (key.clone(), uid.clone())))
             .collect();
         for (key, uid) in targets {
-            self.judge(&key, &uid, now, &mut touched);
+            self.evaluate(&key, &uid, now, &mut touched);
         }
         touched
     }
 
-    fn judge(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {
+    fn evaluate(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {
         let Some(entry) = self.policies.get_mut(key) else { return };
         let Some(target) = entry.targets.get_mut(uid) else { return };
         let view = view(&self.networks, &entry.policy, &target.voter, now);
         let before = target.state.verdict().kind;
-        if target.state.judge(&view, now) {
+        if target.state.evaluate(&view, now) {
             touched.policies.insert(key.clone());
         }
         let after = target.state.verdict().kind;

@@ -64,8 +64,9 @@ impl Fleet {
         uid: &str,
     ) -> impl Iterator<Item = (&'a Key, &'a str)> {
         let same = |other: &&Source| {
-            (&other.kind, &other.options, other.every, other.timeout)
-                == (&source.kind, &source.options, source.every, source.timeout)
+            std::ptr::eq(*other, source)
+                || (&other.kind, &other.options, other.every, other.timeout)
+                    == (&source.kind, &source.options, source.every, source.timeout)
         };
         let selecting = self.selecting.get(uid).into_iter().flatten();
         let entries = selecting.filter_map(|key| Some((key, self.policies.get(key)?)));

@@ -3,16 +3,18 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of, view};
+use crate::api::RemediationRef;
 use crate::core::{
     chain::{Chain, ReferenceHead, Split, Voter},
     health::HealthState,
     plan::{
         ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
         Stop, TargetFacts, WorkloadFacts,
+        ledger::{Ask, Claim},
     },
     policy::{NetworkPlan, Policy},
     remediation::Observation,
-    signal::{Mono, Server, Signal, Unknown, Upgrade},
+    signal::{Mono, Now, Server, Signal, Unknown, Upgrade},
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -61,6 +63,36 @@ pub struct NetworkSnapshot {
     pub upgrade: Option<(Upgrade, bool)>,
     /// The disagreement between voters about the chain.
     pub split: Option<Split>,
+}
+
+impl PolicySnapshot {
+    /// The request for the concurrency lock of a remediation that may take `within` milliseconds.
+    pub fn lock_request<'a>(
+        &'a self,
+        installation: &'a str,
+        remediation: RemediationRef,
+        claim: &Claim<'a>,
+        within: u64,
+        now: Now,
+    ) -> Ask<'a> {
+        let target = self.targets.iter().find(|target| target.facts.slot == claim.slot);
+        Ask {
+            installation,
+            policy: &self.policy,
+            network_max: self.network.max_concurrent,
+            network_budget: &self.network.budget,
+            remediation,
+            slot: claim.slot,
+            attempt: claim.attempt,
+            step: claim.step,
+            services: Vec::new(),
+            simulated: false,
+            long_health: target.and_then(|target| target.facts.long_health(&self.policy, now)),
+            // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
+            deadline: now.server.plus(2 * within),
+            now: now.server,
+        }
+    }
 }
 
 impl Fleet {

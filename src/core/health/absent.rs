@@ -3,7 +3,7 @@
 use super::{hold::RuleMatch, words};
 use crate::core::signal::{Signal, Unknown};
 
-pub(super) fn stance(known: bool) -> RuleMatch {
+pub(super) fn rule_match(known: bool) -> RuleMatch {
     if known { RuleMatch::Clear } else { RuleMatch::Breach }
 }
 

@@ -31,8 +31,8 @@ pub(super) enum Phase {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Hold {
     phase: Phase,
-    stance: RuleMatch,
-    /// Since when `stance` has had its value.
+    rule_match: RuleMatch,
+    /// Since when `rule_match` has had its value.
     turned_at: Mono,
     window: Window,
 }
@@ -54,15 +54,15 @@ pub(super) enum EvidenceChange {
 
 impl Hold {
     pub fn new(now: Mono) -> Self {
-        Self { phase: Phase::Calm, stance: RuleMatch::Unknown, turned_at: now, window: Window::default() }
+        Self { phase: Phase::Calm, rule_match: RuleMatch::Unknown, turned_at: now, window: Window::default() }
     }
 
     pub fn phase(&self) -> Phase {
         self.phase
     }
 
-    pub fn stance(&self) -> RuleMatch {
-        self.stance
+    pub fn rule_match(&self) -> RuleMatch {
+        self.rule_match
     }
 
     /// How many of the last samples breached.
@@ -94,7 +94,7 @@ impl Hold {
         loop {
             self.turn(self.counted(rule, reading), now);
             let before = self.phase;
-            self.phase = match (self.phase, self.stance) {
+            self.phase = match (self.phase, self.rule_match) {
                 (_, RuleMatch::Unknown) if now >= self.turned_at.plus(stale_after) => {
                     self.window.bits = 0;
                     Phase::Calm
@@ -122,7 +122,7 @@ impl Hold {
 
     /// The next instant at which `step` changes something while the reading stays the same.
     pub fn next(&self, rule: &Rule, stale_after: u64) -> Option<Mono> {
-        match (self.phase, self.stance) {
+        match (self.phase, self.rule_match) {
             (Phase::Breaching { since, frozen }, RuleMatch::Breach) => match rule.trigger {
                 Trigger::For(hold) => Some(since.plus(hold).plus(frozen)),
                 Trigger::Samples { .. } => None,
@@ -154,14 +154,14 @@ impl Hold {
         }
     }
 
-    fn turn(&mut self, stance: RuleMatch, now: Mono) {
-        if stance == self.stance {
+    fn turn(&mut self, rule_match: RuleMatch, now: Mono) {
+        if rule_match == self.rule_match {
             return;
         }
-        if let (RuleMatch::Unknown, Phase::Breaching { frozen, .. }) = (self.stance, &mut self.phase) {
+        if let (RuleMatch::Unknown, Phase::Breaching { frozen, .. }) = (self.rule_match, &mut self.phase) {
             *frozen += now.since(self.turned_at);
         }
-        self.stance = stance;
+        self.rule_match = rule_match;
         self.turned_at = now;
     }
 

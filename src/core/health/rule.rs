@@ -51,7 +51,7 @@ impl RuleState {
     /// not offer does not apply; a rule written by a user does.
     pub fn blind(&self) -> bool {
         let offered = self.course.shows != Err(Unknown::Unsupported);
-        self.hold.stance() == RuleMatch::Unknown && (offered || !self.rule.name.starts_with("preset/"))
+        self.hold.rule_match() == RuleMatch::Unknown && (offered || !self.rule.name.starts_with("preset/"))
     }
 
     pub fn blindness(&self) -> String {
@@ -93,12 +93,12 @@ impl RuleState {
             self.course = course;
             self.follow_heads();
         }
-        let reading = self.stance(now);
+        let reading = self.rule_match(now);
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
             self.hold.count(self.course.observed_at, reading == RuleMatch::Breach, of);
         }
         let news = self.hold.step(&self.rule, reading, began, self.course.stale_after, now);
-        if matches!(self.hold.stance(), RuleMatch::Breach | RuleMatch::Between) {
+        if matches!(self.hold.rule_match(), RuleMatch::Breach | RuleMatch::Between) {
             self.evidence_at = self.course.observed_at;
         }
         match self.hold.phase() {
@@ -123,7 +123,7 @@ impl RuleState {
             signal: Some(self.rule.signal),
             severity: self.rule.severity,
             firing,
-            clearing: firing && self.hold.stance() == RuleMatch::Clear,
+            clearing: firing && self.hold.rule_match() == RuleMatch::Clear,
             breach_since,
             observed_at: self.evidence_at,
             evidence: self.evidence.clone(),
@@ -141,11 +141,11 @@ impl RuleState {
         }
     }
 
-    fn stance(&self, now: Mono) -> RuleMatch {
+    fn rule_match(&self, now: Mono) -> RuleMatch {
         let shows = self.course.at(now);
         match (self.rule.condition, shows) {
-            (Condition::Absent, shows) => absent::stance(shows.is_some()),
-            (Condition::Stalled, Some(_)) => self.mark.as_ref().map_or(RuleMatch::Unknown, Mark::stance),
+            (Condition::Absent, shows) => absent::rule_match(shows.is_some()),
+            (Condition::Stalled, Some(_)) => self.mark.as_ref().map_or(RuleMatch::Unknown, Mark::rule_match),
             (Condition::Diverged, Some(AgingValue::Compared(comparison))) => {
                 if comparison.differs() {
                     RuleMatch::Breach
@@ -155,7 +155,7 @@ impl RuleState {
             }
             (Condition::Diverged, Some(_)) | (_, None) => RuleMatch::Unknown,
             (Condition::Above(_) | Condition::Below(_), Some(shows)) => {
-                threshold::stance(&self.rule, &shows.value(now))
+                threshold::rule_match(&self.rule, &shows.value(now))
             }
         }
     }

@@ -17,13 +17,13 @@ pub(super) struct Mark {
     /// Whether the newest sample raised the head.
     rose: bool,
     network: u64,
-    stance: RuleMatch,
+    rule_match: RuleMatch,
 }
 
 impl Mark {
     /// The first sample. A rise is visible only from the second one on, so the first counts as a rise.
     pub fn new(head: u64, network: u64, since: Mono, observed_at: Mono) -> Self {
-        Self { head, since, observed_at, rose: true, network, stance: RuleMatch::Clear }
+        Self { head, since, observed_at, rose: true, network, rule_match: RuleMatch::Clear }
     }
 
     /// Compares a sample, or the same sample with a newer head of the network.
@@ -40,11 +40,11 @@ impl Mark {
             self.observed_at = observed_at;
         }
         self.network = network;
-        self.stance = if self.rose {
+        self.rule_match = if self.rose {
             RuleMatch::Clear
         } else if network >= head.saturating_add(AHEAD) {
             RuleMatch::Breach
-        } else if self.stance == RuleMatch::Clear {
+        } else if self.rule_match == RuleMatch::Clear {
             RuleMatch::Clear
         } else {
             // The network's head fell back. That refutes the breach, but only a rise clears the rule.
@@ -52,8 +52,8 @@ impl Mark {
         };
     }
 
-    pub fn stance(&self) -> RuleMatch {
-        self.stance
+    pub fn rule_match(&self) -> RuleMatch {
+        self.rule_match
     }
 
     pub fn sentence(&self, now: Mono) -> String {

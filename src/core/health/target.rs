@@ -16,7 +16,7 @@ pub struct TargetState {
     rules: Vec<RuleState>,
     verdict: Verdict,
     /// Up to when health has been evaluated.
-    judged_at: Mono,
+    evaluated_at: Mono,
 }
 
 impl TargetState {
@@ -30,7 +30,7 @@ impl TargetState {
                 findings: Vec::new(),
                 unknown: Unknown::NotYet.to_string(),
             },
-            judged_at: now,
+            evaluated_at: now,
         }
     }
 
@@ -42,10 +42,10 @@ impl TargetState {
             let known = before.iter().position(|state| state.rule() == rule);
             self.rules.push(known.map_or_else(|| RuleState::new(rule, now), |index| before.swap_remove(index)));
         }
-        self.judged_at = self.judged_at.max(now);
+        self.evaluated_at = self.evaluated_at.max(now);
     }
 
-    /// Stores the result of a poll. Call `judge` after each: a window of samples counts only those that were evaluated.
+    /// Stores the result of a poll. Call `evaluate` after each: a window of samples counts only those that were evaluated.
     ///
     /// `rank`: the position of the source in the policy; `stale_after` (milliseconds): for how long its samples are valid.
     pub fn file(&mut self, poll: &Poll, rank: u8, stale_after: u64) {
@@ -53,7 +53,7 @@ impl TargetState {
     }
 
     /// Evaluates health up to now. Returns whether the health state or the set of breaching or firing rules changed.
-    pub fn judge(&mut self, view: &NetworkView, now: Mono) -> bool {
+    pub fn evaluate(&mut self, view: &NetworkView, now: Mono) -> bool {
         let before = self.outline();
         if let (Some((head, risen_at)), Some(reference)) = (self.latest_values.peak(Signal::Head), view.reference)
         {
@@ -66,10 +66,10 @@ impl TargetState {
                 let arrived = arrival.take_if(|(from, _)| *from <= at).map(|(_, course)| course);
                 rule.advance(arrived, at);
             }
-            self.judged_at = at;
+            self.evaluated_at = at;
             self.conclude(at);
         }
-        self.judged_at = self.judged_at.max(now);
+        self.evaluated_at = self.evaluated_at.max(now);
         self.conclude(now);
         self.report();
         before != self.outline()
@@ -101,8 +101,8 @@ impl TargetState {
     /// When the next event is due: a new result takes effect, or time changes something.
     fn next_event(&self, arrivals: &[Option<(Mono, AgingSample)>]) -> Option<Mono> {
         let reported = arrivals.iter().flatten().map(|(from, _)| *from);
-        let due = self.rules.iter().filter_map(|rule| rule.next(self.judged_at));
-        reported.chain(due).min().map(|at| at.max(self.judged_at))
+        let due = self.rules.iter().filter_map(|rule| rule.next(self.evaluated_at));
+        reported.chain(due).min().map(|at| at.max(self.evaluated_at))
     }
 
     /// Updates the health state.

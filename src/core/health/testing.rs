@@ -113,7 +113,7 @@ impl Scene {
 
     pub(super) fn at(&mut self, second: u64) -> HealthState {
         self.now = second;
-        self.target.judge(&self.view, Mono(second * 1000));
+        self.target.evaluate(&self.view, Mono(second * 1000));
         self.target.verdict().kind
     }
 

@@ -322,7 +322,7 @@ fn changed_policy_keeps_the_history_of_unchanged_rules() {
 #[test]
 fn judge_reports_only_new_states_and_findings() {
     let mut scene = Scene::new(vec![silent()]);
-    let change = |scene: &mut Scene, at: u64| scene.target.judge(&scene.view, Mono(at * 1000));
+    let change = |scene: &mut Scene, at: u64| scene.target.evaluate(&scene.view, Mono(at * 1000));
     let poll = |scene: &mut Scene, at: u64, up: u64| {
         let values = vec![(Signal::Reachable, Ok(Value::Whole(up)))];
         scene.target.file(

@@ -5,7 +5,7 @@ use crate::core::policy::{Condition, Rule, Trigger};
 use crate::core::signal::{Mono, Signal, Value};
 
 /// What a value means to the rule. Only numbers can be compared.
-pub(super) fn stance(rule: &Rule, value: &Value) -> RuleMatch {
+pub(super) fn rule_match(rule: &Rule, value: &Value) -> RuleMatch {
     let Some(value) = value.micros() else {
         return RuleMatch::Unknown;
     };

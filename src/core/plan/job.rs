@@ -11,12 +11,12 @@ pub(super) fn runnable(facts: &Facts<'_>) -> Option<Blocked> {
         return Blocked::because("a signer gets no job: an old signing state could cause a double sign");
     }
     let name = facts.policy.escalation.job.as_ref().map_or("that was requested", |job| &job.cron_job);
-    Blocked::because(facts.live.cron_job.trouble(name)?)
+    Blocked::because(facts.live.cron_job.error(name)?)
 }
 
 impl CronJobFacts {
     /// Why the `CronJob` of this name cannot be run now.
-    pub fn trouble(&self, name: &str) -> Option<String> {
+    pub fn error(&self, name: &str) -> Option<String> {
         Some(match self {
             Self::Unread | Self::Ready(_) => return None,
             Self::Absent => format!("there is no CronJob {name} in this namespace"),

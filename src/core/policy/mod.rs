@@ -263,16 +263,16 @@ impl Policy {
         self.sources.iter().find(|source| source.name == name)
     }
 
-    /// Whether this source provides the votes of its targets on the network's head. Only the first source with a head does,
-    /// and only if the targets follow the chain themselves.
-    pub fn votes_with(&self, source: &str) -> bool {
+    /// The rank of the source with the votes of its targets on the network's head. It is the first one with a head,
+    /// if the targets follow the chain themselves.
+    pub fn voting_rank(&self) -> Option<u8> {
         let knows = |source: &&Source| source.kind.signals().contains(&Signal::Head);
-        self.follows_the_chain() && self.sources.iter().find(knows).is_some_and(|first| first.name == source)
+        self.rank(&self.sources.iter().find(knows).filter(|_| self.follows_the_chain())?.name)
     }
 
     /// Whether its targets vote on the network's head.
     pub fn votes(&self) -> bool {
-        self.sources.iter().any(|source| self.votes_with(&source.name))
+        self.voting_rank().is_some()
     }
 
     /// The highest age (milliseconds) of evidence from this signal: a query has older samples than a poll.

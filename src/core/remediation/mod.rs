@@ -1,4 +1,4 @@
-//! PURE. The life cycle of one remediation: `step(state, event) -> (state, effect)`.
+//! PURE. The life cycle of one remediation: a state machine, and the [`Executor`] that drives it.
 //!
 //! Reads, locks, journal writes and actions are values of [`Effect`], returned one at a time; the result comes back as an
 //! [`Event`]. The performer (the operator process or a simulator) decides nothing, so that the order of steps is defined
@@ -15,10 +15,12 @@
 //! although nothing was removed.
 
 pub mod entry;
+mod executor;
 mod order;
 mod state;
 mod transitions;
 
+pub use executor::{Executor, LOOK_MAX_AGE};
 pub use order::Order;
 pub use state::{Doubt, Effect, End, Entry, Event, Observation, Outcome, SeatOutcome, State};
-pub use transitions::{LANDS_WITHIN, REJECTED, resume, step};
+pub use transitions::{LANDS_WITHIN, REJECTED};

@@ -27,7 +27,7 @@ impl Order {
     }
 
     /// Whether this observation ends the verification before its deadline.
-    pub fn is_settled_by(&self, observation: &Observation) -> bool {
+    pub(super) fn is_settled_by(&self, observation: &Observation) -> bool {
         match (observation, self.step) {
             (Observation::Healthy { lasted, .. }, Step::Restart | Step::Job) => *lasted >= self.clear,
             (Observation::Healthy { .. } | Observation::Failed(_), _) => true,

@@ -170,7 +170,7 @@ pub enum Effect {
         /// The version of the last check; empty for an alert.
         resource_version: String,
     },
-    /// Watch the target; answered by `Observed`, at the latest at the deadline.
+    /// Check the target; answered by `Observed`.
     Observe {
         /// By the API server's clock (milliseconds).
         deadline: i64,

@@ -287,10 +287,10 @@ mod tests {
     #[test]
     fn names_in_the_crd_match_the_catalogue() {
         use crate::api::policy::{SIGNAL_NAMES, TIME_SIGNALS};
-        let judged = |signal: &&Signal| {
+        let evaluated = |signal: &&Signal| {
             signal.unit() != Unit::Text || matches!(signal, Signal::BlockHash | Signal::AppHash)
         };
-        let names: Vec<_> = SIGNALS.iter().filter(judged).map(Signal::name).collect();
+        let names: Vec<_> = SIGNALS.iter().filter(evaluated).map(Signal::name).collect();
         assert_eq!(names, SIGNAL_NAMES);
         let times: Vec<_> =
             SIGNALS.iter().filter(|signal| signal.unit() == Unit::Seconds).map(Signal::name).collect();

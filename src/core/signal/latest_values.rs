@@ -206,7 +206,7 @@ impl LatestValues {
     }
 
     /// The newest value of a signal from the source with this rank, whatever the others report.
-    pub fn told_by(&self, signal: Signal, rank: u8, now: Mono) -> Option<Sample> {
+    pub fn reported_by(&self, signal: Signal, rank: u8, now: Mono) -> Option<Sample> {
         let place =
             self.records.binary_search_by_key(&(signal, rank), |record| (record.signal, record.rank)).ok()?;
         let Record { value, asked_at, observed_at, stale_after, .. } = &self.records[place];
@@ -257,7 +257,8 @@ mod tests {
     #[test]
     fn each_source_can_be_read_separately() {
         let latest_values = heads(&[(0, 1, Err(Unknown::Unsupported)), (10, 2, Ok(7)), (10, 3, Ok(9_000))]);
-        let reported = |rank, now| latest_values.told_by(Signal::Head, rank, Mono(now)).map(|sample| sample.value);
+        let reported =
+            |rank, now| latest_values.reported_by(Signal::Head, rank, Mono(now)).map(|sample| sample.value);
         assert_eq!(
             (reported(1, 20), reported(2, 20), reported(3, 20)),
             (None, Some(Value::Whole(7)), Some(Value::Whole(9_000)))

@@ -1,4 +1,4 @@
-//! The remediations of the simulation: performs what `remediation::step` returns, as the controller does.
+//! The remediations of the simulation: performs what the executor returns, as the controller does.
 
 use crate::{
     api::{NetworkLedgerSpec, Phase, RemediationRef},
@@ -8,9 +8,9 @@ use crate::{
             Approval, Guard, PodFacts, Step, all,
             ledger::{self, Ask, Claim},
         },
-        policy::{NetworkPlan, Policy},
+        policy::Policy,
         remediation::{
-            self, Effect, Event, Observation, Order, Outcome, SeatOutcome, State,
+            Effect, End, Event, Executor, Observation, Order, Outcome, SeatOutcome,
             entry::{self, About},
         },
         signal::{Now, Server},
@@ -26,8 +26,8 @@ pub(super) struct Life {
     pub message: String,
     pub ended_at: Option<i64>,
     pub order: Order,
-    state: State,
-    effect: Effect,
+    over: bool,
+    deadline: Option<i64>,
     acted_at: Option<i64>,
     services: Vec<String>,
 }
@@ -35,7 +35,6 @@ pub(super) struct Life {
 /// Everything that a remediation reads and changes.
 pub(super) struct Surroundings<'a, Act, See> {
     pub policy: &'a Policy,
-    pub network: &'a NetworkPlan,
     pub ledger: &'a mut NetworkLedgerSpec,
     pub snapshot: &'a PolicySnapshot,
     /// The result of a live read of the pod.
@@ -60,15 +59,15 @@ impl Life {
             message: String::new(),
             ended_at: None,
             order: Order::of(&action, uid, now.server.0),
-            state: State::Looking { asked: false },
-            effect: Effect::Look,
+            over: false,
+            deadline: None,
             acted_at: None,
             services: Vec::new(),
         }
     }
 
     pub fn is_over(&self) -> bool {
-        self.state == State::Over
+        self.over
     }
 
     /// Its reference in the ledger.
@@ -83,22 +82,17 @@ impl Life {
         Act: FnMut(&str, Step) -> bool,
         See: FnMut(&str, &str) -> Observation,
     {
-        // A remediation has only a few effects; more at one moment would be an endless loop.
-        for _ in 0..32 {
-            let Some(event) = self.perform(around) else { return };
-            (self.state, self.effect) = remediation::step(&self.order, &self.state, event);
-            if matches!(self.effect, Effect::Later(_)) {
-                (self.state, self.effect) = remediation::resume(
-                    self.phase,
-                    None,
-                    &remediation::End::of(self.phase, &self.reason, self.acted_at),
-                );
-                return;
-            }
+        let end = End::of(self.phase, &self.reason, self.acted_at);
+        let mut executor = Executor::resume(self.phase, self.deadline, &end);
+        while !self.over {
+            let Ok(effect) = executor.begin(&self.order, around.now.mono) else { return };
+            self.over = effect == Effect::Nothing;
+            let Some(event) = self.perform(effect, around) else { return };
+            executor.finish(&self.order, event, around.now.mono);
         }
     }
 
-    fn perform<Act, See>(&mut self, around: &mut Surroundings<'_, Act, See>) -> Option<Event>
+    fn perform<Act, See>(&mut self, effect: Effect, around: &mut Surroundings<'_, Act, See>) -> Option<Event>
     where
         Act: FnMut(&str, Step) -> bool,
         See: FnMut(&str, &str) -> Observation,
@@ -109,16 +103,15 @@ impl Life {
         let acted_at = self.acted_at.map(Server);
         let (slot, attempt, step) = (self.slot.clone(), self.attempt, self.order.step);
         let claim = Claim { remediation: &reference.uid, policy: &policy, slot: &slot, attempt, step, acted_at };
-        Some(match self.effect.clone() {
+        Some(match effect {
             Effect::Look => self.look(around, &claim),
-            Effect::TakeSeat { simulated } => {
-                Self::seat(around, reference.clone(), &claim, self.services.clone(), simulated)
-            }
+            Effect::TakeSeat { simulated } => self.seat(around, reference.clone(), &claim, simulated),
             Effect::Write(entry) => {
                 self.phase = entry.phase;
                 self.reason = entry.reason;
                 self.message = entry.message;
                 self.acted_at = entry.acted_at.or(self.acted_at);
+                self.deadline = entry.deadline.or(self.deadline);
                 if self.phase.is_final() {
                     self.ended_at = Some(now);
                 }
@@ -129,16 +122,13 @@ impl Life {
                 let outcome = if accepted { Outcome::Done } else { Outcome::Moved("the pod changed".into()) };
                 Event::Acted { outcome, now }
             }
-            Effect::Observe { deadline } => {
+            Effect::Observe { .. } => {
                 let observation = match self.order.step {
                     Step::Reroute | Step::Rejoin => Observation::Healthy { pod: self.slot.clone(), lasted: 0 },
                     Step::Restart | Step::Job | Step::Failover | Step::Page => {
                         (around.see)(&self.slot, &self.order.uid)
                     }
                 };
-                if !self.order.is_settled_by(&observation) && now < deadline {
-                    return None;
-                }
                 Event::Observed { observation, now }
             }
             Effect::Release { acted, exhausted } => {
@@ -184,28 +174,14 @@ impl Life {
     }
 
     fn seat<Act, See>(
+        &self,
         around: &mut Surroundings<'_, Act, See>,
         remediation: RemediationRef,
         claim: &Claim<'_>,
-        services: Vec<String>,
         simulated: bool,
     ) -> Event {
-        let target = around.snapshot.targets.iter().find(|target| target.facts.slot == claim.slot);
-        let ask = Ask {
-            installation: super::run::US,
-            policy: around.policy,
-            network_max: around.network.max_concurrent,
-            network_budget: &around.network.budget,
-            remediation,
-            slot: claim.slot,
-            attempt: claim.attempt,
-            step: claim.step,
-            services,
-            simulated,
-            long_health: target.and_then(|target| target.facts.long_health(around.policy, around.now)),
-            deadline: around.now.server.plus(3_600_000),
-            now: around.now.server,
-        };
+        let ask = around.snapshot.lock_request(super::run::US, remediation, claim, self.order.within, around.now);
+        let ask = Ask { services: self.services.clone(), simulated, ..ask };
         match ledger::take(around.ledger, &ask) {
             Ok(next) => {
                 *around.ledger = next;

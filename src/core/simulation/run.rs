@@ -51,7 +51,7 @@ pub fn run<S: Stage>(
         source: source(&policy),
         policy: Arc::new(policy),
         network: network.clone(),
-        world: Fleet::default(),
+        fleet: Fleet::default(),
         ledger: NetworkLedgerSpec { installation: US.into(), ..NetworkLedgerSpec::default() },
         lives: Vec::new(),
         attempts: BTreeMap::new(),
@@ -80,7 +80,7 @@ fn tick(policy: &Policy) -> u64 {
 
 /// The source that all simulated values are attributed to: the one that votes on the head, or else the first.
 fn source(policy: &Policy) -> String {
-    let votes = policy.sources.iter().find(|source| policy.votes_with(&source.name));
+    let votes = policy.sources.iter().find(|source| policy.rank(&source.name) == policy.voting_rank());
     votes.or(policy.sources.first()).map(|source| source.name.clone()).unwrap_or_default()
 }
 
@@ -89,7 +89,7 @@ struct Play {
     source: String,
     policy: Arc<Policy>,
     network: NetworkPlan,
-    world: Fleet,
+    fleet: Fleet,
     ledger: NetworkLedgerSpec,
     lives: Vec<Life>,
     attempts: BTreeMap<String, i32>,
@@ -116,21 +116,21 @@ impl Play {
         if *known != pods || self.at >= synced_at + POD_STALE_AFTER / 3 {
             let view = |pod: &Pod| pod.view(&self.key.namespace, &self.policy.id.uid);
             let views: Vec<Arc<PodView>> = pods.iter().map(view).collect();
-            self.world.sync(vec![self.network.clone()], vec![Policy::clone(&self.policy)], &views, mono, mono);
+            self.fleet.sync(vec![self.network.clone()], vec![Policy::clone(&self.policy)], &views, mono, mono);
             self.synced = (pods.clone(), self.at);
         }
         for (name, poll) in stage.references() {
-            self.world.file_reference(&self.network.name, &name, &poll, mono);
+            self.fleet.file_reference(&self.network.name, &name, &poll, mono);
         }
         for pod in &pods {
             if let Some(poll) = stage.poll(pod) {
                 let target = TargetKey { policy: self.key.clone(), uid: pod.uid() };
                 // Evaluated together below: one by one, the first pods would be compared with the others' former heads.
-                self.world.store(&target, &self.source, &poll, mono, &mut Touched::default());
+                self.fleet.store(&target, &self.source, &poll, mono, &mut Touched::default());
             }
         }
-        self.world.tick(mono);
-        let snapshot = self.world.snapshot(&self.key, mono, server)?;
+        self.fleet.tick(mono);
+        let snapshot = self.fleet.snapshot(&self.key, mono, server)?;
         for target in &snapshot.targets {
             let verdict = &target.facts.verdict;
             let before = self.story.tracks.get(&target.facts.slot).and_then(|track| track.verdicts.last());
@@ -159,10 +159,9 @@ impl Play {
                 continue;
             }
             let live = live(snapshot, &stage.pods(), &life.slot);
-            let (world, key) = (&self.world, &self.key);
+            let (fleet, key) = (&self.fleet, &self.key);
             let mut around = Surroundings {
                 policy: &self.policy,
-                network: &self.network,
                 ledger: &mut self.ledger,
                 snapshot,
                 live,
@@ -170,7 +169,7 @@ impl Play {
                 own: OWN,
                 now,
                 act: |pod: &str, step: Step| stage.act(pod, step),
-                see: |slot: &str, former: &str| world.observe(key, slot, former, false, now.mono),
+                see: |slot: &str, former: &str| fleet.observe(key, slot, former, false, now.mono),
             };
             let before = life.phase;
             life.go_on(&mut around);

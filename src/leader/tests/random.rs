@@ -69,10 +69,10 @@ impl Person {
         let skew = serial as u64 * 7_919_000;
         let candidate = Candidate::new(&name, Timing::default());
         let mut person = Self { candidate, name, skew, wants: Effect::Done, answer: None, woken_at: now };
-        person.tell(now, Input::Woke);
+        person.report(now, Input::Woke);
         person
     }
-    fn tell(&mut self, now: u64, input: Input) {
+    fn report(&mut self, now: u64, input: Input) {
         let event = Event { now: Mono(now + self.skew), dice: now, input };
         let (next, wants) = step(self.candidate.clone(), event);
         if let Effect::Wait(millis) = wants {
@@ -129,9 +129,9 @@ fn play(acts: &[Act], candidates: usize) -> Result<usize, TestCaseError> {
                 let person = &mut people[who % candidates];
                 if person.calls() {
                     let answer = person.answer.take().unwrap_or_else(|| server.carry(&person.name, &person.wants));
-                    person.tell(now, Input::Answered(answer));
+                    person.report(now, Input::Answered(answer));
                 } else if person.woken_at <= now && person.wants != Effect::Done {
-                    person.tell(now, Input::Woke);
+                    person.report(now, Input::Woke);
                 }
             }
             Act::Lose(who, arrives_later) => {
@@ -145,7 +145,7 @@ fn play(acts: &[Act], candidates: usize) -> Result<usize, TestCaseError> {
                     server.carry(&person.name, &person.wants);
                 }
                 now += 3_000;
-                person.tell(now, Input::Answered(Answer::Unknown));
+                person.report(now, Input::Answered(Answer::Unknown));
             }
             Act::Arrive(which) if !late.is_empty() => {
                 let (name, effect) = late.swap_remove(which % late.len());
@@ -153,7 +153,7 @@ fn play(acts: &[Act], candidates: usize) -> Result<usize, TestCaseError> {
             }
             Act::Delete => server.lease = None,
             Act::Leave(who) if matches!(people[who % candidates].wants, Effect::Wait(_)) => {
-                people[who % candidates].tell(now, Input::Leave);
+                people[who % candidates].report(now, Input::Leave);
             }
             Act::Arrive(_) | Act::Leave(_) => {}
             Act::Kill(who) => {

@@ -12,7 +12,7 @@ struct Person {
 fn person(name: &str) -> Person {
     let mut person =
         Person { candidate: Candidate::new(name, Timing::default()), now: 1_000_000, wants: Effect::Done };
-    person.tell(Input::Woke);
+    person.report(Input::Woke);
     person
 }
 
@@ -25,14 +25,14 @@ fn replace(version: u64, holder: Option<&str>) -> Effect {
 }
 
 impl Person {
-    fn tell(&mut self, input: Input) -> &mut Self {
+    fn report(&mut self, input: Input) -> &mut Self {
         let (next, wants) = step(self.candidate.clone(), Event { now: Mono(self.now), dice: 0, input });
         self.candidate = next;
         self.wants = wants;
         self
     }
     fn hears(&mut self, answer: Answer) -> &mut Self {
-        self.tell(Input::Answered(answer))
+        self.report(Input::Answered(answer))
     }
     fn sees(&mut self, version: u64, holder: Option<&str>) -> &mut Self {
         self.hears(Answer::Lease(lease(version, holder)))
@@ -42,7 +42,7 @@ impl Person {
         self
     }
     fn wakes(&mut self) -> &mut Self {
-        self.tell(Input::Woke)
+        self.report(Input::Woke)
     }
     fn leads(&self) -> bool {
         self.candidate.term().contains(Mono(self.now))
@@ -189,7 +189,7 @@ fn recreated_lease_starts_a_new_probation() {
 #[test]
 fn leaving_leader_releases_the_lease() {
     let mut a = person("a").leading();
-    a.tell(Input::Leave);
+    a.report(Input::Leave);
     assert!(!a.leads());
     assert_eq!(a.wants, replace(2, None));
     a.sees(3, None);
@@ -199,7 +199,7 @@ fn leaving_leader_releases_the_lease() {
 #[test]
 fn release_is_retried_a_limited_number_of_times() {
     let mut a = person("a").leading();
-    a.tell(Input::Leave).hears(Answer::Unknown);
+    a.report(Input::Leave).hears(Answer::Unknown);
     assert_eq!(a.wants, Effect::Read);
     a.sees(2, Some("a"));
     assert_eq!(a.wants, replace(2, None));
@@ -210,11 +210,11 @@ fn release_is_retried_a_limited_number_of_times() {
 #[test]
 fn leaving_candidate_does_not_release_other_leases() {
     let mut b = person("b");
-    b.sees(7, Some("a")).tell(Input::Leave);
+    b.sees(7, Some("a")).report(Input::Leave);
     assert_eq!(b.wants, Effect::Done);
 
     let mut on_probation = person("a");
-    on_probation.hears(Answer::Absent).sees(1, Some("a")).tell(Input::Leave);
+    on_probation.hears(Answer::Absent).sees(1, Some("a")).report(Input::Leave);
     assert_eq!(on_probation.wants, Effect::Done, "the next candidate would lead at once with a free lease");
 }
 

@@ -39,7 +39,7 @@ impl Supervisor<'_> {
     }
 
     fn store(&self, answer: Result<Deleted, ApiError>) -> Result<(), String> {
-        match answer.map_err(|trouble| trouble.to_string())? {
+        match answer.map_err(|error| error.to_string())? {
             Deleted::Known(history) => self
                 .exports
                 .keep(&history)
@@ -120,7 +120,7 @@ impl Supervisor<'_> {
                 leaving.without = None;
                 Ok(false)
             }
-            Err(trouble) => Err(trouble.to_string()),
+            Err(error) => Err(error.to_string()),
         }
     }
 }

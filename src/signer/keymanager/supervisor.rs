@@ -34,7 +34,7 @@ pub struct Supervisor<'a> {
 }
 
 impl SigningBackend for Supervisor<'_> {
-    const GIVER: &'static str = "a key manager";
+    const NAME: &'static str = "a key manager";
     const KEPT: LaunchedSigner = LaunchedSigner::Key;
     type Removal = Removal;
 
@@ -51,12 +51,7 @@ impl SigningBackend for Supervisor<'_> {
             format!("the key is not added to the client: failed to read the history on the state volume: {error}")
         })?;
         let key = keystore(self.options).map_err(|error| error.to_string())?;
-        match self
-            .manager
-            .import(&key, history.map(recent).as_deref())
-            .await
-            .map_err(|trouble| trouble.to_string())?
-        {
+        match self.manager.import(&key, history.map(recent).as_deref()).await.map_err(|error| error.to_string())? {
             Imported::Imported => info!("the key is in the client"),
             Imported::Duplicate => warn!("the client had the key before it was added"),
         }
@@ -64,7 +59,7 @@ impl SigningBackend for Supervisor<'_> {
     }
 
     async fn check(&mut self, now: u64) -> Result<(), String> {
-        if self.manager.lists(&self.key).await.map_err(|trouble| trouble.to_string())? {
+        if self.manager.lists(&self.key).await.map_err(|error| error.to_string())? {
             self.missing = None;
             return Ok(());
         }
@@ -85,7 +80,7 @@ impl SigningBackend for Supervisor<'_> {
                      it from the client's own folders, too: two clients with one key are slashed"
                     .into())
             }
-            Err(trouble) => Err(trouble.to_string()),
+            Err(error) => Err(error.to_string()),
         }
     }
 

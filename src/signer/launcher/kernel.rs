@@ -2,15 +2,6 @@
 
 use std::io;
 
-use rustix::time::ClockId;
-
-/// A monotonic clock that also runs while the machine is suspended.
-#[cfg(target_os = "linux")]
-pub const BOOT: ClockId = ClockId::Boottime;
-/// The same on macOS.
-#[cfg(not(target_os = "linux"))]
-pub const BOOT: ClockId = ClockId::Monotonic;
-
 /// Makes the kernel kill this process when its parent ends.
 #[cfg(target_os = "linux")]
 pub fn die_with_parent() -> io::Result<()> {

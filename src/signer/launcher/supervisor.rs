@@ -1,7 +1,7 @@
 //! The supervisor: reads the signing record for one command, tells the watchdog until when it may run, and seals the signing
 //! term when the command has ended.
 
-use std::{cell::RefCell, env, ffi::OsString, io, process::Stdio, time::Duration};
+use std::{env, ffi::OsString, io, process::Stdio, time::Duration};
 
 use rustix::process::Signal;
 use tokio::{
@@ -9,7 +9,7 @@ use tokio::{
     process::{Child, ChildStdin, Command},
     signal::unix::{SignalKind, signal},
     sync::mpsc,
-    time::{Instant, sleep, sleep_until, timeout},
+    time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -17,22 +17,20 @@ use tracing::{info, warn};
 use super::{
     boot_time, kernel,
     key_file::{PlaceError, Placement},
-    look, orphans,
+    orphans,
     watchdog::Word,
 };
 use crate::{
-    core::failover::{HandOver, LaunchedSigner, Record, signing::Launcher},
+    core::failover::{HandOver, LaunchedSigner, signing::Launcher},
     signer::{
         counts::Counts,
         member::{Member, Pages, StartError},
-        registry::{Registry, RegistryError},
+        supervise::{Supervised, TermState, supervise},
     },
 };
 
-/// The pause before the next read after a write.
-const SOON: Duration = Duration::from_millis(20);
 /// How long a process that shuts down tries to seal its signing term after its command has ended.
-const FAREWELL: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// A watchdog that ends its command later than this (milliseconds) is killed, and the command with it.
 const LATE: u64 = 1_000;
 /// Timeout of a message to the watchdog. One that hangs is killed after [`LATE`].
@@ -71,18 +69,20 @@ pub async fn run(options: Options) -> Result<u8, LaunchError> {
     kernel::adopt().map_err(LaunchError::Kernel)?;
     let me = options.member.drawn()?;
     let (registry, listener) = options.member.connect().await?;
+    let stop = CancellationToken::new();
     let signals = signals().map_err(LaunchError::Kernel)?;
     info!(identity = options.member.identity, boot = format!("{:032x}", me.boot.0), "the launcher is running");
 
     let (counts, over) = (Counts::default(), CancellationToken::new());
     let pages = Pages::serve(listener, &counts, &over);
-    let launcher = RefCell::new(Launcher::new(me, LaunchedSigner::Command));
-    let supervisor =
-        Supervisor { options: &options, registry: &registry, launcher, record: RefCell::default(), counts };
-    let code = supervisor.stand(signals).await;
+    let term = TermState { launcher: Launcher::new(me, LaunchedSigner::Command), record: None, counts };
+    let mut supervisor =
+        Supervisor { options: &options, signals, stop: &stop, watchdog: None, happened: None, code: 0 };
+    let ended = supervise(&registry, options.member.every, term, &mut supervisor, &stop).await;
     over.cancel();
     pages.ended().await;
-    Ok(code?)
+    ended?;
+    Ok(supervisor.code)
 }
 
 /// Receives the signals for the command: SIGTERM and SIGINT end it, others are forwarded.
@@ -103,118 +103,60 @@ fn signals() -> io::Result<mpsc::Receiver<Word>> {
     Ok(heard)
 }
 
-struct Supervisor<'a, R> {
+struct Supervisor<'a> {
     options: &'a Options,
-    registry: &'a R,
-    launcher: RefCell<Launcher>,
-    /// The signing record, as it was read last.
-    record: RefCell<Option<Record>>,
-    counts: Counts,
+    signals: mpsc::Receiver<Word>,
+    stop: &'a CancellationToken,
+    watchdog: Option<Watchdog>,
+    /// What interrupted the loop, until it is handled.
+    happened: Option<Happened>,
+    /// The exit code of the command.
+    code: u8,
 }
 
 enum Happened {
-    Asked(Word),
+    Signalled(Word),
     Ended(u8),
-    /// The record was read; the value is whether a change was written.
-    Looked(Result<bool, RegistryError>),
     /// The watchdog has not ended its command in time.
     Late,
-    /// The time for sealing during the shutdown is over.
-    Enough,
 }
 
-impl<R: Registry> Supervisor<'_, R> {
-    /// The main loop, until the command has ended and the signing term is sealed, or the shutdown times out. Returns the
-    /// exit code of the command.
-    async fn stand(&self, mut signals: mpsc::Receiver<Word>) -> Result<u8, StartError> {
-        let (mut watchdog, mut code, mut pause): (Option<Watchdog>, u8, _) = (None, 0, Duration::ZERO);
-        let (mut stopping, mut enough, mut said) = (false, None, String::new());
-        loop {
-            let look = async {
-                sleep(pause).await;
-                self.look().await
-            };
-            let late = watchdog.as_ref().map(|watchdog| watchdog.until.saturating_add(LATE));
-            let happened = tokio::select! {
-                biased;
-                Some(word) = signals.recv() => Happened::Asked(word),
-                code = ended(watchdog.as_mut()) => Happened::Ended(code),
-                () = reached(late) => Happened::Late,
-                () = until(enough) => Happened::Enough,
-                looked = look => Happened::Looked(looked),
-            };
-            pause = match happened {
-                Happened::Asked(word) => {
-                    if word == Word::End {
-                        info!("shutting down");
-                        stopping = true;
-                        self.retire();
-                    } else if let Some(watchdog) = watchdog.as_mut() {
-                        watchdog.say(word).await;
-                    }
-                    Duration::ZERO
-                }
-                Happened::Ended(with) => {
-                    watchdog = None;
-                    code = with;
-                    self.reaped(code);
-                    Duration::ZERO
-                }
-                Happened::Late => {
-                    warn!("the watchdog has not ended its command in time: killing both");
-                    if let Some(watchdog) = watchdog.as_mut() {
-                        let _ = watchdog.child.start_kill();
-                        watchdog.until = u64::MAX;
-                    }
-                    Duration::ZERO
-                }
-                Happened::Enough => {
-                    warn!("failed to seal in time: the next signing term needs proof that this pod has ended");
-                    return Ok(code);
-                }
-                Happened::Looked(looked) => {
-                    let wrote = self.tell(looked, &mut said);
-                    if wrote == Some(false) && watchdog.is_none() && self.launcher.borrow().over {
-                        return Ok(code);
-                    }
-                    if wrote == Some(false) && watchdog.is_none() && self.is_lost() {
-                        return Err(StartError::Lost);
-                    }
-                    if wrote == Some(true) { SOON } else { self.options.member.every }
-                }
-            };
-            if let Err(error) = self.act(&mut watchdog).await {
-                warn!(%error, "failed to start the command");
-                code = NO_COMMAND;
-                self.reaped(code);
+impl Supervised for Supervisor<'_> {
+    const NAME: &'static str = "a command";
+
+    async fn interrupted(&mut self) {
+        let late = self.watchdog.as_ref().map(|watchdog| watchdog.until.saturating_add(LATE));
+        self.happened = Some(tokio::select! {
+            biased;
+            Some(word) = self.signals.recv() => Happened::Signalled(word),
+            code = ended(self.watchdog.as_mut()) => Happened::Ended(code),
+            () = reached(late) => Happened::Late,
+        });
+    }
+
+    async fn act(&mut self, term: &mut TermState) -> Result<(), String> {
+        match (self.happened.take(), self.watchdog.as_mut()) {
+            (Some(Happened::Signalled(Word::End)), _) => self.stop.cancel(),
+            (Some(Happened::Signalled(word)), Some(watchdog)) => watchdog.say(word).await,
+            (Some(Happened::Ended(code)), _) => self.reaped(term, code),
+            (Some(Happened::Late), Some(watchdog)) => {
+                warn!("the watchdog has not ended its command in time: killing both");
+                let _ = watchdog.child.start_kill();
+                watchdog.until = u64::MAX;
             }
-            if stopping && watchdog.is_none() {
-                enough.get_or_insert_with(|| Instant::now() + FAREWELL);
-            }
+            (Some(_) | None, _) => {}
         }
-    }
-
-    /// Reads the record once, and writes the launcher's changes. Its decision takes effect before the write.
-    async fn look(&self) -> Result<bool, RegistryError> {
-        look(self.registry, |record, sent| {
-            let (next, wish) = self.launcher.borrow().seen(record, sent);
-            self.launcher.replace(next);
-            self.record.replace(Some(record.clone()));
-            wish
-        })
-        .await
-    }
-
-    /// Starts the command, extends its time or ends it, as the launcher has decided.
-    async fn act(&self, watchdog: &mut Option<Watchdog>) -> io::Result<()> {
-        let launcher = self.launcher.borrow().clone();
-        let until = launcher.until.filter(|_| launcher.may_run(boot_time()));
-        match (watchdog.as_mut(), until) {
+        let launcher = &term.launcher;
+        match (self.watchdog.as_mut(), launcher.until.filter(|_| launcher.may_run(boot_time()))) {
             (None, Some(until)) => {
-                self.launcher.borrow_mut().runs = true;
-                let mut started = self.start(until)?;
-                started.say(Word::Until(until)).await;
-                *watchdog = Some(started);
+                term.launcher.runs = true;
+                match self.start(term, until) {
+                    Ok(started) => self.watchdog.insert(started).say(Word::Until(until)).await,
+                    Err(error) => {
+                        warn!(%error, "failed to start the command");
+                        self.reaped(term, NO_COMMAND);
+                    }
+                }
             }
             (Some(watchdog), Some(until)) if until > watchdog.until => {
                 watchdog.until = until;
@@ -224,14 +166,23 @@ impl<R: Registry> Supervisor<'_, R> {
             (Some(watchdog), None) if launcher.over || launcher.until.is_none() => watchdog.say(Word::End).await,
             (Some(_) | None, _) => {}
         }
-        let epoch = self.record.borrow().as_ref().map_or(0, |record| record.term.epoch.0);
-        self.counts.stand(self.launcher.borrow().runs, epoch, 0, false);
+        term.show(term.launcher.runs, false);
         Ok(())
     }
 
-    fn start(&self, until: u64) -> io::Result<Watchdog> {
-        let record = self.record.borrow();
-        let record = record.as_ref().ok_or_else(|| io::Error::other("the signing record was not read yet"))?;
+    fn is_idle(&self) -> bool {
+        self.watchdog.is_none()
+    }
+
+    fn shutdown_timeout(&self) -> Option<Duration> {
+        self.is_idle().then_some(SHUTDOWN_TIMEOUT)
+    }
+}
+
+impl Supervisor<'_> {
+    fn start(&self, term: &TermState, until: u64) -> io::Result<Watchdog> {
+        let record =
+            term.record.as_ref().ok_or_else(|| io::Error::other("the signing record was not read yet"))?;
         let HandOver::Launcher(LaunchedSigner::Command, timing) = record.hand_over else {
             return Err(io::Error::other("the signing record has another handover"));
         };
@@ -246,70 +197,28 @@ impl<R: Registry> Supervisor<'_, R> {
         // In its own process group: signals of a terminal to this group are forwarded once, by the supervisor.
         let mut child = command.stdin(Stdio::piped()).process_group(0).spawn()?;
         info!(epoch = record.term.epoch.0, floor = record.floor.0, "the command is started");
-        let ears = child.stdin.take().ok_or_else(|| io::Error::other("the watchdog has no standard input"))?;
-        Ok(Watchdog { child, ears, until })
+        let stdin = child.stdin.take().ok_or_else(|| io::Error::other("the watchdog has no standard input"))?;
+        Ok(Watchdog { child, stdin, until })
     }
 
     /// Cleans up after the command. It is started only once in a process: another start needs a new process and signing
     /// term.
-    fn reaped(&self, code: u8) {
+    fn reaped(&mut self, term: &mut TermState, code: u8) {
         // If the watchdog was killed, descendants of the command may still run.
         orphans::end_all();
         if let Some(Err(error)) = self.options.key.as_ref().map(Placement::wipe) {
             warn!("{error}");
         }
-        self.launcher.borrow_mut().runs = false;
-        self.retire();
+        (self.watchdog, self.code) = (None, code);
+        term.launcher = Launcher { runs: false, ..term.launcher.retired() };
         info!(code, "the command has ended");
-    }
-
-    fn retire(&self) {
-        let retired = self.launcher.borrow().retired();
-        self.launcher.replace(retired);
-    }
-
-    /// Logs problems of the record when they change. Returns whether a change was written; `None` if the record could not be
-    /// read.
-    fn tell(&self, looked: Result<bool, RegistryError>, said: &mut String) -> Option<bool> {
-        let (words, wrote) = match looked {
-            Ok(wrote) => (self.odd().to_owned(), Some(wrote)),
-            Err(trouble) => {
-                self.counts.api_errors.inc();
-                (trouble.to_string(), None)
-            }
-        };
-        if words != *said && !words.is_empty() {
-            warn!("{words}");
-        } else if words != *said {
-            info!("resolved: {said}");
-        }
-        *said = words;
-        wrote
-    }
-
-    /// A problem of the record for the log; empty if there is none.
-    fn odd(&self) -> &'static str {
-        let (record, launcher) = (self.record.borrow(), self.launcher.borrow());
-        let Some(record) = record.as_ref() else {
-            return "this identity has no signing record: run `mainstay init` or `mainstay adopt`";
-        };
-        let holder = record.holder().filter(|holder| holder.pod.uid == launcher.me.pod.uid);
-        if holder.is_some() && !matches!(record.hand_over, HandOver::Launcher(LaunchedSigner::Command, _)) {
-            "the handover of this FailoverGroup needs another signer than `mainstay signer -- COMMAND`"
-        } else {
-            ""
-        }
-    }
-
-    fn is_lost(&self) -> bool {
-        self.record.borrow().as_ref().is_some_and(|record| self.launcher.borrow().is_lost(record))
     }
 }
 
 /// The process of the watchdog.
 struct Watchdog {
     child: Child,
-    ears: ChildStdin,
+    stdin: ChildStdin,
     /// Until when the command may run, as it was sent last.
     until: u64,
 }
@@ -317,7 +226,7 @@ struct Watchdog {
 impl Watchdog {
     async fn say(&mut self, word: Word) {
         // A failure needs no handling: the end of the watchdog is noticed, and one that hangs is killed.
-        let _ = timeout(WORD, self.ears.write_all(word.line().as_bytes())).await;
+        let _ = timeout(WORD, self.stdin.write_all(word.line().as_bytes())).await;
     }
 }
 
@@ -332,13 +241,6 @@ async fn ended(watchdog: Option<&mut Watchdog>) -> u8 {
 async fn reached(instant: Option<u64>) {
     match instant {
         Some(instant) => sleep(Duration::from_millis(instant.saturating_sub(boot_time()))).await,
-        None => std::future::pending().await,
-    }
-}
-
-async fn until(instant: Option<Instant>) {
-    match instant {
-        Some(instant) => sleep_until(instant).await,
         None => std::future::pending().await,
     }
 }

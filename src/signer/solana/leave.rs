@@ -17,10 +17,10 @@ impl Supervisor<'_> {
         };
         let seen = match seen {
             Ok(seen) => seen,
-            Err(trouble) => {
+            Err(error) => {
                 *quiet = None;
                 // The next process of the validator starts without the identity.
-                return Err(if late { self.end(&trouble.to_string()) } else { trouble.to_string() });
+                return Err(if late { self.end(&error.to_string()) } else { error.to_string() });
             }
         };
         if self.has_it(&seen) {

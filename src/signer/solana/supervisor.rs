@@ -48,7 +48,7 @@ pub struct Supervisor<'a> {
 }
 
 impl SigningBackend for Supervisor<'_> {
-    const GIVER: &'static str = "a Solana validator";
+    const NAME: &'static str = "a Solana validator";
     const KEPT: LaunchedSigner = LaunchedSigner::Identity;
 
     /// The vote state, and since when it is unchanged (milliseconds).
@@ -60,7 +60,7 @@ impl SigningBackend for Supervisor<'_> {
 
     /// Puts the newest vote state into the ledger.
     async fn prepare(&mut self, term: &mut TermState, _now: u64) -> Result<bool, String> {
-        let seen = self.admin.look().await.map_err(|trouble| trouble.to_string())?;
+        let seen = self.admin.look().await.map_err(|error| error.to_string())?;
         let has_it = self.has_it(&seen);
         if self.unexpected_identity {
             // Its votes are unknown.
@@ -89,7 +89,7 @@ impl SigningBackend for Supervisor<'_> {
             Ok(seen) if self.has_it(&seen) => self.put_out().await,
             // The validator does not run, or is still starting.
             Ok(_) | Err(AdminError::Silent(_) | AdminError::Refused { .. }) => Ok(()),
-            Err(trouble) => Err(trouble.to_string()),
+            Err(error) => Err(error.to_string()),
         }
     }
 
@@ -204,7 +204,7 @@ impl<'a> Supervisor<'a> {
         (self.asked, self.unanswered) = (Some(seen.born.clone()), true);
         let set = self.admin.set_identity(&self.options.keypair, needs_tower).await;
         self.unanswered = !matches!(set, Ok(_) | Err(AdminError::Refused { .. }));
-        let now = set.map_err(|trouble| trouble.to_string())?;
+        let now = set.map_err(|error| error.to_string())?;
         if now.identity != self.key {
             return Err(format!("the validator accepted the staked identity, but reports {}", now.identity));
         }
@@ -214,7 +214,7 @@ impl<'a> Supervisor<'a> {
 
     /// Checks that the validator still has the identity. After a restart it is set again, with the tower of its own ledger.
     async fn stay(&mut self) -> Result<(), String> {
-        let seen = self.admin.look().await.map_err(|trouble| trouble.to_string())?;
+        let seen = self.admin.look().await.map_err(|error| error.to_string())?;
         let has_it = self.has_it(&seen);
         if self.unexpected_identity {
             return if has_it { self.put_out().await } else { Err(Self::UNEXPECTED_IDENTITY.into()) };
@@ -234,7 +234,7 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn put_out<T>(&self) -> Result<T, String> {
-        self.admin.set_identity(&self.options.unstaked, false).await.map_err(|trouble| trouble.to_string())?;
+        self.admin.set_identity(&self.options.unstaked, false).await.map_err(|error| error.to_string())?;
         Err(Self::UNEXPECTED_IDENTITY.into())
     }
 }

@@ -130,9 +130,9 @@ impl Rest {
                 break;
             }
         }
-        if let Err(trouble) = asked {
+        if let Err(error) = asked {
             for signal in [Signal::MissedBlocks, Signal::MissedRatio, Signal::Jailed, Signal::Tombstoned] {
-                report.put(signal, Err(trouble.unknown()));
+                report.put(signal, Err(error.unknown()));
             }
         }
         report.reported.upgrade = self.plan.as_ref().map(|(plan, _)| plan.clone());
@@ -151,10 +151,10 @@ impl Rest {
             self.verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
-        if let Err(trouble) = self.upgrade(session, now).await
-            && trouble.is_silence()
+        if let Err(error) = self.upgrade(session, now).await
+            && error.is_silence()
         {
-            return Err(trouble);
+            return Err(error);
         }
         let params = self.params(session, now).await?;
         let signs = key.signs == Some(true);
@@ -189,7 +189,7 @@ impl Rest {
         } else {
             self.staking.jailed(session, &key.public, now).await
         };
-        report.tell(Signal::Jailed, jailed, flag);
+        report.report(Signal::Jailed, jailed, flag);
         Ok(())
     }
 

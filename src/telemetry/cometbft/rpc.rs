@@ -106,9 +106,9 @@ impl CometBft {
                     self.pace = Some((head, interval, throughput));
                 }
                 Ok(_) => {}
-                Err(trouble) => {
-                    report.put(Signal::BlockInterval, Err(trouble.unknown()));
-                    report.put(Signal::TxThroughput, Err(trouble.unknown()));
+                Err(error) => {
+                    report.put(Signal::BlockInterval, Err(error.unknown()));
+                    report.put(Signal::TxThroughput, Err(error.unknown()));
                 }
             }
         }
@@ -129,12 +129,12 @@ impl CometBft {
                     self.busy_polls = BUSY_POLLS;
                     Ok(flag(true))
                 }
-                Err(trouble) if self.busy_polls > 0 => {
+                Err(error) if self.busy_polls > 0 => {
                     self.busy_polls -= 1;
-                    Err(trouble.unknown())
+                    Err(error.unknown())
                 }
-                Err(trouble) if trouble.is_silence() && in_time => Ok(flag(false)),
-                Err(trouble) => Err(trouble.unknown()),
+                Err(error) if error.is_silence() && in_time => Ok(flag(false)),
+                Err(error) => Err(error.unknown()),
             };
             report.put(Signal::SignerAnswers, answers);
         }
@@ -149,9 +149,9 @@ impl CometBft {
                 report.set(Signal::Round, Value::Whole(round));
                 report.set(Signal::RoundAge, Value::of_millis(now.since(since)));
             }
-            Err(trouble) => {
-                report.put(Signal::Round, Err(trouble.unknown()));
-                report.put(Signal::RoundAge, Err(trouble.unknown()));
+            Err(error) => {
+                report.put(Signal::Round, Err(error.unknown()));
+                report.put(Signal::RoundAge, Err(error.unknown()));
             }
         }
     }
@@ -170,11 +170,11 @@ impl Node for CometBft {
         let clock = report.clock;
         let (status, latency) = match status(session, &self.chain, clock).await {
             Ok(reported) => reported,
-            Err(trouble) => {
+            Err(error) => {
                 if let (Some(rest), Some(key)) = (&mut self.rest, &self.key) {
                     rest.poll(key, clock.mono(), clock.wall().0, report).await;
                 }
-                return Err(trouble);
+                return Err(error);
             }
         };
         report.answered(latency);
@@ -189,15 +189,15 @@ impl Node for CometBft {
         let signs = (signing || !syncing).then_some(signing);
         report.put(Signal::Signing, signs.map(flag).ok_or(Unknown::NotYet));
         let peers = self.reported(session, "/net_info", decode::peers).await;
-        report.tell(Signal::Peers, peers, Value::Whole);
+        report.report(Signal::Peers, peers, Value::Whole);
         let pool = self.reported(session, "/num_unconfirmed_txs", decode::mempool).await;
-        report.tell(Signal::Mempool, pool, Value::Whole);
+        report.report(Signal::Mempool, pool, Value::Whole);
         let state = self.reported(session, "/abci_info", decode::state).await;
         report.reported.state = state.as_ref().ok().copied().flatten();
         match state {
             Ok(Some(state)) => report.set(Signal::AppHash, Value::Text(state.hash.to_string())),
             Ok(None) => report.put(Signal::AppHash, Err(Unknown::Unsupported)),
-            Err(trouble) => report.put(Signal::AppHash, Err(trouble.unknown())),
+            Err(error) => report.put(Signal::AppHash, Err(error.unknown())),
         }
         self.pace(session, head, report).await;
         self.blocks(session, asks, head, report).await;

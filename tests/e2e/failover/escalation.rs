@@ -19,7 +19,7 @@ fn decisions(stage: &Stage) -> String {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_holder_that_hangs_is_followed_by_its_standby_and_nobody_is_restarted() {
+fn hung_signer_fails_over_without_a_restart() {
     let sink = Sink::listen();
     let members = Members::with("ladder", &["--set-json", &sink.values()]);
     let stage = &members.stage;

@@ -42,7 +42,7 @@ fn a_gate_that_is_killed_comes_back_and_waits_for_its_own_window() {
 // W04.
 #[test]
 #[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn a_frozen_machine_is_waited_out_and_comes_back_as_nobody() {
+fn frozen_machine_cannot_sign_after_it_resumes() {
     let group = Group::new("frozen", "node frozen");
     group.blocks(4);
     let machine = Frozen::machine(&group, "a", 1);

@@ -134,7 +134,7 @@ async fn two_operators_that_die_with_any_write_change_nothing() {
 // W09.
 #[test]
 #[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_standby_that_is_behind_is_refused_and_if_nobody_knows_replays_without_signing() {
+fn lagging_standby_is_refused_or_replays_without_signing() {
     let group = Group::new("behind", "standby behind");
     group.stage.policy("members", "Validator", "gated", "Observe", "{}");
     group.stage.healthy("members", 2);

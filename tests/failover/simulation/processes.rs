@@ -18,7 +18,7 @@ const WRITES: u8 = 4;
 /// How soon a signer reads the record after a request that it refused (milliseconds).
 const HURRY: u64 = 50;
 /// How long a process that is shutting down tries to release what it owns (milliseconds).
-const FAREWELL: u64 = 5_000;
+const SHUTDOWN_TIMEOUT: u64 = 5_000;
 
 impl Cluster {
     fn gate(&mut self, which: usize) -> &mut signing::Gate {
@@ -131,7 +131,7 @@ impl Cluster {
             let turn = process.client.turn;
             self.push(HURRY, Event::Looks(Who::Process(which), turn));
         }
-        self.push(FAREWELL, Event::Ends(which));
+        self.push(SHUTDOWN_TIMEOUT, Event::Ends(which));
     }
 
     /// Shows it a foreign signature that does not exist.

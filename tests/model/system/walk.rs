@@ -4,7 +4,7 @@ use std::hash::{Hash, Hasher};
 
 use mainstay::{
     api::{NetworkLedgerSpec, Phase},
-    core::remediation::{self, Effect, End, Event, Observation},
+    core::remediation::{Effect, End, Event, Executor, Observation},
 };
 use stateright::{Model, Property};
 
@@ -64,7 +64,7 @@ impl Model for System {
                 continue;
             };
             actions.push(Happening::Dies(process));
-            match &of.effect {
+            match of.executor.effect() {
                 Effect::Observe { .. } => {
                     actions.extend([Happening::Seen(process, true), Happening::Seen(process, false)]);
                     continue;
@@ -99,8 +99,8 @@ impl Model for System {
             Happening::Up(process) => {
                 let journal = &world.journals[self.processes[process]];
                 let end = End::of(journal.phase, &journal.reason, journal.acted_at);
-                let (at, effect) = remediation::resume(journal.phase, journal.deadline, &end);
-                world.processes[process] = Some(Process { at, effect, journal_fresh: true, put: None });
+                let executor = Executor::resume(journal.phase, journal.deadline, &end);
+                world.processes[process] = Some(Process { executor, journal_fresh: true, put: None });
             }
             Happening::Dies(process) => world.processes[process] = None,
             Happening::Step(process) => self.perform(&mut world, process, false, true),
@@ -108,7 +108,7 @@ impl Model for System {
             Happening::Lost(process) => self.perform(&mut world, process, false, false),
             Happening::Late(process) => {
                 let of = world.processes[process].clone()?;
-                let (late, event) = match (&of.effect, of.put) {
+                let (late, event) = match (of.executor.effect(), of.put) {
                     (Effect::Act { .. }, _) => (Late::Eviction(self.processes[process]), self.unknown()),
                     (_, Some((next, fresh))) => (Late::Ledger(next, fresh), Event::Failed("no answer".into())),
                     _ => return None,

@@ -12,7 +12,7 @@ use mainstay::{
     },
 };
 
-use super::{LOOK_MAX_AGE, Process, Run, US, WITHIN, forget, key, order};
+use super::{Run, US, WITHIN, forget, key};
 use crate::toy::Journal;
 
 impl Run {
@@ -20,7 +20,7 @@ impl Run {
         &mut self,
         name: &str,
         journal: &Journal,
-        process: &Process,
+        effect: &Effect,
         read: &mut u64,
     ) -> Option<Event> {
         let server = self.toy.clocks().server;
@@ -32,34 +32,17 @@ impl Run {
             step: if journal.page { Step::Page } else { Step::Restart },
             acted_at: journal.acted_at.map(Server),
         };
-        Some(match &process.effect {
+        Some(match effect {
             Effect::Look => self.look(journal, &claim),
             Effect::TakeSeat { simulated } => {
                 let mut policy = self.policy_now();
                 let mut network_max = self.network.max_concurrent;
                 forget(&mut policy, &mut network_max, self.without);
-                let snapshot = self.snapshot();
-                let target =
-                    snapshot.as_ref().and_then(|of| of.targets.iter().find(|of| of.facts.slot == journal.slot));
-                let ask = Ask {
-                    installation: US,
-                    policy: &policy,
-                    network_max,
-                    network_budget: &[],
-                    remediation: RemediationRef {
-                        namespace: "cosmos".into(),
-                        name: name.into(),
-                        uid: name.into(),
-                    },
-                    slot: &journal.slot,
-                    attempt: journal.attempt,
-                    step: claim.step,
-                    services: Vec::new(),
-                    simulated: *simulated,
-                    long_health: target.and_then(|of| of.facts.long_health(&policy, self.toy.clocks())),
-                    deadline: server.plus(2 * WITHIN),
-                    now: server,
-                };
+                let snapshot = self.snapshot()?;
+                let remediation =
+                    RemediationRef { namespace: "cosmos".into(), name: name.into(), uid: name.into() };
+                let ask = snapshot.lock_request(US, remediation, &claim, WITHIN, self.toy.clocks());
+                let ask = Ask { policy: &policy, network_max, simulated: *simulated, ..ask };
                 match ledger::take(&self.toy.ledger, &ask) {
                     Ok(next) => {
                         self.toy.ledger = next;
@@ -91,9 +74,6 @@ impl Run {
                 self.say(format!("{}: an alert is sent", journal.slot));
                 Event::Acted { outcome: Outcome::Done, now: server.0 }
             }
-            Effect::Act { .. } if self.toy.now - process.looked_at.min(process.announced_at) > LOOK_MAX_AGE => {
-                Event::Failed("too old".into())
-            }
             Effect::Act { .. } => {
                 let accepted = self.toy.evict(&journal.slot, &journal.uid);
                 if accepted {
@@ -102,11 +82,8 @@ impl Run {
                 let outcome = if accepted { Outcome::Done } else { Outcome::Moved("x".into()) };
                 Event::Acted { outcome, now: server.0 }
             }
-            Effect::Observe { deadline } => {
+            Effect::Observe { .. } => {
                 let observation = self.world.observe(&key(), &journal.slot, &journal.uid, false, self.toy.mono());
-                if !order(journal).is_settled_by(&observation) && server < Server(*deadline) {
-                    return None;
-                }
                 Event::Observed { observation, now: server.0 }
             }
             Effect::Release { acted, exhausted } => {

@@ -7,7 +7,7 @@ use crate::{
     cluster::{
         self, Failed, JobOrder, JobState, Purpose,
         namespace::is_leaving,
-        signing_label::{labelled_pods, service_trouble},
+        signing_label::{labelled_pods, service_error},
     },
     core::{
         encoding::to_hex,
@@ -38,7 +38,7 @@ pub async fn activate(at: Current<'_>, seen: &mut Observation) -> Result<(), Fai
         (HandOver::Label, _) => {
             let (actuator, namespace) = (&of.ctx.clients.actuator, &seen.facts.namespace);
             let problem = match &group.spec.handover.label {
-                Some(label) => service_trouble(actuator, namespace, &label.service).await?,
+                Some(label) => service_error(actuator, namespace, &label.service).await?,
                 None => None,
             };
             endpoint(at, problem, seen).await
@@ -110,7 +110,7 @@ async fn run(
     let found = cluster::read_cron_job(actuator, &namespace, &job.cron_job, &mark).await?;
     let CronJobFacts::Ready(revision) = found else {
         // It may still be corrected; otherwise the run is late in the end.
-        return Ok(Run::Lasts(found.trouble(&job.cron_job).unwrap_or_default()));
+        return Ok(Run::Lasts(found.error(&job.cron_job).unwrap_or_default()));
     };
     let (from, to) = match part {
         Part::Revoke => {

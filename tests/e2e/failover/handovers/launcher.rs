@@ -155,7 +155,7 @@ fn a_pod_that_is_deleted_by_force_is_kept_until_its_end_is_proven() {
 /// pod reports that, and exits.
 #[test]
 #[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_launcher_that_is_killed_is_told_and_followed_once_its_pod_has_ended() {
+fn killed_launcher_is_reported_and_replaced_after_its_pod_ends() {
     let sink = Sink::listen();
     let (group, watch) = launched("lost", "launcher killed", &["--set-json", &sink.values()]);
     group.blocks(4);

@@ -1,0 +1,45 @@
+//! The check between the announcement of an action and the action.
+
+use mainstay::{
+    api::Phase,
+    core::{
+        plan::Approval,
+        remediation::{Doubt, End, Event, Executor, LOOK_MAX_AGE, State},
+        signal::Mono,
+    },
+};
+
+use super::{
+    story::{PLAIN, Story, What},
+    world::World,
+};
+
+fn checked(world: &World) -> Executor {
+    let (pod, _, simulated) = world.look();
+    let looked = Event::Looked { pod, refused: None, simulated, approval: Approval::NotNeeded, now: world.now };
+    let mut executor = Executor::resume(Phase::Acting, None, &End::of(Phase::Acting, "", None));
+    executor.state = State::Checking { moved: 0, doubt: Doubt::None };
+    executor.finish(&world.order(), looked, Mono(0));
+    executor
+}
+
+#[test]
+fn old_check_allows_no_action() {
+    let world = World::new(PLAIN);
+    let acts = |at| checked(&world).begin(&world.order(), Mono(at)).is_ok();
+    assert_eq!((acts(LOOK_MAX_AGE), acts(LOOK_MAX_AGE + 1)), (true, false));
+}
+
+/// On a lost Kubernetes node, the pod of a `StatefulSet` terminates forever. A failover touches no pod.
+#[test]
+fn a_terminating_pod_does_not_block_a_failover() {
+    let next = |what| {
+        let mut world = World::new(Story { what, ..PLAIN });
+        world.pod.going_since = Some(world.now);
+        checked(&world).state
+    };
+    assert!(matches!(next(What::Failover), State::Acting { .. }));
+    for what in [What::Restart, What::Job] {
+        assert!(matches!(next(what), State::Ending(End { phase: Phase::Superseded, .. })), "{what:?}");
+    }
+}
