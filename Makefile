@@ -56,7 +56,7 @@ NODE_PARTS := $(wildcard $(addprefix /usr/share/nodejs/,acorn acorn-walk cjs-mod
 
 .PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs test-simulated release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
   bench ready ready-two crds image launcher fmt \
-  parity chains chains-full chains-lodestar programs ethereumjs bench-signals bench-planning bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
+  parity chains chains-full chains-lodestar programs ethereumjs bench-signals bench-planning bench-foresight bench-scale soak bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
   simulate simulate-one simulate-failover
 
 help: ## Lists all tasks.
@@ -234,6 +234,12 @@ bench-signals: launcher ## Measures the speed of the parser and the cost of tele
 
 bench-planning: ## Measures the time to decide after a breach of 500 among 10,000 targets.
 	$(CARGO) run --quiet --release --example planning
+
+bench-foresight: ## Measures anomaly detection and forecasts beside rivals; SERIES=folder of recordings for the accuracy.
+	$(CARGO) build --quiet --release --bin mainstay --example foresight
+	$(TARGET)/release/examples/foresight $(if $(SERIES),$$(find $(SERIES) -name '*.csv'))
+	$(TARGET)/release/mainstay demo --scenario disk --runs 1000
+	$(TARGET)/release/mainstay demo --scenario jail --runs 1000
 
 bench-dashboard: ## Measures the dashboard and the metrics with 10,000 targets.
 	$(CARGO) build --release --bin mainstay

@@ -684,7 +684,7 @@ spec:
                     rule: '!(has(self.disabled) && self.disabled) || (self.name.startsWith(''preset/'') && ![has(self.signal), has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent), has(self.__for__), has(self.breaching), has(self.clear)].exists(x, x))'
                   - message: 'name the signal to evaluate, such as signal: head_lag'
                     rule: (has(self.disabled) && self.disabled) || has(self.signal)
-                  - message: exactly one of above, below, stalled, diverged and absent
+                  - message: exactly one of above, below, stalled, diverged, absent and forecast
                     rule: (has(self.disabled) && self.disabled) || [has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent)].filter(x, x).size() == 1
                   - message: 'for or breaching, not both: for is an uninterrupted time, breaching counts samples'
                     rule: '!(has(self.__for__) && has(self.breaching))'

@@ -28,6 +28,9 @@ pub mod core;
 pub mod dashboard;
 #[doc(hidden)]
 pub mod demo;
+#[deny(clippy::disallowed_methods)]
+#[doc(hidden)]
+pub mod foresight;
 #[doc(hidden)]
 pub mod leader;
 #[doc(hidden)]

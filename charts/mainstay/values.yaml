@@ -11,6 +11,10 @@ namespaces: []
 # node that does not respond, it asks the other replicas whether they can reach it. 0: Mainstay does not run.
 replicas: 2
 
+# ConfigMaps that keep what forecasts and anomaly detection have learned across restarts: one for each 200 pods is enough.
+# 0: it is kept in memory only.
+learnedConfigMaps: 1
+
 image:
   # Required: the image that you built from the Dockerfile, in a registry that the cluster can pull from, such as
   # registry.example.org/mainstay. It may be empty only with pullPolicy Never, for the image `mainstay` on the nodes.

@@ -1,12 +1,12 @@
 //! `mainstay demo`: shows Mainstay at work without a cluster.
 
-use std::process::ExitCode;
+use std::{io::IsTerminal, process::ExitCode};
 
 use clap::builder::PossibleValuesParser;
 
 use super::{
     crds,
-    terminal::{CliError, block_on},
+    terminal::{CliError, block_on, print},
 };
 use crate::demo;
 
@@ -22,10 +22,16 @@ pub struct Args {
     /// Let the full nodes be of the chain that the policy and the Network in this file describe
     #[arg(long, value_name = "FILE")]
     node: Option<String>,
+    /// Run the scenario `disk` or `jail` so many times in simulated time, and count timely and false alerts
+    #[arg(long, conflicts_with = "node", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    runs: Option<u32>,
 }
 
 /// Runs until the scenario or the user ends it.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if let Some(runs) = args.runs {
+        return trials(&args.scenario, runs);
+    }
     let spec = args.node.as_deref().map(super::spec::read).transpose()?;
     let described = spec.map(|(policy, network)| {
         let telemetry = policy.sources.iter().map(super::explain::filled::source).collect();
@@ -33,4 +39,19 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     });
     block_on(demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;
     Ok(ExitCode::SUCCESS)
+}
+
+fn trials(scenario: &str, runs: u32) -> Result<ExitCode, CliError> {
+    let shortage = match scenario {
+        "disk" => demo::Shortage::Disk,
+        "jail" => demo::Shortage::Jail,
+        _ => return Err("--runs needs --scenario disk or --scenario jail".into()),
+    };
+    let tally = shortage.trials(runs, |run| {
+        if std::io::stderr().is_terminal() {
+            eprint!("run {run} of {runs}\r");
+        }
+    });
+    print(&tally.to_string())?;
+    if tally.passes() { Ok(ExitCode::SUCCESS) } else { Err("expected 70 % in time, and no false alert".into()) }
 }

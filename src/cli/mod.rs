@@ -1,5 +1,6 @@
 //! The command line: one file per command. Exit code 0: success; 1: findings; 2: wrong usage or unreadable input.
 
+mod anomalies;
 mod api_server;
 mod approve;
 pub mod check;
@@ -12,9 +13,11 @@ mod family;
 mod identity;
 mod keep;
 mod keymanager;
+mod learn;
 mod notify;
 mod order;
 mod probe;
+mod recording;
 mod replay;
 mod request;
 pub mod retire;
@@ -66,6 +69,10 @@ enum Command {
     Replay(replay::Args),
     /// Show what a policy would do with recorded or synthetic telemetry
     Simulate(simulate::Args),
+    /// Propose thresholds from the history of your nodes, and write them into a policy
+    Learn(learn::Args),
+    /// List the anomalies that the operator would have reported in recordings
+    Anomalies(anomalies::Args),
     /// Test where alerts and messages go
     Notify(notify::Args),
     /// Run the operator
@@ -117,6 +124,8 @@ pub fn main() -> ExitCode {
         Command::Approve(args) => approve::run(&args),
         Command::Replay(args) => replay::run(&args),
         Command::Simulate(args) => simulate::run(&args),
+        Command::Learn(args) => learn::run(&args),
+        Command::Anomalies(args) => anomalies::run(&args),
         Command::Notify(args) => notify::run(&args),
         Command::Run(args) => run::run(args),
         Command::Init(args) => order::init(&args),

@@ -35,6 +35,9 @@ pub struct Args {
     /// namespaces: one that needs more than its share does not end the monitoring of the others
     #[arg(long, value_name = "BYTES", env = "MAINSTAY_MEMORY_LIMIT")]
     memory_limit: Option<u64>,
+    /// Keep what forecasts and anomaly detection have learned in so many `ConfigMap`s, `NAME-learned-0` and following
+    #[arg(long, value_name = "COUNT", default_value_t = 0, env = "MAINSTAY_LEARNED_CONFIG_MAPS")]
+    learned_config_maps: u8,
     /// Serve the dashboard at this address, such as :8081. It has no login: put one in front of it
     #[arg(long, value_name = "ADDRESS", env = "MAINSTAY_DASHBOARD")]
     dashboard: Option<String>,
@@ -60,6 +63,7 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
         pod: args.identity,
         failover: args.failover,
         node_off: args.node_off,
+        learned_config_maps: args.learned_config_maps,
         memory: args.memory_limit,
         dashboard: args.dashboard.filter(|address| !address.is_empty()),
         probe_loopback: args.probe_loopback,

@@ -1,15 +1,11 @@
 //! `mainstay simulate`: shows what a policy would do with recorded or synthetic telemetry.
 
-mod csv_file;
-mod picture;
-mod read;
-mod spelling;
+pub mod picture;
 mod table;
 #[cfg(test)]
 mod tests;
 
 use std::{
-    fs,
     io::{self, IsTerminal},
     process::ExitCode,
     time::Instant,
@@ -17,12 +13,11 @@ use std::{
 
 use clap::{ValueEnum, builder::PossibleValuesParser};
 
-pub use read::RecordingError;
-
 use super::{
     check::{self, Weight},
     explain,
-    terminal::{CliError, FileError, print, warn},
+    recording::{self, RecordingError, Repeats},
+    terminal::{CliError, print, warn},
 };
 use crate::{
     api::{
@@ -30,10 +25,12 @@ use crate::{
         policy::{Mode, Role},
     },
     core::{
+        fleet::Fleet,
         policy::{self, NetworkPlan, Policy, Reference},
-        signal::text::line,
+        signal::{Now, text::line},
         simulation::{self, Fault, Recording, Scenario, Story},
     },
+    foresight::Foresight,
 };
 
 /// Arguments of `mainstay simulate`.
@@ -119,7 +116,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let story = if let Some(scenario) = &args.scenario {
         made_up(args, scenario, policy.clone(), &mut network)?
     } else {
-        let recording = read::recording(&args.recordings, args.label.as_deref()).map_err(SimulateError::from)?;
+        let recording = recording::recording(&args.recordings, args.label.as_deref(), Repeats::Refuse)
+            .map_err(SimulateError::from)?;
         policy.mode = Mode::DryRun;
         recorded(recording, &policy, &mut network)?
     };
@@ -129,7 +127,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     if let Some(file) = &args.svg {
         let drawn = picture::draw(&policy.id.name, &story);
-        fs::write(file, drawn).map_err(|source| FileError::Write { name: file.clone(), source })?;
+        super::terminal::write(file, &drawn)?;
     }
     print(&match args.output {
         Output::Text => table::text(&policy, &network, &story, args.scenario.as_deref()),
@@ -195,7 +193,7 @@ fn made_up(args: &Args, name: &str, policy: Policy, network: &mut NetworkPlan) -
     let fault = Fault::ALL.into_iter().find(|(known, _)| *known == name).map_or(Fault::Hung, |(_, fault)| fault);
     network.references = vec![reference("reference")];
     let mut stage = Scenario::new(fault, args.targets, network.block_time, args.lasts.as_millis());
-    Ok(simulation::run(&mut stage, &Policy { mode: Mode::Enforce, ..policy }, network, progress()))
+    Ok(simulation::run(&mut stage, &Policy { mode: Mode::Enforce, ..policy }, network, forecasts(), progress()))
 }
 
 fn recorded(mut recording: Recording, policy: &Policy, network: &mut NetworkPlan) -> Result<Story, SimulateError> {
@@ -206,7 +204,16 @@ fn recorded(mut recording: Recording, policy: &Policy, network: &mut NetworkPlan
         return Err(SimulateError::LongRecording(time(from), time(from.saturating_add_unsigned(until))));
     }
     network.references = recording.references().map(reference).collect();
-    Ok(simulation::run(&mut recording, policy, network, progress()))
+    Ok(simulation::run(&mut recording, policy, network, forecasts(), progress()))
+}
+
+fn forecasts() -> impl FnMut(&mut Fleet, &Policy, Now) {
+    let mut foresight = Foresight::default();
+    move |fleet, policy, now| {
+        if policy.rules.iter().any(|rule| matches!(rule.condition, policy::Condition::Forecast(_))) {
+            foresight.observe(fleet, policy, now);
+        }
+    }
 }
 
 /// Shows on a terminal how far a long simulation is.

@@ -55,6 +55,10 @@ pub fn read(name: &str) -> Result<String, FileError> {
     })
 }
 
+pub fn write(name: &str, text: &str) -> Result<(), FileError> {
+    fs::write(name, text).map_err(|source| FileError::Write { name: name.to_owned(), source })
+}
+
 /// Writes to stdout; unlike `print!`, a closed pipe is an error and not a panic. Text of users and of other software cannot
 /// control the terminal: only line ends and tabs are written as they are.
 pub fn print(text: &str) -> Result<(), FileError> {

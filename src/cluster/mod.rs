@@ -12,6 +12,7 @@ mod failover;
 pub(crate) mod fake;
 mod job;
 pub mod journal;
+pub mod learned;
 pub mod ledger;
 pub mod namespace;
 pub mod observe;

@@ -23,6 +23,7 @@ use crate::{
         policy::Policy,
         signal::{Now, Server},
     },
+    foresight::Foresight,
     leader::Leadership,
     notify::Notifier,
     server::Metrics,
@@ -76,6 +77,7 @@ pub struct Context {
     pub queues: Queues,
     /// The fleet state as this process observes it.
     pub fleet: Mutex<Fleet>,
+    pub foresight: Mutex<Foresight>,
     /// The HTTP client of the probes and of requests to the other replicas.
     pub probes: telemetry::Client,
     pub lead: Leadership,
@@ -183,6 +185,11 @@ impl Context {
     pub fn sinks_of(&self, policy: &Policy) -> Vec<String> {
         let unknown = self.notifier.unknown(&policy.id.namespace, &policy.sinks);
         policy.sinks.iter().filter(|sink| !unknown.contains(&sink.as_str())).cloned().collect()
+    }
+
+    /// Where both locks are needed, this one is taken before that of the fleet state.
+    pub fn foresight(&self) -> MutexGuard<'_, Foresight> {
+        self.foresight.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Locks the fleet state.

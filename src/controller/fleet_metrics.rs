@@ -13,7 +13,7 @@ use crate::{
         fleet::Watched,
         health::HealthState,
         plan::Step,
-        signal::{Mono, Signal},
+        signal::{Arrival, Mono, Signal},
     },
     server::Families,
 };
@@ -49,6 +49,7 @@ pub fn register(ctx: &Arc<Context>) {
             networks(&ctx, families, now);
             policies(&ctx, families);
             remediations(&ctx, families);
+            outlooks(&ctx, families);
             targets(&ctx, families, now);
         }
     });
@@ -185,6 +186,55 @@ fn remediations(ctx: &Context, families: &mut Families<'_>) {
                 ("phase", &format!("{:?}", object.phase())),
             ];
             family.sample(&labels, 1);
+        }
+    });
+}
+
+fn outlooks(ctx: &Context, families: &mut Families<'_>) {
+    let (policies, foresight) = (ctx.stores.policies.list(), ctx.foresight());
+    let bounds = |of: Arrival| [("earliest", of.earliest), ("expected", of.expected), ("latest", of.latest)];
+    let help = "Time until the planned upgrade at the observed pace of blocks, with its 95 % range";
+    families.gauge("mainstay_network_upgrade_forecast_seconds", help, |family| {
+        for plan in ctx.fleet().networks() {
+            for (bound, left) in foresight.upgrade(&plan.name).into_iter().flat_map(|of| bounds(of.arrival)) {
+                family.sample(&[("network", &plan.name), ("bound", bound)], seconds(left));
+            }
+        }
+    });
+    if ctx.config.target_metrics == TargetMetrics::None {
+        return;
+    }
+    let outlooks = policies.iter().map(|policy| labels(policy)).filter_map(|labels @ [_, namespace, name]| {
+        Some((labels, foresight.outlook(&Key { namespace: namespace.1.into(), name: name.1.into() })?))
+    });
+    let help = "Time until the target reaches a limit, with its 95 % range";
+    families.gauge("mainstay_target_forecast_seconds", help, |family| {
+        for ([network, namespace, policy], outlook) in outlooks.clone() {
+            for of in &outlook.forecasts {
+                for (bound, left) in bounds(of.arrival) {
+                    family.sample(
+                        &[
+                            network,
+                            namespace,
+                            policy,
+                            ("pod", &of.pod),
+                            ("forecast", &of.goal.name),
+                            ("bound", bound),
+                        ],
+                        seconds(left),
+                    );
+                }
+            }
+        }
+    });
+    families.gauge("mainstay_target_anomaly_score", "Score of an anomaly of the last hour; above 1", |family| {
+        for ([network, namespace, policy], outlook) in outlooks {
+            for of in &outlook.anomalies {
+                family.sample(
+                    &[network, namespace, policy, ("pod", &of.pod), ("signal", of.signal.name())],
+                    of.anomaly.score,
+                );
+            }
         }
     });
 }

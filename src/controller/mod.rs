@@ -9,8 +9,10 @@ mod failover;
 mod fleet_metrics;
 mod gauges;
 mod installation;
+mod learning;
 mod network;
 mod observation;
+mod options;
 mod peers;
 mod policy;
 mod queries;
@@ -23,4 +25,5 @@ mod run;
 mod running;
 mod schema;
 
-pub use run::{Options, RunError, run};
+pub use options::Options;
+pub use run::{RunError, run};

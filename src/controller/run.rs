@@ -1,6 +1,6 @@
 //! Starts all tasks, and stops them in an order that leaves no action half done.
 
-use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use tokio::{
     signal::unix::{SignalKind, signal},
@@ -27,6 +27,7 @@ use crate::{
 };
 
 use super::{
+    Options,
     caches::{CountRestarts, scope, watch_all},
     clocks,
     context::{Context, Queues},
@@ -36,33 +37,6 @@ use super::{
     queries::Queries,
     queue, readiness, remediation, schema,
 };
-
-/// How Mainstay was started.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// The configuration file; the default one may be missing.
-    pub config: Option<PathBuf>,
-    /// The namespaces to watch; empty means all.
-    pub namespaces: Vec<String>,
-    /// The address for health and metrics, such as `:8080`.
-    pub listen: String,
-    /// The name of this installation, `namespace/name`: two must not share a network.
-    pub installation: String,
-    /// This replica, unique per process.
-    pub identity: String,
-    /// The pod that it runs in, if any.
-    pub pod: String,
-    /// Whether failover is enabled.
-    pub failover: bool,
-    /// Whether a taint on a launcher's Kubernetes node counts as proof that the machine is off.
-    pub node_off: bool,
-    /// The memory that the process may use (bytes).
-    pub memory: Option<u64>,
-    /// The address for the dashboard, if it is served.
-    pub dashboard: Option<String>,
-    /// Whether probes may reach loopback addresses, as only the demo needs.
-    pub probe_loopback: bool,
-}
 
 /// Why Mainstay could not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -105,14 +79,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
     let stop = CancellationToken::new();
     let mut essential = JoinSet::new();
 
-    let listener = server::listen(&options.listen).await?;
-    let (router, ended) = (server::router(vitals.clone()), stop.clone());
-    essential.spawn(async move {
-        if let Err(error) = server::serve(listener, router, ended.cancelled_owned()).await {
-            tracing::error!(%error, "the HTTP server stopped");
-        }
-        "serve"
-    });
+    serve(&options.listen, &vitals, &mut essential, &stop).await?;
 
     let cluster = kube::Config::infer().await?;
     let mono: MonoClock = {
@@ -157,6 +124,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
         fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
         probes: telemetry::Client::new(reach, &addresses(&cluster))?,
         lead,
+        foresight: std::sync::Mutex::default(),
         metrics,
         clock,
         config,
@@ -174,6 +142,8 @@ pub async fn run(options: Options) -> Result<(), RunError> {
     });
     let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
     start(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
+    let maps = (0..options.learned_config_maps).map(|index| format!("{name}-learned-{index}")).collect();
+    acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
     show_details(&ctx, &vitals, options.dashboard, &stop);
 
     let mut terminate = signal(SignalKind::terminate()).map_err(|_| RunError::Task("signals"))?;
@@ -199,6 +169,24 @@ pub async fn run(options: Options) -> Result<(), RunError> {
         tracing::warn!("shutdown timed out; the next leader resumes unfinished remediations");
     }
     result
+}
+
+/// Serves health and metrics.
+async fn serve(
+    address: &str,
+    vitals: &ServedState,
+    essential: &mut JoinSet<&'static str>,
+    stop: &CancellationToken,
+) -> Result<(), ServeError> {
+    let listener = server::listen(address).await?;
+    let (router, ended) = (server::router(vitals.clone()), stop.clone());
+    essential.spawn(async move {
+        if let Err(error) = server::serve(listener, router, ended.cancelled_owned()).await {
+            tracing::error!(%error, "the HTTP server stopped");
+        }
+        "serve"
+    });
+    Ok(())
 }
 
 /// Serves the details of targets, and the dashboard if it has an address.

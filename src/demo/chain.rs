@@ -27,6 +27,8 @@ pub(super) enum Condition {
     Stuck(u64),
     /// It catches up, from this height at that time.
     CatchesUp(u64, u64),
+    /// It uses up its disk or its allowed misses since this time.
+    RunsOut(u64),
 }
 
 /// Both chains have the same heights; they differ in their block time.
@@ -67,11 +69,17 @@ impl Chain {
 }
 
 impl Condition {
+    /// The used share of what can run out.
+    pub fn used(self, now: u64) -> f64 {
+        let Self::RunsOut(since) = self else { return 0.05 };
+        (0.05 + crate::foresight::float(now.saturating_sub(since)) / 120_000.0).min(1.0)
+    }
+
     /// The head of a node, and whether it catches up.
     pub fn head(self, chain: Chain, software: Software, now: u64) -> (u64, bool) {
         let height = chain.height(software, now);
         match self {
-            Self::Well | Self::Hung => (height, false),
+            Self::Well | Self::Hung | Self::RunsOut(_) => (height, false),
             Self::Stuck(at) => (at, false),
             Self::CatchesUp(from, since) => {
                 let head = from + now.saturating_sub(since) * CATCHES_UP / software.block_time();

@@ -141,6 +141,15 @@ impl Machines {
         machine.map(|machine| state.lost.insert(machine)).is_some()
     }
 
+    pub(super) fn used(&self, name: &str) -> f64 {
+        let state = self.state();
+        state
+            .processes
+            .values()
+            .find(|process| process.name == name)
+            .map_or(0.0, |process| process.condition.used(self.now()))
+    }
+
     pub(super) fn signatures(&self) -> Vec<Signature> {
         self.state().signatures.clone()
     }
@@ -163,6 +172,9 @@ impl Machines {
 
     async fn serve(State((machines, uid)): State<(Self, String)>, uri: Uri, body: Bytes) -> Response {
         let Some(node) = machines.look(&uid) else { return std::future::pending().await };
+        if uri.path() == "/usage" {
+            return axum::Json(json!({"used": machines.used(&node.name)})).into_response();
+        }
         match machines.0.described.as_ref().filter(|_| node.software == Software::Described) {
             Some(described) => {
                 described.answer(&node, uri.path(), &body).ok_or(StatusCode::NOT_FOUND).into_response()

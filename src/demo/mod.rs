@@ -8,6 +8,7 @@ mod scenario;
 pub mod signer;
 mod stage;
 mod story;
+mod trials;
 mod votes;
 
 use std::{env, io};
@@ -21,6 +22,7 @@ pub use machine::{Machines, serve_node};
 use scenario::{End, HELP, SCENARIOS, Scenario, Typed};
 pub use stage::Stage;
 use story::{Outcome, print};
+pub use trials::Shortage;
 
 /// Timeout of a scenario (seconds).
 const ENDS_WITHIN: f64 = 180.0;
@@ -104,6 +106,9 @@ async fn report(
     if scenario.end == End::HandedOver {
         stage.signs().await?;
     }
+    if let End::Announced(shortage) = scenario.end {
+        stage.forecast(shortage)?;
+    }
     stage.story.begin();
     stage.story.say(scenario.says);
     scenario.begin(&stage.machines);
@@ -139,6 +144,16 @@ impl Stage {
             let ended = match scenario.end {
                 End::Healed => healed,
                 End::Paged => paged,
+                End::Announced(shortage) => {
+                    let (used, threshold) =
+                        (100.0 * self.machines.used("validators-1"), 100.0 * shortage.threshold());
+                    if used >= threshold {
+                        return Err(DemoError::Ending("no forecast came before the fixed threshold".into()));
+                    }
+                    paged
+                        .filter(|alert| alert.contains(shortage.signal().name()))
+                        .map(|_| format!("announced at {used:.0} %; the fixed threshold is {threshold:.0} %"))
+                }
                 End::HandedOver => self.handed_over()?,
                 End::Held | End::Quiet if acted => {
                     return Err(DemoError::Ending(

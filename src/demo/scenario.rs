@@ -1,6 +1,6 @@
 //! The scenarios of the demonstration, with their expected results.
 
-use super::{chain::Condition, machine::Machines};
+use super::{chain::Condition, machine::Machines, trials::Shortage};
 
 /// Expected result of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub(super) enum End {
     Quiet,
     /// Another member signs, and no height is signed twice.
     HandedOver,
+    /// A forecast is sent before the fixed threshold is reached.
+    Announced(Shortage),
 }
 
 #[derive(Debug)]
@@ -34,13 +36,14 @@ enum Fault {
     Behind,
     Halt,
     Lost,
+    RunsOut,
 }
 
 /// Number of blocks that a node is behind in the scenario `behind`.
 const FAR: u64 = 900;
 
-/// The scenarios of `mainstay simulate`, and `lost`.
-pub(super) const SCENARIOS: [Scenario; 9] = [
+/// The scenarios of `mainstay simulate`, and those that need more than it has.
+pub(super) const SCENARIOS: [Scenario; 11] = [
     Scenario {
         name: "hung",
         says: "full-nodes-1 hangs: its port accepts connections and its readiness probe passes, but its RPC does not respond",
@@ -104,6 +107,20 @@ pub(super) const SCENARIOS: [Scenario; 9] = [
         nodes: &["signer-a-0"],
         fault: Fault::Lost,
     },
+    Scenario {
+        name: "disk",
+        says: "the disk of validators-1 fills",
+        end: End::Announced(Shortage::Disk),
+        nodes: &["validators-1"],
+        fault: Fault::RunsOut,
+    },
+    Scenario {
+        name: "jail",
+        says: "validators-1 uses up the missed blocks that the chain allows",
+        end: End::Announced(Shortage::Jail),
+        nodes: &["validators-1"],
+        fault: Fault::RunsOut,
+    },
 ];
 
 impl Scenario {
@@ -140,6 +157,7 @@ impl Fault {
             Self::Stuck if matches!(before, Condition::Stuck(_)) => before,
             Self::Stuck => Condition::Stuck(height),
             Self::Behind => Condition::CatchesUp(height.saturating_sub(FAR), now),
+            Self::RunsOut => Condition::RunsOut(now),
             Self::Halt | Self::Lost => Condition::Well,
         })
     }
@@ -197,8 +215,8 @@ mod tests {
 
     #[test]
     fn every_simulated_fault_has_a_scenario() {
-        let (last, simulated) = SCENARIOS.split_last().unwrap();
-        assert_eq!(last.name, "lost");
+        let (simulated, others) = SCENARIOS.split_at(Simulated::ALL.len());
+        assert_eq!(others[0].name, "lost");
         assert!(Simulated::ALL.iter().map(|(name, _)| *name).eq(simulated.iter().map(|scenario| scenario.name)));
     }
 

@@ -78,6 +78,27 @@ impl Stage {
         Ok(Self { server, machines, program, folder, operator, pages, story })
     }
 
+    /// Adds a policy that forecasts a shortage of the validators, in minutes instead of days.
+    pub(super) fn forecast(&self, shortage: super::Shortage) -> Result<(), DemoError> {
+        let signal = shortage.signal();
+        let policy = json!({
+            "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+            "metadata": {"name": "forecasts", "namespace": "demo"},
+            "spec": {
+                "network": "cosmos", "role": "FullNode", "mode": "Observe", "notify": ["terminal"],
+                "selector": {"matchLabels": {"app": "validators"}},
+                "telemetry": [
+                    {"name": "rpc", "cometbft": {"port": "rpc"}, "every": "1s", "timeout": "900ms"},
+                    {"name": "usage", "httpJson": {"port": "rpc", "path": "/usage"}, "every": "1s", "timeout": "900ms",
+                        "signals": [{"signal": signal, "pointer": "/used"}]},
+                ],
+                "rules": [{"name": "runs-out", "signal": signal, "severity": "Warning",
+                    "forecast": {"reaches": "95%", "within": "5m"}}],
+            },
+        });
+        self.server.create(policy).map(drop).map_err(|refusal| DemoError::Refused(Box::new(refusal)))
+    }
+
     /// Path of the kubeconfig for `kubectl` and `mainstay`.
     pub fn kubeconfig(&self) -> PathBuf {
         self.folder.path().join("kubeconfig")
@@ -195,7 +216,7 @@ fn operator(program: &Path, folder: &Path) -> io::Result<Child> {
         command.env_remove(name);
     }
     command
-        .args(["run", "--failover", "--probe-loopback", "--config"])
+        .args(["run", "--failover", "--probe-loopback", "--learned-config-maps=1", "--config"])
         .arg(folder.join("config.yaml"))
         .args(["--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"])
         .env("KUBECONFIG", folder.join("kubeconfig"))
@@ -211,7 +232,9 @@ async fn receive(pages: UnboundedSender<String>) -> io::Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let url = format!("http://{}/", listener.local_addr()?);
     let take = |State(pages): State<UnboundedSender<String>>, Json(notice): Json<Value>| async move {
-        if notice["severity"] == "page" {
+        if notice["severity"] == "page"
+            || notice["title"].as_str().is_some_and(|title| title.starts_with("policy "))
+        {
             let text = |name: &str| notice[name].as_str().unwrap_or_default();
             let _ = pages.send(format!(
                 "alert {}: {}: {}",

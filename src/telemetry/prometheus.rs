@@ -150,6 +150,21 @@ impl Prometheus {
         Ok(history)
     }
 
+    /// The response to a range query as it is. Times are Unix seconds.
+    pub async fn range(&self, query: &str, (start, end): (i64, i64), step: u64) -> Result<String, super::Failure> {
+        let url =
+            self.url(&format!("/api/v1/query_range?query={}&start={start}&end={end}&step={step}", encoded(query)));
+        let answer = self
+            .client
+            .get_as(&url, &self.headers, Deadline::within(Duration::from_secs(120)), 128 * BODY_CAP)
+            .await?;
+        Ok(String::from_utf8_lossy(&answer.body).into_owned())
+    }
+
+    fn url(&self, path: &str) -> String {
+        format!("{}{path}&partial_response=false&deny_partial_response=1", self.base)
+    }
+
     async fn instant(&self, query: &Query, deadline: Deadline) -> Result<BTreeMap<String, Found>, Unknown> {
         let text = query.filled();
         let ask = async |text: &str, step: &str| {
@@ -193,7 +208,7 @@ impl Prometheus {
         path: &str,
         deadline: Deadline,
     ) -> Result<Vec<T>, AskError> {
-        let url = format!("{}{path}&partial_response=false&deny_partial_response=1", self.base);
+        let url = self.url(path);
         let reported = self.client.get_as(&url, &self.headers, deadline, BODY_CAP).await;
         let answer =
             reported.map_err(|failure| AskError::Unusable(Unknown::OurSide(format!("Prometheus: {failure}"))))?;

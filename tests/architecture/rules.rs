@@ -21,6 +21,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ),
     ("core/failover", &["api"]),
     ("core/simulation", &["api", "core"]),
+    ("foresight", &["api", "core"]),
     ("config", &["api", "core/decode", "core/signal"]),
     ("telemetry", &["api", "core"]),
     ("cluster", &["api", "core"]),
@@ -29,9 +30,12 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("leader", &["core"]),
     ("notify", &["config", "core", "server"]),
     ("signer", &["api", "core", "server", "telemetry"]),
-    ("controller", &["api", "cluster", "config", "core", "dashboard", "leader", "notify", "server", "telemetry"]),
+    (
+        "controller",
+        &["api", "cluster", "config", "core", "dashboard", "foresight", "leader", "notify", "server", "telemetry"],
+    ),
     ("apiserver", &[]),
-    ("demo", &["apiserver", "core", "signer", "telemetry"]),
+    ("demo", &["apiserver", "core", "foresight", "signer", "telemetry"]),
     (
         "cli",
         &[
@@ -43,6 +47,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
             "core",
             "dashboard",
             "demo",
+            "foresight",
             "notify",
             "server",
             "signer",
@@ -53,6 +58,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
 
 /// Parts of modules with I/O that are pure nevertheless: what is signed is decided without a socket, a file or a clock.
 const PURE_PARTS: &[&str] = &[
+    "foresight/",
     "signer/privval/",
     "signer/answer.rs",
     "signer/double_sign_guard.rs",
@@ -175,6 +181,8 @@ pub fn impurities(source: &Source) -> Vec<String> {
             for (path, why) in IMPURE
                 .iter()
                 .filter(|(path, _)| one.path.iter().zip(*path).filter(|(a, b)| a == b).count() == path.len())
+                // Statistics need floats; no state of theirs is compared.
+                .filter(|(path, _)| (file.top(), path[0]) != ("foresight", "f64"))
             {
                 broken.push(format!("{}:{}: `{}` in decision logic: {why}", file.path, one.line, path.join("::")));
             }

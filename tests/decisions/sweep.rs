@@ -5,6 +5,7 @@ use mainstay::{
     api::Phase,
     core::{
         plan::{Step, ledger},
+        remediation::End,
         signal::Server,
     },
 };

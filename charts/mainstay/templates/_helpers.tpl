@@ -110,6 +110,8 @@ env:
 # Owner of networks, and name of the lease; the ConfigMap of the emergency stop has this name with the suffix `-stop`.
 - name: MAINSTAY_INSTALLATION
   value: {{ .Release.Namespace }}/{{ include "mainstay.fullname" . }}
+- name: MAINSTAY_LEARNED_CONFIG_MAPS
+  value: {{ int .Values.learnedConfigMaps | quote }}
 # Without a limit, Kubernetes writes the memory of the node.
 - name: MAINSTAY_MEMORY_LIMIT
   valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}

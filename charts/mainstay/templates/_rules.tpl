@@ -146,6 +146,15 @@
   resources: [configmaps]
   resourceNames: [{{ include "mainstay.fullname" . }}-stop]
   verbs: [get]
+{{- with until (int .Values.learnedConfigMaps) }}
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames:
+  {{- range . }}
+  - {{ include "mainstay.fullname" $ }}-learned-{{ . }}
+  {{- end }}
+  verbs: [get, patch]
+{{- end }}
 # To find the other replicas, which are asked about targets that do not respond.
 - apiGroups: [""]
   resources: [pods]

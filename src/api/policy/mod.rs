@@ -1,5 +1,6 @@
 //! `NodeHealthPolicy`: when a set of nodes is healthy, and what Mainstay may do otherwise.
 
+mod forecast;
 mod guard;
 mod remediation;
 mod rules;
@@ -12,6 +13,7 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, Guard, ProgressGuard, Schedule, Storm, Window};
 pub use remediation::{Backoff, Failover, Job, Page, Remediation, Reroute, Restart};
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
@@ -89,6 +91,9 @@ pub struct NodeHealthPolicySpec {
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub rules: Vec<HealthRule>,
+    /// What follows from an unusual value of a signal without a threshold; never an action. Default: `Notify`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub anomalies: Option<Anomalies>,
     /// The escalation: the steps that Mainstay may take, least disruptive first. An omitted step is skipped. Default: the
     /// preset's.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::{
-    SignalName,
+    Forecast, SignalName,
     signals::{known_rule, known_signal, time_signals, unknown_rule, unknown_signal},
 };
 use crate::api::{Duration, Threshold};
@@ -22,7 +22,8 @@ const TIME: &str = "^[1-9][0-9]{0,5}(ms|s|m|h)$";
 #[schemars(description = "One condition on one signal.")]
 #[x_kube(validation = Rule::new("!(has(self.disabled) && self.disabled) || (self.name.startsWith('preset/') && ![has(self.signal), has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent), has(self.__for__), has(self.breaching), has(self.clear)].exists(x, x))").message("disabled: true stands alone beside the name of a preset rule, such as {name: preset/lonely, disabled: true}"))]
 #[x_kube(validation = Rule::new("(has(self.disabled) && self.disabled) || has(self.signal)").message("name the signal to evaluate, such as signal: head_lag"))]
-#[x_kube(validation = Rule::new("(has(self.disabled) && self.disabled) || [has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent)].filter(x, x).size() == 1").message("exactly one of above, below, stalled, diverged and absent"))]
+#[x_kube(validation = Rule::new("(has(self.disabled) && self.disabled) || [has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent), has(self.forecast)].filter(x, x).size() == 1").message("exactly one of above, below, stalled, diverged, absent and forecast"))]
+#[x_kube(validation = Rule::new("!has(self.forecast) || !(has(self.disabled) && self.disabled)").message("a disabled rule has no forecast"))]
 #[x_kube(validation = Rule::new("!(has(self.__for__) && has(self.breaching))").message("for or breaching, not both: for is an uninterrupted time, breaching counts samples"))]
 #[x_kube(validation = Rule::new("!has(self.stalled) || (has(self.signal) && self.signal == 'head')").message("stalled needs the signal head: write signal: head"))]
 #[x_kube(validation = Rule::new("!has(self.diverged) || (has(self.signal) && self.signal in ['block_hash', 'app_hash'])").message("diverged compares block_hash or app_hash with the network's: write signal: block_hash"))]
@@ -55,6 +56,9 @@ pub struct HealthRule {
     pub diverged: Option<Diverged>,
     /// The rule is breached while the signal is unknown.
     pub absent: Option<Absent>,
+    /// The rule is breached while the signal is expected to reach a value within a time, or has reached it. Without a
+    /// reliable forecast it is not breached.
+    pub forecast: Option<Forecast>,
     /// How long the breach must last without interruption before the rule fires. Default: it fires at once.
     #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
     pub hold: Option<Duration>,

@@ -20,7 +20,7 @@ pub struct NodeHealthPolicyStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub targets: Vec<TargetStatus>,
     /// `Ready`, `Healthy`, `Acting`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
-    /// `Invalid`.
+    /// `Invalid`; while they are true, `RunningOut`, `Forecast` and `Anomalous`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,

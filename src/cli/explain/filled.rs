@@ -24,6 +24,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         selector: _,
         sources,
         rules,
+        anomalies,
         escalation,
         limits,
         sinks,
@@ -58,6 +59,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
             "role": role,
             "selector": object.spec.selector,
             "mode": mode,
+            "anomalies": anomalies,
             "priority": priority,
             "telemetry": sources.iter().map(source).collect::<Vec<_>>(),
             "rules": rules.iter().map(rule).chain(disabled).collect::<Vec<_>>(),
@@ -157,7 +159,7 @@ fn pick(pick: &Pick, place: &str) -> Value {
     value
 }
 
-fn rule(rule: &Rule) -> Value {
+pub fn rule(rule: &Rule) -> Value {
     let Rule { name, signal, condition, trigger, clear_at, clear_for, severity } = rule;
     let mut value = json!({"name": name, "signal": signal.name(), "severity": severity});
     let mut clear = json!({});
@@ -166,6 +168,9 @@ fn rule(rule: &Rule) -> Value {
         Condition::Below(at) => value["below"] = threshold(*at),
         Condition::Stalled => value["stalled"] = json!({}),
         Condition::Diverged => value["diverged"] = json!({}),
+        Condition::Forecast(limit) => {
+            value["forecast"] = json!({"reaches": threshold(limit.reaches), "within": duration(limit.within), "falling": limit.falling});
+        }
         Condition::Absent => value["absent"] = json!({}),
     }
     match (condition, clear_at) {

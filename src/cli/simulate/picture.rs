@@ -106,7 +106,7 @@ pub fn draw(policy: &str, story: &Story) -> String {
     svg
 }
 
-const STYLE: &str = "\
+pub const STYLE: &str = "\
 .page{fill:#fff}.title{font:600 16px system-ui,sans-serif;fill:#1b1f24}.name,.key{font:13px system-ui,sans-serif;fill:#1b1f24}
 .time{font:11px system-ui,sans-serif;fill:#57606a;text-anchor:middle}.tick{stroke:#d0d7de}
 .good{fill:#2da44e}.wait{fill:#d4a72c}.bad{fill:#cf222e}.rest{fill:#8c959f}

@@ -1,6 +1,6 @@
-use std::fmt::Write;
+use std::{fmt::Write, fs};
 
-use super::*;
+use super::{recording::csv_file, *};
 use crate::core::{health::HealthState, plan::Step};
 
 const POLICY: &str = "
@@ -148,12 +148,12 @@ fn prometheus_metrics_are_mapped_to_signals() {
         {"metric": {"__name__": "something_else", "pod": "full-0"}, "values": values},
     ]}})
     .to_string();
-    let points = read::answer("x.json", &body, None, None).unwrap();
+    let points = recording::answer("x.json", &body, None, None).unwrap();
     assert_eq!(points.len(), 60);
     assert!(points.iter().all(|(target, signal, ..)| target == "full-0" && signal.name() == "head"));
-    let named = read::answer("x.json", &body, crate::core::signal::Signal::named("peers"), None).unwrap();
+    let named = recording::answer("x.json", &body, crate::core::signal::Signal::named("peers"), None).unwrap();
     assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
-    let wrong = read::answer("x.json", &body, None, Some("node")).unwrap_err().to_string();
+    let wrong = recording::answer("x.json", &body, None, Some("node")).unwrap_err().to_string();
     assert!(wrong.contains("--label"), "{wrong}");
 }
 
@@ -170,7 +170,7 @@ fn invalid_recordings_are_refused_with_a_reason() {
         "it has only references and no target"
     );
     let vector = r#"{"data": {"resultType": "vector", "result": []}}"#;
-    assert!(read::answer("x.json", vector, None, None).unwrap_err().to_string().contains("query_range"));
+    assert!(recording::answer("x.json", vector, None, None).unwrap_err().to_string().contains("query_range"));
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn too_many_targets_are_refused_with_the_limit() {
         }
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, csv).unwrap();
-        read::recording(&[file.path().display().to_string()], None).map(drop)
+        recording::recording(&[file.path().display().to_string()], None, Repeats::Refuse).map(drop)
     };
     recording(1_000).unwrap();
     let error = recording(1_001).unwrap_err().to_string();
@@ -200,6 +200,6 @@ fn too_many_targets_are_refused_with_the_limit() {
 fn refused_range_query_is_reported_with_the_reason_of_prometheus() {
     let why = "exceeded maximum resolution of 11,000 points per timeseries";
     let body = serde_json::json!({"status": "error", "errorType": "bad_data", "error": why}).to_string();
-    let error = read::answer("x.json", &body, None, None).unwrap_err().to_string();
+    let error = recording::answer("x.json", &body, None, None).unwrap_err().to_string();
     assert!(error.starts_with(&format!("x.json: Prometheus refused the query: {why}")), "{error}");
 }

@@ -185,6 +185,16 @@ impl dashboard::Source for Source {
             });
         Box::pin(async move {
             let (mut details, validator) = details?;
+            if let Some(outlook) = self.ctx.foresight().outlook(&key) {
+                let forecasts = outlook.forecasts.iter().filter(|of| of.pod == pod);
+                details.forecasts = forecasts.map(|of| (of.goal.event.clone(), of.arrival)).collect();
+                details.anomalies = outlook
+                    .anomalies
+                    .iter()
+                    .filter(|of| of.pod == pod)
+                    .map(|of| (wall(of.at), of.sentence()))
+                    .collect();
+            }
             if let Some(slot) = validator {
                 (details.blocks, details.height) = self.blocks.of(&self.ctx, &key, &slot).await;
             }

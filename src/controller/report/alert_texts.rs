@@ -15,8 +15,10 @@ use crate::{
 /// The condition of a policy that is not evaluated for want of memory.
 pub(super) const NO_MEMORY: &str = "MemoryExhausted";
 
-/// Conditions that have an alert, because Mainstay does not act while they last.
-pub(super) const POLICY: [ConditionAlert<'static>; 3] = [
+/// Conditions that have an alert.
+pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
+    warning(super::outlook::RUNNING_OUT, "has a target that reaches a limit soon"),
+    warning(super::outlook::ANOMALOUS, "has a target with unusual values"),
     lasting(NO_MEMORY, "is not evaluated: its namespace needs too much memory"),
     lasting("TelemetryLost", "cannot see its targets"),
     ConditionAlert { after: 300_000, ..lasting("Conflict", "does not act: another policy acts on the same pods") },
@@ -31,7 +33,12 @@ pub(super) const NETWORK: [ConditionAlert<'static>; 3] = [
 
 /// An alert for as long as a condition is true.
 const fn lasting(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
-    ConditionAlert { kind, key: kind, after: 0, title }
+    ConditionAlert { kind, key: kind, after: 0, title, severity: Severity::Page }
+}
+
+/// The same for what can wait for working hours.
+const fn warning(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
+    ConditionAlert { severity: Severity::Notify, ..lasting(kind, title) }
 }
 
 /// The alert about a step that waits for approval: one key for each replica of the workload.

@@ -38,6 +38,7 @@ pub(super) struct ConditionAlert<'a> {
     /// How long the condition must last before the alert (milliseconds).
     pub(super) after: i64,
     pub(super) title: &'a str,
+    pub(super) severity: Severity,
 }
 
 /// The object that conditions belong to, and the sinks of its alerts.
@@ -77,7 +78,7 @@ impl Subject {
     fn alert(&self, matter: &ConditionAlert<'_>, text: String, starts_at: Timestamp) -> Alert {
         let notice = Notice {
             dedupe_key: format!("{}/{}", self.uid, matter.key),
-            severity: Severity::Page,
+            severity: matter.severity,
             title: format!("{} {}", self.name, matter.title),
             text,
             labels: self.labels.clone(),
@@ -342,8 +343,13 @@ mod tests {
         };
         let subject =
             Subject { uid: "p".into(), name: "policy a/b".into(), labels: BTreeMap::new(), sinks: Vec::new() };
-        let matters =
-            [ConditionAlert { kind: "Conflict", key: "Conflict", after: 5 * MINUTE, title: "does not act" }];
+        let matters = [ConditionAlert {
+            kind: "Conflict",
+            key: "Conflict",
+            after: 5 * MINUTE,
+            title: "does not act",
+            severity: Severity::Page,
+        }];
         let at = |minutes: i64| Now { mono: Mono(0), wall: Wall(minutes * MINUTE), server: Server(0) };
         let (yes, no) = ([condition("True")], [condition("False")]);
         let counts = |next: &[Condition], known: &[Condition], minutes| {

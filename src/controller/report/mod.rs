@@ -5,6 +5,7 @@ mod alerts;
 mod conditions;
 mod counters;
 mod network;
+mod outlook;
 mod policy;
 mod remediation;
 mod unreadable;

@@ -13,13 +13,14 @@ use crate::{
         fleet::NetworkSnapshot,
         signal::{Now, Upgrade},
     },
+    foresight::Outlook,
 };
 
 use super::{
     alert_texts,
     alerts::{Subject, update},
     conditions::{NewCondition, condition, time},
-    show,
+    outlook, show,
 };
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
@@ -52,11 +53,14 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         upgrading(snapshot.upgrade.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
     ];
+    let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
+    let ahead =
+        outlook::conditions(Some(&Outlook { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
     let conditions: Vec<_> = reported
         .into_iter()
-        .map(|reported| {
-            condition(&known.conditions, frozen(reported, &known.conditions), object.metadata.generation, now.wall)
-        })
+        .map(|reported| frozen(reported, &known.conditions))
+        .chain(ahead)
+        .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
         .collect();
     let flipped = conditions != known.conditions;
     alert(ctx, snapshot, &conditions, &known.conditions, now);

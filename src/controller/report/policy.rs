@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use crate::{
     api::{
         NodeHealthPolicy, NodeRemediation,
-        policy::{Counts, HeldGuard, NodeHealthPolicyStatus, TargetStatus},
+        policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, TargetStatus},
     },
     controller::context::Context,
     core::{
@@ -21,7 +21,7 @@ use super::{
     alert_texts::{self, NO_MEMORY},
     alerts::{self, Subject},
     conditions::{NewCondition, condition, time},
-    show,
+    outlook, show,
 };
 
 /// Maximum number of listed targets; the counts include the others.
@@ -204,11 +204,17 @@ pub async fn policy(
         sinks_ready(ctx, policy),
         NewCondition { kind: "Invalid", holds: Some(false), reason: "Valid", message: String::new() },
     ];
-    let conditions =
-        reported.map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall));
-    let standing = Subject::of_policy(object).alerts(&alert_texts::POLICY, &conditions, &known.conditions, now);
+    let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+    let ahead = outlook::conditions(ctx.foresight().outlook(&key), &known.conditions, now.wall);
+    let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
+    let conditions: Vec<_> = reported.into_iter().chain(ahead).map(shown).collect();
+    let wanted = alert_texts::POLICY
+        .into_iter()
+        .filter(|of| of.kind != outlook::ANOMALOUS || policy.anomalies == Anomalies::Notify);
+    let standing =
+        Subject::of_policy(object).alerts(&wanted.collect::<Vec<_>>(), &conditions, &known.conditions, now);
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
-    next.conditions = conditions.into();
+    next.conditions = conditions;
     show::<NodeHealthPolicy, _>(ctx, "policy", &object.metadata, object.status.as_ref(), &next).await;
 }
 

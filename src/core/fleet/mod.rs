@@ -32,7 +32,7 @@ mod sizes;
 mod snapshot;
 mod standby;
 #[cfg(test)]
-mod testing;
+pub(crate) mod testing;
 mod votes;
 mod watched;
 

@@ -5,12 +5,12 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, slot_of, view};
+use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, TargetKey, slot_of, view};
 use crate::core::{
     chain::{NetworkView, Voter},
     health::{HealthState, TargetState, Verdict},
-    policy::{NetworkPlan, Policy},
-    signal::{Mono, Reading, Signal, Value},
+    policy::{Limit, NetworkPlan, Policy},
+    signal::{Arrival, Mono, Reading, Signal, Value},
 };
 
 /// For how long changes of health are kept (milliseconds), and how many of each replica.
@@ -120,6 +120,14 @@ impl Fleet {
                 }
             })
         })
+    }
+
+    /// They take effect at the next evaluation.
+    pub fn set_forecasts(&mut self, key: &TargetKey, forecasts: &[(Signal, Limit, Arrival)]) {
+        if let Some(target) = self.policies.get_mut(&key.policy).and_then(|entry| entry.targets.get_mut(&key.uid))
+        {
+            target.state.set_forecasts(forecasts);
+        }
     }
 
     /// Drops the changes of replicas that have been healthy for long, which most are.

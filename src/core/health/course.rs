@@ -1,7 +1,9 @@
 //! What a signal shows over time: derived signals, confirmation of missing answers, and ageing.
 
 use crate::core::chain::{Comparison, NetworkView};
-use crate::core::signal::{LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value};
+use crate::core::signal::{
+    Arrival, LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value,
+};
 
 /// A sample and how time alone changes it: it goes stale, and an age grows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -25,6 +27,8 @@ pub(super) enum AgingValue {
     },
     /// How the node's block compares with the network's.
     Compared(Comparison),
+    /// When the signal reaches the limit of a rule, if that is in sight.
+    Forecast(Option<Arrival>),
 }
 
 impl AgingSample {
@@ -101,6 +105,7 @@ impl AgingValue {
         match self {
             Self::Value(value) => value.clone(),
             Self::AgeOf(since) => Value::of_millis(now.since(*since)),
+            Self::Forecast(arrival) => Value::of_millis(arrival.map_or(u64::MAX, |arrival| arrival.expected)),
             Self::Heads { own, .. } => Value::Whole(*own),
             Self::Compared(comparison) => Value::Whole(u64::from(comparison.differs())),
         }

@@ -9,8 +9,8 @@ use super::{
     threshold,
 };
 use crate::core::chain::NetworkView;
-use crate::core::policy::{Condition, Rule, Trigger};
-use crate::core::signal::{LatestValues, Mono, Signal, Unknown};
+use crate::core::policy::{Condition, Rule, Trigger, words};
+use crate::core::signal::{Arrival, LatestValues, Mono, Signal, Unknown};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RuleState {
@@ -18,6 +18,8 @@ pub(super) struct RuleState {
     course: AgingSample,
     /// For `stalled`: the position of the head.
     mark: Option<Mark>,
+    /// For `forecast`.
+    pub arrival: Option<Arrival>,
     hold: Hold,
     /// The evidence message. Its numbers are from the beginning of the breach, later from when the rule fired.
     evidence: String,
@@ -31,6 +33,7 @@ impl RuleState {
             rule: rule.clone(),
             course: AgingSample::not_yet(now),
             mark: None,
+            arrival: None,
             hold: Hold::new(now),
             evidence: String::new(),
             evidence_at: now,
@@ -63,6 +66,10 @@ impl RuleState {
         let course = match self.rule.condition {
             Condition::Stalled => AgingSample::of_heads(seen, view),
             Condition::Diverged => AgingSample::of_blocks(self.rule.signal, seen, view),
+            Condition::Forecast(_) => AgingSample::of(self.rule.signal, seen, view).map(|sample| AgingSample {
+                shows: sample.shows.map(|_| AgingValue::Forecast(self.arrival)),
+                ..sample
+            }),
             Condition::Above(_) | Condition::Below(_) | Condition::Absent => {
                 AgingSample::of(self.rule.signal, seen, view)
             }
@@ -78,7 +85,10 @@ impl RuleState {
         let stale = shows.map(|_| self.course.stale_at());
         let since = shows.and_then(|shows| match shows {
             AgingValue::AgeOf(since) => Some(*since),
-            AgingValue::Value(_) | AgingValue::Heads { .. } | AgingValue::Compared(_) => None,
+            AgingValue::Value(_)
+            | AgingValue::Heads { .. }
+            | AgingValue::Compared(_)
+            | AgingValue::Forecast(_) => None,
         });
         let passes = since.into_iter().flat_map(|since| threshold::passes(&self.rule, since));
         let turns = passes.chain(stale).filter(|at| *at > after);
@@ -118,9 +128,12 @@ impl RuleState {
             Phase::Breaching { since, .. } => (since, false),
             Phase::Firing { since } => (since, true),
         };
+        // A disk that is full tomorrow is no reason to block a restart today.
+        let only_warns_ahead = matches!(self.rule.condition, Condition::Forecast(_))
+            && self.rule.severity == crate::api::policy::Severity::Warning;
         Some(Finding {
             rule: self.rule.name.clone(),
-            signal: Some(self.rule.signal),
+            signal: Some(self.rule.signal).filter(|_| !only_warns_ahead),
             severity: self.rule.severity,
             firing,
             clearing: firing && self.hold.rule_match() == RuleMatch::Clear,
@@ -153,7 +166,12 @@ impl RuleState {
                     RuleMatch::Clear
                 }
             }
-            (Condition::Diverged, Some(_)) | (_, None) => RuleMatch::Unknown,
+            (Condition::Forecast(limit), Some(AgingValue::Forecast(arrival))) => match arrival {
+                Some(arrival) if arrival.expected <= limit.within => RuleMatch::Breach,
+                Some(arrival) if arrival.expected <= limit.clears_beyond() => RuleMatch::Between,
+                _ => RuleMatch::Clear,
+            },
+            (Condition::Diverged | Condition::Forecast(_), Some(_)) | (_, None) => RuleMatch::Unknown,
             (Condition::Above(_) | Condition::Below(_), Some(shows)) => {
                 threshold::rule_match(&self.rule, &shows.value(now))
             }
@@ -169,6 +187,9 @@ impl RuleState {
             (Condition::Stalled, _, Some(mark)) => mark.sentence(now),
             (Condition::Diverged, Ok(AgingValue::Compared(comparison)), _) => {
                 comparison.sentence(self.rule.signal.name())
+            }
+            (Condition::Forecast(limit), Ok(AgingValue::Forecast(Some(arrival))), _) => {
+                format!("{} {arrival}", words::event(self.rule.signal, limit))
             }
             _ => absent::sentence(self.rule.signal, &self.course.unknown(), lasted),
         }

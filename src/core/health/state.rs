@@ -35,7 +35,7 @@ pub enum HealthState {
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
     pub rule: String,
-    /// The signal it evaluates; missing in decisions recorded by older versions.
+    /// The signal it evaluates; missing in warnings by forecast, and in decisions recorded by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signal: Option<Signal>,
     pub severity: Severity,

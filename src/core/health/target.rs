@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use super::{Finding, HealthState, Verdict, course::AgingSample, hold::Phase, rule::RuleState};
 use crate::api::policy::Severity;
 use crate::core::chain::NetworkView;
-use crate::core::policy::Policy;
-use crate::core::signal::{LatestValues, Mono, Poll, Reading, Signal, Unknown};
+use crate::core::policy::{Condition, Limit, Policy, Rule};
+use crate::core::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown};
 
 /// The observations and the health of one target: one pod uid under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -21,9 +21,13 @@ pub struct TargetState {
 
 impl TargetState {
     pub fn new(policy: &Policy, now: Mono) -> Self {
+        Self::of_rules(&policy.rules, now)
+    }
+
+    pub fn of_rules(rules: &[Rule], now: Mono) -> Self {
         Self {
             latest_values: LatestValues::default(),
-            rules: policy.rules.iter().map(|rule| RuleState::new(rule, now)).collect(),
+            rules: rules.iter().map(|rule| RuleState::new(rule, now)).collect(),
             verdict: Verdict {
                 kind: HealthState::Unknown,
                 since: now,
@@ -50,6 +54,16 @@ impl TargetState {
     /// `rank`: the position of the source in the policy; `stale_after` (milliseconds): for how long its samples are valid.
     pub fn file(&mut self, poll: &Poll, rank: u8, stale_after: u64) {
         self.latest_values.file(poll, rank, stale_after);
+    }
+
+    /// Replaces the forecasts that its rules are evaluated with.
+    pub fn set_forecasts(&mut self, forecasts: &[(Signal, Limit, Arrival)]) {
+        for state in &mut self.rules {
+            let wanted = (state.rule().signal, state.rule().condition);
+            let found =
+                forecasts.iter().find(|(signal, limit, _)| (*signal, Condition::Forecast(*limit)) == wanted);
+            state.arrival = found.map(|(.., arrival)| *arrival);
+        }
     }
 
     /// Evaluates health up to now. Returns whether the health state or the set of breaching or firing rules changed.

@@ -125,6 +125,7 @@ pub fn facts() -> Given {
 pub fn policy() -> Policy {
     let preset = preset(Family::CometBFT, Role::FullNode);
     Policy {
+        anomalies: crate::api::policy::Anomalies::Notify,
         id: PolicyRef { namespace: "cosmos".into(), name: "rpc".into(), uid: "policy-1".into() },
         generation: 1,
         network: "hub".into(),

@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::{
         Family, HealthyShare, PolicyIdentity, PolicyRef, RestartMethod,
-        policy::{Mode, Role, Severity},
+        policy::{Anomalies, Mode, Role, Severity},
     },
     core::signal::Signal,
 };
@@ -54,6 +54,9 @@ pub struct Policy {
     pub sources: Vec<Source>,
     /// When a target is not healthy.
     pub rules: Vec<Rule>,
+    /// No decision depends on it, so it is not recorded.
+    #[serde(skip)]
+    pub anomalies: Anomalies,
     /// The allowed steps, gentlest first.
     #[serde(rename = "ladder")]
     pub escalation: Escalation,
@@ -92,6 +95,22 @@ pub enum Condition {
     Diverged,
     /// There is no reading.
     Absent,
+    /// The reading is expected to reach a value soon.
+    Forecast(Limit),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Limit {
+    pub reaches: i64,
+    pub falling: bool,
+    pub within: u64,
+}
+
+impl Limit {
+    /// Later than `within`, so that a forecast near it does not fire and clear by turns.
+    pub const fn clears_beyond(self) -> u64 {
+        self.within + self.within / 4
+    }
 }
 
 /// When a breach fires.

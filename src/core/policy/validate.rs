@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::api::{
     Duration, NodeHealthPolicy, PolicyRef, Threshold,
-    policy::{Budget, Guard, HealthRule, Severity},
+    policy::{Budget, Forecast, Guard, HealthRule, Severity},
 };
 use crate::core::signal::{Signal, Unit, text::line};
 
 use super::{
-    BudgetLimit, ChainKind, Condition, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
+    BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
     preset, selector::Term, sources, step_settings::escalation,
 };
 
@@ -70,6 +70,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         selector: selector(object)?,
         sources,
         rules,
+        anomalies: spec.anomalies.unwrap_or_default(),
         escalation,
         limits,
         sinks: spec.notify.iter().map(|name| line(name)).collect(),
@@ -142,24 +143,32 @@ fn compile(rule: &HealthRule, place: &str) -> Result<Rule, Problem> {
     };
     let hash = matches!(signal, Signal::BlockHash | Signal::AppHash);
     let conditions = (&rule.above, &rule.below, &rule.stalled, &rule.diverged, &rule.absent);
-    let condition = match conditions {
-        (Some(above), None, None, None, None) if !hash => Condition::Above(threshold(above, signal, place)?),
-        (None, Some(below), None, None, None) if !hash => Condition::Below(threshold(below, signal, place)?),
-        (None, None, Some(_), None, None) if signal == Signal::Head => Condition::Stalled,
-        (None, None, Some(_), None, None) => return refuse(".stalled", "stalled applies only to the signal head"),
-        (None, None, None, Some(_), None) if !hash => {
+    let forecast = rule.forecast.as_ref().map(|forecast| limit(forecast, signal, place)).transpose()?;
+    let condition = match (conditions, forecast) {
+        ((None, None, None, None, None), Some(limit)) => Condition::Forecast(limit),
+        ((Some(above), None, None, None, None), None) if !hash => {
+            Condition::Above(threshold(above, signal, place)?)
+        }
+        ((None, Some(below), None, None, None), None) if !hash => {
+            Condition::Below(threshold(below, signal, place)?)
+        }
+        ((None, None, Some(_), None, None), None) if signal == Signal::Head => Condition::Stalled,
+        ((None, None, Some(_), None, None), None) => {
+            return refuse(".stalled", "stalled applies only to the signal head");
+        }
+        ((None, None, None, Some(_), None), None) if !hash => {
             return refuse(".diverged", "diverged compares block_hash or app_hash with the network's");
         }
-        (None, None, None, Some(_), None) if rule.severity == Severity::Critical => {
+        ((None, None, None, Some(_), None), None) if rule.severity == Severity::Critical => {
             return refuse(".severity", "diverged needs Quarantine or Warning: a restart does not repair it");
         }
-        (None, None, None, Some(_), None) => Condition::Diverged,
-        (None, None, None, None, Some(_)) if rule.severity == Severity::Warning => Condition::Absent,
-        (None, None, None, None, Some(_)) => {
+        ((None, None, None, Some(_), None), None) => Condition::Diverged,
+        ((None, None, None, None, Some(_)), None) if rule.severity == Severity::Warning => Condition::Absent,
+        ((None, None, None, None, Some(_)), None) => {
             return refuse(".severity", "absent needs Warning: a missing reading is never a reason to act");
         }
         _ if hash => return refuse("", "hashes are only compared: write diverged: {}"),
-        _ => return refuse("", "exactly one of above, below, stalled, diverged and absent"),
+        _ => return refuse("", "exactly one of above, below, stalled, diverged, absent and forecast"),
     };
     let trigger = match (rule.hold, &rule.breaching) {
         (Some(_), Some(_)) => return refuse("", "for or breaching, not both"),
@@ -192,6 +201,25 @@ fn compile(rule: &HealthRule, place: &str) -> Result<Rule, Problem> {
         clear_for: clear.hold.map_or(0, Duration::as_millis),
         severity: rule.severity,
     })
+}
+
+fn limit(forecast: &Forecast, signal: Signal, place: &str) -> Result<Limit, Problem> {
+    let refuse = |help: String| Err(Problem::new(format!("{place}.forecast"), help));
+    let (reaches, within) = (threshold(&forecast.reaches.0, signal, place)?, forecast.within.as_millis());
+    match signal.unit() {
+        Unit::Flag | Unit::Text => {
+            refuse(format!("{} has no trend: forecast a quantity, such as disk_used_ratio", signal.name()))
+        }
+        Unit::Ratio if reaches > 1_000_000 && signal != Signal::FeedOverdue => {
+            refuse(format!("{} is a share of at most 1: write a percentage, such as reaches: 95%", signal.name()))
+        }
+        _ if within > 720 * 3_600_000 => refuse("within is at most 720h".into()),
+        _ => Ok(Limit {
+            reaches,
+            within,
+            falling: forecast.falling.unwrap_or(reaches == 0 || signal.is_worse_when_low()),
+        }),
+    }
 }
 
 fn threshold(written: &Threshold, signal: Signal, place: &str) -> Result<i64, Problem> {

@@ -2,21 +2,24 @@
 
 use serde_json::{Value, json};
 
-use super::{Condition, Rule, Trigger};
+use super::{Condition, Limit, Rule, Trigger};
 use crate::{
     api::{Duration, Threshold, policy::Severity},
-    core::signal::Unit,
+    core::signal::{Signal, Unit},
 };
 
-/// `NAME: CONDITION for 3m; clears after 10s`.
-pub fn sentence(rule: &Rule) -> String {
-    let (name, signal) = (&rule.name, rule.signal.name());
-    let value = |at: i64| format!("{}{}", number(at), unit(rule.signal.unit()));
+/// `CONDITION for 3m`.
+pub fn breach(rule: &Rule) -> String {
+    let signal = rule.signal.name();
+    let value = |at: i64| amount(rule.signal, at);
     let condition = match rule.condition {
         Condition::Above(at) => format!("{signal} above {}", value(at)),
         Condition::Below(at) => format!("{signal} below {}", value(at)),
         Condition::Stalled => "head does not rise while the network's does".into(),
         Condition::Diverged => format!("{signal} differs from the network's at a final height"),
+        Condition::Forecast(limit) => {
+            format!("{} within {} by forecast", event(rule.signal, limit), duration(limit.within))
+        }
         Condition::Absent => format!("{signal} is unknown"),
     };
     let trigger = match rule.trigger {
@@ -24,6 +27,16 @@ pub fn sentence(rule: &Rule) -> String {
         Trigger::For(hold) => format!(" for {}", duration(hold)),
         Trigger::Samples { samples, of } => format!(" in {samples} of {of} samples"),
     };
+    condition + &trigger
+}
+
+fn amount(signal: Signal, micros: i64) -> String {
+    number(micros) + unit(signal.unit())
+}
+
+/// `NAME: CONDITION for 3m; clears after 10s`.
+pub fn sentence(rule: &Rule) -> String {
+    let value = |at: i64| amount(rule.signal, at);
     let back = match (rule.condition, rule.clear_at) {
         (Condition::Above(_), Some(at)) => format!(" at most {}", value(at)),
         (Condition::Below(_), Some(at)) => format!(" at least {}", value(at)),
@@ -40,7 +53,13 @@ pub fn sentence(rule: &Rule) -> String {
         Severity::Quarantine => " (alert, no restart)",
         Severity::Warning => " (report only)",
     };
-    format!("{name}: {condition}{trigger}{clear}{severity}")
+    format!("{}: {}{clear}{severity}", rule.name, breach(rule))
+}
+
+/// `disk_used_ratio reaches 0.95`.
+pub fn event(signal: Signal, limit: Limit) -> String {
+    let verb = if limit.falling { "falls to" } else { "reaches" };
+    format!("{} {verb} {}", signal.name(), amount(signal, limit.reaches))
 }
 
 fn unit(unit: Unit) -> &'static str {

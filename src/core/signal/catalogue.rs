@@ -229,6 +229,13 @@ impl Signal {
         self.input() != self
     }
 
+    pub fn is_worse_when_low(self) -> bool {
+        matches!(
+            self,
+            Self::Peers | Self::RelayWorkers | Self::ClientExpiry | Self::WalletBalance | Self::WalletRunway
+        ) || self.unit() == Unit::PerSecond
+    }
+
     /// The signal that a source has to provide for this one.
     #[must_use]
     pub const fn input(self) -> Self {

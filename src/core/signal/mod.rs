@@ -1,5 +1,6 @@
 //! PURE. The standard signals, samples and readings, and the latest values of each target.
 
+mod arrival;
 mod catalogue;
 pub mod kubernetes;
 mod lag_trend;
@@ -11,6 +12,7 @@ mod sample;
 pub mod text;
 mod time;
 
+pub use arrival::Arrival;
 pub use catalogue::{CustomName, SIGNALS, Signal, Unit};
 pub use lag_trend::LagTrend;
 pub use latest_values::{LastKnown, Latest, LatestValues};

@@ -26,7 +26,13 @@ fn story(name: &str, minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64)
         })
     });
     let network = NetworkPlan { block_time: 5_000, ..network() };
-    run(&mut Recording::of(points).unwrap(), &Policy { mode: Mode::DryRun, ..policy() }, &network, |_, _| {})
+    run(
+        &mut Recording::of(points).unwrap(),
+        &Policy { mode: Mode::DryRun, ..policy() },
+        &network,
+        |_, _, _| {},
+        |_, _| {},
+    )
 }
 
 fn is_restarted(minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64) -> u64) -> bool {

@@ -43,6 +43,13 @@ impl Recording {
         self.series.keys().filter_map(|name| name.strip_prefix('@'))
     }
 
+    /// Each series with its target or reference, oldest point first.
+    pub fn series(&self) -> impl Iterator<Item = (&str, Signal, &[(i64, Value)])> {
+        self.series.iter().flat_map(|(target, signals)| {
+            signals.iter().map(|(signal, points)| (target.as_str(), *signal, points.as_slice()))
+        })
+    }
+
     fn usual_gap(&self) -> u64 {
         let series = self.series.values().flat_map(BTreeMap::values);
         let gaps = series.flat_map(|points| points.windows(2).map(|pair| pair[1].0 - pair[0].0));

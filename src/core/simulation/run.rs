@@ -30,11 +30,12 @@ const LONGEST_STEP: u64 = 60_000;
 const OWN: OwnFacts = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
 
 /// Runs a policy on a stage, in the mode of the policy. `progress` gets the simulated time and the length of the simulation
-/// in milliseconds.
+/// in milliseconds; `forecast` supplies the forecasts of its rules.
 pub fn run<S: Stage>(
     stage: &mut S,
     policy: &Policy,
     network: &NetworkPlan,
+    mut forecast: impl FnMut(&mut Fleet, &Policy, Now),
     mut progress: impl FnMut(u64, u64),
 ) -> Story {
     let mut policy = policy.clone();
@@ -68,6 +69,8 @@ pub fn run<S: Stage>(
             play.carry_on(stage, &snapshot);
             play.decide(stage, &snapshot);
         }
+        let now = play.now();
+        forecast(&mut play.fleet, &play.policy, now);
         play.at += step;
     }
     play.story

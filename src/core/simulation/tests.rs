@@ -22,7 +22,7 @@ fn recorded(points: Vec<(String, Signal, i64, Value)>, policy: &Policy) -> Story
     let mut network = network();
     let reference = |name: &str| Reference { name: name.into(), url: "recorded".into(), rest: None };
     network.references = recording.references().map(reference).collect();
-    run(&mut recording, policy, &network, |_, _| {})
+    run(&mut recording, policy, &network, |_, _, _| {}, |_, _| {})
 }
 
 /// How often a new node would be restarted in eighty minutes with its head at genesis, if it also reports these signals.

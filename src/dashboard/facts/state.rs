@@ -72,6 +72,9 @@ pub struct Details {
     pub blocks: Vec<Mark>,
     /// Height of the last one.
     pub height: u64,
+    /// Each event with its time.
+    pub forecasts: Vec<(String, crate::core::signal::Arrival)>,
+    pub anomalies: Vec<(Timestamp, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -67,6 +67,7 @@ pub(super) async fn page(
         @match &details {
             None => { p.note { "The values of its signals are in the operator's memory, which this dashboard cannot read." } }
             Some(details) => {
+                (outlook(details))
                 (hour(details, &steps, now.now))
                 (strip(details))
                 (signals(details))
@@ -98,6 +99,29 @@ fn guards(status: &TargetStatus) -> Markup {
             strong { (held.guard) } " " (held.message)
             @if let Some(until) = &held.until { span.soft { " until " (format::clock(until.0)) " UTC" } }
         } } }
+    }
+}
+
+/// Each forecast on a line that begins now, and the anomalies.
+fn outlook(details: &Details) -> Markup {
+    html! {
+        @if !details.forecasts.is_empty() {
+            h2 { "Forecasts " small { "with their 95 % range" } }
+            div.card.pad data-quiet { @for (event, arrival) in &details.forecasts {
+                @let x = |at: u64| at.min(arrival.latest).saturating_mul(640) / arrival.latest.max(1);
+                p { (event) " " strong { (arrival) } }
+                svg viewBox={ "0 0 " (WIDTH) " 34" } aria-hidden="true" {
+                    rect.span.healthy y="9" width=(x(arrival.earliest)) height="4" {}
+                    rect.span.suspect x=(x(arrival.earliest)) y="4" width=(640 - x(arrival.earliest)) height="14" {}
+                    line.act x1=(x(arrival.expected)) x2=(x(arrival.expected)) y1="0" y2="22" {}
+                    text y="30" { "now" }
+                }
+            } }
+        }
+        @if !details.anomalies.is_empty() {
+            h2 { "Anomalies " small { "of the last hour; they lead to no action" } }
+            ul.card.pad.plain { @for (at, what) in &details.anomalies { li { (what) " " span.soft { (format::date(*at)) } } } }
+        }
     }
 }
 

@@ -44,7 +44,7 @@ pub fn instant(text: &str, slashes: Slashes) -> Result<i64, String> {
         }
         // Milliseconds, as Grafana writes them, if seconds would be after the year 5138.
         let seconds = if number >= 1e11 { number / 1000.0 } else { number };
-        return super::read::milliseconds(seconds).ok_or_else(|| format!("{cited} is not a time"));
+        return super::milliseconds(seconds).ok_or_else(|| format!("{cited} is not a time"));
     }
     let refuse = || format!("{cited} is neither a time such as 2026-01-05T00:00:00Z nor seconds since 1970");
     let (date, clock) = text.split_once([' ', 'T']).unwrap_or((text, "00:00"));

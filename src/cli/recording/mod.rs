@@ -1,5 +1,8 @@
 //! Reads recordings: CSV, and responses of Prometheus to range queries.
 
+pub mod csv_file;
+mod spelling;
+
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
@@ -7,7 +10,8 @@ use std::{
 
 use serde::Deserialize;
 
-use super::csv_file;
+pub use csv_file::Repeats;
+
 use crate::{
     api::policy::Combine,
     cli::terminal,
@@ -36,7 +40,7 @@ pub enum RecordingError {
     Targets(usize),
     #[error("{file}: {why}; use a response of /api/v1/query_range")]
     Answer { file: String, why: String },
-    #[error("{file}: no series is a known signal{named}; name the signal with --recording SIGNAL={file}")]
+    #[error("{file}: no series is a known signal{named}; name the signal with SIGNAL={file}")]
     NoSignal {
         file: String,
         /// The metrics that it has instead.
@@ -48,6 +52,8 @@ pub enum RecordingError {
     Heights { file: String, target: String, one: f64, other: f64 },
     #[error("the recording has no data of any target")]
     Empty,
+    #[error("{0}: the query found no series")]
+    NoSeries(String),
 }
 
 /// The most targets of a recording.
@@ -60,18 +66,27 @@ const HEIGHTS_APART: f64 = 1_000.0;
 pub type Point = (String, Signal, i64, Value);
 
 /// Reads and merges recordings.
-pub fn recording(files: &[String], label: Option<&str>) -> Result<Recording, RecordingError> {
+pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Result<Recording, RecordingError> {
     let mut points = Vec::new();
     for argument in files {
-        let named = argument.split_once('=').and_then(|(name, file)| Some((csv_file::named(name)?, file)));
-        let (signal, file) = named.map_or((None, argument.as_str()), |(signal, file)| (Some(signal), file));
+        let (signal, file) = with_signal(argument);
         let text = terminal::read(file).map_err(|error| RecordingError::File(error.to_string()))?;
         if text.trim_start().starts_with(['{', '<']) {
             points.extend(answer(file, &text, signal, label)?);
         } else {
-            points.extend(csv_file::points(file, &text, signal)?);
+            points.extend(csv_file::read(file, &text, signal, repeats)?);
         }
     }
+    merged(points)
+}
+
+/// Splits `[SIGNAL=]REST`.
+pub fn with_signal(argument: &str) -> (Option<Signal>, &str) {
+    let named = argument.split_once('=').and_then(|(name, rest)| Some((csv_file::named(name)?, rest)));
+    named.map_or((None, argument), |(signal, rest)| (Some(signal), rest))
+}
+
+pub fn merged(points: Vec<Point>) -> Result<Recording, RecordingError> {
     let recording = Recording::of(points).ok_or(RecordingError::Empty)?;
     match recording.targets().count() {
         targets if targets > MOST_TARGETS => Err(RecordingError::Targets(targets)),
@@ -139,7 +154,7 @@ pub fn answer(
         return Err(wrong(format!("its result is a {} and not a matrix", data.result_type)));
     }
     if data.result.is_empty() {
-        return Err(wrong("the query found no series".into()));
+        return Err(RecordingError::NoSeries(file.to_owned()));
     }
     for warning in answer.warnings.iter().filter(|warning| !warning.starts_with("PromQL ")) {
         terminal::warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    read::{Point, RecordingError},
+    Point, RecordingError,
     spelling::{decimal_sign, instant, number, slashes},
 };
 use crate::core::signal::{
@@ -29,8 +29,21 @@ enum Columns {
     Wide(usize, BTreeMap<usize, String>),
 }
 
+/// What to do about different values of one series at one time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repeats {
+    Refuse,
+    /// Statistics are not harmed by a few, as from a change of the clocks.
+    AllowFew,
+}
+
 /// The points of a file. `signal`: what the values of a file with one column for each target are.
-pub fn points(file: &str, text: &str, signal: Option<Signal>) -> Result<Vec<Point>, RecordingError> {
+pub fn read(
+    file: &str,
+    text: &str,
+    signal: Option<Signal>,
+    repeats: Repeats,
+) -> Result<Vec<Point>, RecordingError> {
     let refuse = |line, why: String| RecordingError::Line { file: file.to_owned(), line, why };
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let separator = separator(&text);
@@ -98,18 +111,24 @@ pub fn points(file: &str, text: &str, signal: Option<Signal>) -> Result<Vec<Poin
             }
         }
     }
-    contradiction(&points).map_or(Ok(points), |why| Err(RecordingError::Times { file: file.to_owned(), why }))
+    contradiction(&points, if repeats == Repeats::AllowFew { points.len() / 10 } else { 0 })
+        .map_or(Ok(points), |why| Err(RecordingError::Times { file: file.to_owned(), why }))
+}
+
+#[cfg(test)]
+pub fn points(file: &str, text: &str, signal: Option<Signal>) -> Result<Vec<Point>, RecordingError> {
+    read(file, text, signal, Repeats::Refuse)
 }
 
 /// Two values of one signal at one time: a spreadsheet has cut the times.
-fn contradiction(points: &[Point]) -> Option<String> {
+fn contradiction(points: &[Point], allowed: usize) -> Option<String> {
     let mut sorted: Vec<&Point> = points.iter().collect();
     sorted.sort_by_key(|(target, signal, at, _)| (target, signal, at));
     let pairs = sorted.windows(2).map(|pair| (pair[0], pair[1]));
     let mut of_one_time = pairs.filter(|(first, second)| {
         (&first.0, first.1, first.2) == (&second.0, second.1, second.2) && first.3 != second.3
     });
-    of_one_time.next().map(|((target, signal, at, _), _)| {
+    of_one_time.nth(allowed).map(|((target, signal, at, _), _)| {
         let at = jiff::Timestamp::from_millisecond(*at).unwrap_or_default();
         format!("{target} has two values of {} at {at}", signal.name())
     })
@@ -210,6 +229,7 @@ pub fn named(text: &str) -> Option<Signal> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
     use crate::core::signal::Value;
 
     const HOUR: i64 = 1_767_607_200_000;

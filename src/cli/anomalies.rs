@@ -1,0 +1,161 @@
+//! `mainstay anomalies`: the operator's anomaly detection on recordings.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write as _,
+    process::ExitCode,
+};
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use super::{
+    recording::{Repeats, recording},
+    terminal::{CliError, print, warn},
+};
+use crate::{
+    core::{
+        signal::{Signal, Unit, Value},
+        simulation::Recording,
+    },
+    foresight::{Replicas, number, rounded},
+};
+
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// CSV (`time,target,signal,value`) or responses of Prometheus' `query_range`; `-` for stdin. The targets of one file
+    /// are compared as replicas; files are independent
+    #[arg(value_name = "[SIGNAL=]RECORDING", required = true)]
+    recordings: Vec<String>,
+    /// The label of a recorded series that names its target; defaults to `pod`, or else `instance`
+    #[arg(long)]
+    label: Option<String>,
+    /// What to print
+    #[arg(long, short, value_enum, default_value_t = Output::Text, ignore_case = true)]
+    output: Output,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Output {
+    Text,
+    Csv,
+    Json,
+}
+
+#[derive(Debug, Serialize)]
+struct Row {
+    time: Timestamp,
+    target: String,
+    signal: Signal,
+    value: f64,
+    expected: f64,
+    score: f64,
+}
+
+pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    let mut rows = Vec::new();
+    for file in args.recordings.chunks(1) {
+        match find(&recording(file, args.label.as_deref(), Repeats::AllowFew)?) {
+            Some(found) => rows.extend(found),
+            None => warn(&format!(
+                "{} was not searched: it needs 49 samples, a minute or more apart, of a signal that is no height or flag",
+                file[0]
+            )),
+        }
+    }
+    rows.sort_by_key(|row| row.time);
+    print(&match args.output {
+        Output::Text => text(&rows),
+        Output::Csv => csv(rows)?,
+        Output::Json => serde_json::to_string_pretty(&rows)? + "\n",
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `None` if no series is long enough.
+fn find(recording: &Recording) -> Option<Vec<Row>> {
+    let minute = |at: i64| at.div_euclid(Replicas::EVERY);
+    let (mut samples, mut unhealthy, mut longest) = (Vec::new(), BTreeSet::new(), 0);
+    for (target, signal, points) in recording.series().filter(|(target, ..)| !target.starts_with('@')) {
+        if matches!(signal, Signal::Reachable | Signal::Ready | Signal::Syncing) {
+            let bad = Value::Whole(u64::from(signal == Signal::Syncing));
+            unhealthy
+                .extend(points.iter().filter(|(_, value)| *value == bad).map(|(at, _)| (target, minute(*at))));
+        } else if !matches!(signal.unit(), Unit::Flag | Unit::Height) {
+            let firsts = points.chunk_by(|a, b| minute(a.0) == minute(b.0)).map(|points| &points[0]);
+            let before = samples.len();
+            samples.extend(
+                firsts.filter_map(|(at, value)| Some(((signal, minute(*at)), *at, target, number(value)?))),
+            );
+            longest = longest.max(samples.len() - before);
+        }
+    }
+    samples.retain(|((_, minute), _, target, _)| !unhealthy.contains(&(*target, *minute)));
+    samples.sort_by_key(|(moment, at, ..)| (*moment, *at));
+    let (mut rows, mut signals) = (Vec::new(), BTreeMap::<Signal, Replicas>::new());
+    for moment in samples.chunk_by(|a, b| a.0 == b.0) {
+        // An alert has the time of the last sample that it depends on.
+        let ((signal, _), at, ..) = moment[moment.len() - 1];
+        let values: Vec<_> = moment.iter().map(|(.., target, value)| (*target, *value)).collect();
+        rows.extend(signals.entry(signal).or_default().observe(at, &values).into_iter().map(
+            |(index, anomaly)| Row {
+                time: Timestamp::from_millisecond(at).unwrap_or_default(),
+                target: values[index].0.to_owned(),
+                signal,
+                value: anomaly.value,
+                expected: (anomaly.expected * 1e6).round() / 1e6,
+                score: rounded(anomaly.score),
+            },
+        ));
+    }
+    (longest > 48).then_some(rows)
+}
+
+fn text(rows: &[Row]) -> String {
+    let mut page = String::new();
+    for Row { time, target, signal, value, expected, score } in rows {
+        let _ = writeln!(
+            page,
+            "{time}  {target}: {} was {value} instead of about {} (score {score})",
+            signal.name(),
+            rounded(*expected)
+        );
+    }
+    format!("{page}anomalies: {}\n", rows.len())
+}
+
+fn csv(rows: Vec<Row>) -> Result<String, CliError> {
+    let header = b"time,target,signal,value,expected,score\n".to_vec();
+    let mut writer = csv::WriterBuilder::new().has_headers(false).from_writer(header);
+    for mut row in rows {
+        // A spreadsheet would run it as a formula.
+        if row.target.starts_with(['=', '+', '-', '@']) {
+            row.target.insert(0, '\'');
+        }
+        writer.serialize(row)?;
+    }
+    Ok(String::from_utf8(writer.into_inner()?)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spike(reachable: u64) -> String {
+        let point = |signal, minute: i64, value| ("=a,b".to_owned(), signal, minute * 60_000, Value::Whole(value));
+        let points = (0..2000).map(|minute| point(Signal::Mempool, minute, if minute == 1500 { 90 } else { 3 }));
+        let recording = Recording::of(points.chain([point(Signal::Reachable, 1500, reachable)])).unwrap();
+        csv(find(&recording).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn spike_is_one_row_and_no_formula() {
+        let rows: Vec<_> = spike(1).lines().skip(1).map(str::to_owned).collect();
+        assert_eq!(rows, ["1970-01-02T01:00:00Z,\"'=a,b\",mempool,90.0,3.0,1000.0"]);
+    }
+
+    #[test]
+    fn unhealthy_target_is_not_searched() {
+        assert_eq!(spike(0), "time,target,signal,value,expected,score\n");
+    }
+}

@@ -1,0 +1,106 @@
+//! `mainstay learn`: proposes thresholds from history.
+
+mod fetch;
+mod manifest;
+mod page;
+
+use std::{collections::BTreeMap, process::ExitCode};
+
+use super::{
+    recording::{Repeats, recording},
+    terminal::{self, CliError, block_on, print, warn},
+};
+use crate::{
+    core::{
+        signal::{Signal, Unit},
+        simulation::Recording,
+    },
+    foresight::{
+        has_default_goal,
+        learn::{Series, learn},
+        median, number,
+    },
+};
+
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// CSV (`time,target,signal,value`) or responses of Prometheus' `query_range`; `-` for stdin
+    #[arg(value_name = "[SIGNAL=]RECORDING", required_unless_present = "queries", conflicts_with = "queries")]
+    recordings: Vec<String>,
+    #[command(flatten)]
+    server: fetch::Server,
+    /// The label of a series that names its target; defaults to `pod`, or else `instance`
+    #[arg(long)]
+    label: Option<String>,
+    /// A file with the one policy to add the rules to; without it, a new policy is made
+    #[arg(long, value_name = "FILE")]
+    policy: Option<String>,
+    /// Write the policy into this new file instead of printing it
+    #[arg(long, value_name = "FILE")]
+    write: Option<String>,
+    /// Also draw the normal ranges and thresholds into this SVG file
+    #[arg(long, value_name = "FILE")]
+    svg: Option<String>,
+}
+
+pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if let Some(file) = args.write.as_ref().filter(|file| std::path::Path::new(file).exists()) {
+        return Err(format!("{file} exists, and its comments would be lost: name a new file with --write").into());
+    }
+    let manifest = manifest::Manifest::read(args.policy.as_deref())?;
+    let history = if args.recordings.is_empty() {
+        block_on(args.server.fetch(args.label.as_deref()))??
+    } else {
+        recording(&args.recordings, args.label.as_deref(), Repeats::AllowFew)?
+    };
+    let mut lessons = Vec::new();
+    for (signal, targets) in by_signal(&history) {
+        let name = signal.name();
+        if has_default_goal(signal) {
+            warn(&format!("{name} has no normal range, because it runs out: the operator forecasts it"));
+        } else if let Some(lesson) = learn(signal, &targets) {
+            print(&page::text(&lesson))?;
+            lessons.push(lesson);
+        } else {
+            warn(&format!("{name} has less than a day of history"));
+        }
+    }
+    if lessons.is_empty() {
+        return Err("nothing was learned: record a day or more of a quantity such as peers or rpc_latency, or of the heads of several nodes".into());
+    }
+    if let Some(file) = &args.svg {
+        terminal::write(file, &page::picture(&lessons))?;
+    }
+    let policy = manifest.with(lessons.iter().filter_map(|lesson| Some(&lesson.proposal.as_ref()?.0)))?;
+    print("The rules only warn. Try them with `mainstay simulate` before you raise their severity.\n")?;
+    match &args.write {
+        Some(file) => terminal::write(file, &policy)?,
+        None => print(&format!("---\n{policy}"))?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The series that have a normal range. Heads become the lag behind the others at the same moment.
+fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
+    let numbers =
+        |points: &[_]| -> Series { points.iter().filter_map(|(at, value)| Some((*at, number(value)?))).collect() };
+    let mut heads = BTreeMap::<i64, Vec<f64>>::new();
+    for (at, head) in
+        history.series().filter(|(_, signal, _)| *signal == Signal::Head).flat_map(|(.., points)| numbers(points))
+    {
+        heads.entry(at).or_default().push(head);
+    }
+    let network: BTreeMap<_, _> =
+        heads.into_iter().filter(|(_, heads)| heads.len() > 1).map(|(at, heads)| (at, median(heads))).collect();
+    let mut signals = BTreeMap::<Signal, Vec<Series>>::new();
+    for (_, signal, points) in history.series().filter(|(target, ..)| !target.starts_with('@')) {
+        let is_counter = matches!(signal, Signal::Restarts | Signal::MissedBlocks | Signal::ScheduledFork);
+        if signal == Signal::Head && !network.is_empty() {
+            let lags = numbers(points).into_iter().filter_map(|(at, head)| Some((at, network.get(&at)? - head)));
+            signals.entry(Signal::HeadLag).or_default().push(lags.collect());
+        } else if !is_counter && !matches!(signal.unit(), Unit::Flag | Unit::Height | Unit::Text) {
+            signals.entry(signal).or_default().push(numbers(points));
+        }
+    }
+    signals
+}

@@ -1,0 +1,74 @@
+//! Reads history from Prometheus, a day per request: it refuses more than 11,000 points of a series at once.
+
+use std::{io::IsTerminal, path::PathBuf};
+
+use crate::{
+    cli::{
+        recording::{self, RecordingError},
+        terminal::CliError,
+    },
+    config::Config,
+    core::simulation::Recording,
+    telemetry::{Client, Prometheus, address::Reach},
+};
+
+const DAY: i64 = 86_400;
+const MOST_POINTS: usize = 10_000_000;
+
+#[derive(Debug, clap::Args)]
+pub struct Server {
+    /// Read the history from the Prometheus-compatible server at this address
+    #[arg(long, value_name = "URL", requires = "queries", conflicts_with = "config")]
+    prometheus: Option<String>,
+    /// Or from the server in this configuration of the operator, with its credentials
+    #[arg(long, value_name = "FILE", requires = "queries")]
+    config: Option<PathBuf>,
+    /// What to read: a metric that Mainstay knows, or a signal and any query
+    #[arg(long = "query", value_name = "[SIGNAL=]PROMQL")]
+    queries: Vec<String>,
+    /// How many days to read from the server
+    #[arg(long, default_value_t = 14, value_parser = clap::value_parser!(i64).range(1..=90))]
+    days: i64,
+}
+
+impl Server {
+    pub async fn fetch(&self, label: Option<&str>) -> Result<Recording, CliError> {
+        let server = self.connect()?;
+        let (now, mut points) = (jiff::Timestamp::now().as_second() / 60 * 60, Vec::new());
+        for (signal, query) in self.queries.iter().map(|query| recording::with_signal(query)) {
+            let before = points.len();
+            for day in 0..self.days {
+                if std::io::stderr().is_terminal() {
+                    eprint!("reading day {} of {}\r", day + 1, self.days);
+                }
+                let end = now - day * DAY;
+                let answer = server.range(query, (end - DAY + 60, end), 60).await;
+                let answer =
+                    answer.map_err(|failure| format!("failed to read {query} from Prometheus: {failure}"))?;
+                match recording::answer(query, &answer, signal, label) {
+                    // Before the retention of the server, or in an outage.
+                    Err(RecordingError::NoSeries(_)) => {}
+                    read => points.extend(read?),
+                }
+                if points.len() > MOST_POINTS {
+                    return Err("the history has more than 10 million points: read fewer --days or targets".into());
+                }
+            }
+            if points.len() == before {
+                return Err(RecordingError::NoSeries(query.to_owned()).into());
+            }
+        }
+        Ok(recording::merged(points)?)
+    }
+
+    fn connect(&self) -> Result<Prometheus, CliError> {
+        if let Some(url) = &self.prometheus {
+            return Ok(Prometheus::new(Client::new(Reach::Anywhere, &[])?, url, http::HeaderMap::new()));
+        }
+        let configured = Config::load(self.config.as_deref())?.prometheus;
+        let server =
+            configured.ok_or("--query needs --prometheus URL, or --config with a section `prometheus`")?.server;
+        let client = Client::trusting(Reach::Anywhere, &[], &server.access.authorities()?)?;
+        Ok(Prometheus::new(client, server.url.as_str(), server.access.headers()?))
+    }
+}

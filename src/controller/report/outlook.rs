@@ -1,0 +1,61 @@
+//! Forecasts and anomalies as conditions. Each exists only while it is true.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+
+use super::{conditions::NewCondition, timestamp};
+use crate::{
+    core::signal::Wall,
+    foresight::{Forecast, Outlook},
+};
+
+pub(super) const RUNNING_OUT: &str = "RunningOut";
+pub(super) const ANOMALOUS: &str = "Anomalous";
+const FORECAST: &str = "Forecast";
+const MOST: usize = 8;
+/// Begins the last part of a message with forecasts.
+const AS_OF: &str = "; as of ";
+/// The times in a message are renewed at this interval (milliseconds), so that they do not cause a write at every sample.
+const RENEWED: i64 = 600_000;
+
+/// `outlook`: `None` before the first sample, when the conditions of the former leader stay.
+pub(super) fn conditions(outlook: Option<&Outlook>, known: &[Condition], now: Wall) -> Vec<NewCondition> {
+    let kinds = [(RUNNING_OUT, "LimitNear"), (FORECAST, "LimitInSight"), (ANOMALOUS, "UnusualValues")];
+    let conditions = kinds.into_iter().filter_map(|(kind, reason)| {
+        let before = known.iter().find(|of| of.type_ == kind).map(|of| of.message.as_str());
+        let message = match outlook {
+            None => before?.to_owned(),
+            Some(outlook) if kind == ANOMALOUS => listed(outlook.anomalies.iter().rev().map(|of| {
+                format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
+            }))?,
+            Some(outlook) => {
+                let chosen: Vec<_> =
+                    outlook.forecasts.iter().filter(|of| of.urgent == (kind == RUNNING_OUT)).collect();
+                forecasts(&chosen, before, now)?
+            }
+        };
+        Some(NewCondition { kind, holds: Some(true), reason, message })
+    });
+    conditions.collect()
+}
+
+fn forecasts(forecasts: &[&Forecast], before: Option<&str>, now: Wall) -> Option<String> {
+    let subject = |of: &Forecast| {
+        if of.pod.is_empty() { of.goal.event.clone() } else { format!("{}: {}", of.pod, of.goal.event) }
+    };
+    let list = listed(forecasts.iter().map(|of| format!("{} {}", subject(of), of.arrival)))?;
+    let is_current = |before: &&str| {
+        before.rsplit_once(AS_OF).is_some_and(|(known, at)| {
+            at.parse::<jiff::Timestamp>().is_ok_and(|at| (0..RENEWED).contains(&(now.0 - at.as_millisecond())))
+                && known.matches("; ").count() == list.matches("; ").count()
+                && (forecasts.len() > MOST || forecasts.iter().all(|of| known.contains(&subject(of))))
+        })
+    };
+    Some(before.filter(is_current).map_or_else(|| format!("{list}{AS_OF}{:.0}", timestamp(now)), str::to_owned))
+}
+
+/// The first few; `None` without any.
+pub(super) fn listed(items: impl ExactSizeIterator<Item = String>) -> Option<String> {
+    let all = items.len();
+    let more = (all > MOST).then(|| format!("and {} more", all - MOST));
+    (all > 0).then(|| items.take(MOST).chain(more).collect::<Vec<_>>().join("; "))
+}

@@ -1,0 +1,22 @@
+//! PURE. Forecasts, anomalies and learned thresholds. It is outside of `core` because it computes with floats; only whole
+//! milliseconds of a forecast reach a decision, and anomalies never do.
+
+mod detector;
+mod forecaster;
+mod goals;
+pub mod learn;
+mod numbers;
+mod replicas;
+mod seasonal;
+mod state;
+#[cfg(test)]
+mod tests;
+mod trend;
+
+pub use detector::{Anomaly, Detector};
+pub use forecaster::Forecaster;
+pub use goals::{Goal, has_default_goal};
+pub use numbers::{float, median, number, quantile, rounded};
+pub use replicas::Replicas;
+pub use seasonal::Seasonal;
+pub use state::{Forecast, Foresight, Outlook, Unusual};
