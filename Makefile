@@ -54,7 +54,7 @@ NODE_TAR  := $(CACHE)/images/ethereumjs.tar
 # Debian's Node.js loads some of its modules from here when it starts.
 NODE_PARTS := $(wildcard $(addprefix /usr/share/nodejs/,acorn acorn-walk cjs-module-lexer undici))
 
-.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs test-simulated release-builds needs lint deny chart control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
+.PHONY: help demo demo-cluster demo-failover down test test-computing test-operator test-all test-programs test-simulated release-builds needs lint deny chart api-server control-plane upgrade kubectl scenarios e2e e2e-full e2e-failover e2e-failover-full e2e-failover-wasmd \
   bench ready ready-two crds image launcher fmt \
   parity chains chains-full chains-lodestar programs ethereumjs bench-signals bench-planning bench-foresight bench-scale soak bench-gate bench-dashboard dashboard measure-load measure-reroute measure-failover fuzz model model-failover \
   simulate simulate-one simulate-failover
@@ -142,11 +142,13 @@ kubectl: launcher ## Tests kubectl with the API server of the demonstration.
 scenarios: ## Runs all scenarios of `mainstay demo`, and kills the operator at each of its writes.
 	$(CARGO) test --quiet --test mishaps -- --ignored --nocapture
 
-control-plane: launcher ## Tests the operator with the real API server.
+api-server: launcher
 	$(CLUSTER) build
 	mkdir -p $(CACHE)/assets
 	ln -sf $$(command -v etcd) $$(dirname $$($(CLUSTER) tool kubectl))/kube-apiserver $(CACHE)/assets/
-	HELM=$$($(CLUSTER) tool helm) KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --test control_plane -- --include-ignored --test-threads 4 --skip a_thousand_pods --skip upgrade::
+
+control-plane: api-server ## Tests the operator with the real API server.
+	HELM=$$($(CLUSTER) tool helm) KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --test control_plane -- --include-ignored --test-threads 4 --skip a_thousand_pods --skip upgrade:: --skip scale::
 
 e2e: ready ## Tests the installed chart on the local cluster with real chains.
 	$(CARGO) test --test e2e -- --include-ignored --test-threads $(THREADS) --skip killed_at_every_step --skip a_wedge_that_comes_back $(MEASURES:%=--skip %) $(TWO_NODES:%=--skip %) $(ONE_NODE:%=--skip %)
@@ -183,13 +185,21 @@ measure-reroute: ready ## Measures the time from a firing rule to the last new c
 measure-failover: ready-two ## Measures the time from a failover decision to the next signer's first signature.
 	$(TWO) $(CARGO) test --quiet --test e2e -- --include-ignored --nocapture failover::times
 
-measure-load: launcher ## Measures the operator's load with a thousand pods, on the API server in memory and the real one.
+measure-load: api-server ## Measures the operator's load with a thousand pods, on the API server in memory and the real one.
 	$(CARGO) build --release --bin mainstay
 	MAINSTAY_PROGRAM=$(TARGET)/release/mainstay $(CARGO) test --quiet --test control_plane -- --ignored --nocapture a_thousand_pods
 	MAINSTAY_PROGRAM=$(TARGET)/release/mainstay KUBEBUILDER_ASSETS=$(CACHE)/assets \
 		$(CARGO) test --quiet --test control_plane -- --ignored --nocapture a_thousand_pods
 
-upgrade: launcher ## Lets the released version and this one take over from each other, on the real API server.
+AT_SCALE = ulimit -n 16384; KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --release --test control_plane -- --ignored --nocapture
+
+bench-scale: api-server bench-planning ## Measures 1,000, 3,000 and 10,000 pods on the real API server, beside Prometheus.
+	$(AT_SCALE) scale::growth
+
+soak: api-server ## An hour of faults at 10,000 pods; ROUNDS=4 for a quarter of it.
+	$(AT_SCALE) scale::soak
+
+upgrade: api-server ## Lets the released version and this one take over from each other, on the real API server.
 	git worktree add --force --detach $(CACHE)/released $(RELEASED)
 	cd $(CACHE)/released && CARGO_TARGET_DIR=$(CACHE)/released/target $(CARGO) build --bin mainstay
 	MAINSTAY_RELEASED=$(CACHE)/released/target/debug/mainstay HELM=$$($(CLUSTER) tool helm) KUBEBUILDER_ASSETS=$(CACHE)/assets \

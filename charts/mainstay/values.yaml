@@ -11,6 +11,10 @@ namespaces: []
 # node that does not respond, it asks the other replicas whether they can reach it. 0: Mainstay does not run.
 replicas: 2
 
+# For more pods than one process can poll: each name adds `replicas` replicas with a lease of their own, which manage the
+# Networks with the label mainstay.dev/shard: NAME (docs/scale.md).
+shards: []
+
 # ConfigMaps that keep what forecasts and anomaly detection have learned across restarts: one for each 200 pods is enough.
 # 0: it is kept in memory only.
 learnedConfigMaps: 1

@@ -77,6 +77,9 @@ pub const ROTATED_AT: &str = "mainstay.dev/rotated-at";
 /// Annotation on a `NodeRemediation` whose target has recovered: time at which its alert was resolved.
 pub const ALERT_ENDED: &str = "mainstay.dev/alert-ended";
 
+/// Label of a `Network` with the name of the shard that manages it, and of the operator's pods in that shard.
+pub const SHARD: &str = "mainstay.dev/shard";
+
 /// Annotation on each CRD with the number of its schema; an operator process that finds an older one only observes.
 pub const SCHEMA_ANNOTATION: &str = "mainstay.dev/schema";
 

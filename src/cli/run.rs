@@ -3,7 +3,7 @@
 use std::{path::PathBuf, process::ExitCode};
 
 use super::terminal::{CliError, block_on, log};
-use crate::controller::{Options, run as operate};
+use crate::controller::{Options, Shards, run as operate};
 
 /// The chart sets all of these.
 #[derive(Debug, clap::Args)]
@@ -22,6 +22,12 @@ pub struct Args {
     /// under this name
     #[arg(long, default_value = "mainstay-system/mainstay", env = "MAINSTAY_INSTALLATION")]
     installation: String,
+    /// The shards of this installation besides the default one, separated by commas
+    #[arg(long, value_delimiter = ',', value_name = "NAMES")]
+    shards: Vec<String>,
+    /// Manage only the networks with this value of the label mainstay.dev/shard
+    #[arg(long, value_name = "NAME")]
+    shard: Option<String>,
     /// Name of this replica
     #[arg(long, env = "POD_NAME", default_value = "mainstay")]
     identity: String,
@@ -51,6 +57,9 @@ pub struct Args {
 
 /// Runs until it receives a termination signal.
 pub fn run(args: Args) -> Result<ExitCode, CliError> {
+    if let Some(shard) = args.shard.as_ref().filter(|shard| !args.shards.contains(shard)) {
+        return Err(format!("--shard {shard} is not among --shards: add it there, for all replicas").into());
+    }
     log(args.log_json);
     // Unique per process, not only per pod: a restarted container must not take over the lease of its predecessor.
     let identity = format!("{}_{}", args.identity, std::process::id());
@@ -60,6 +69,7 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
         listen: args.listen,
         installation: args.installation,
         identity,
+        shards: Shards { own: args.shard, all: args.shards },
         pod: args.identity,
         failover: args.failover,
         node_off: args.node_off,

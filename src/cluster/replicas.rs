@@ -17,17 +17,17 @@ const INSTANCE: &str = "app.kubernetes.io/instance";
 /// The most pods that are read. With more, nothing is known.
 const MOST: u32 = 100;
 
-/// The other ready replicas of the installation that the pod `own` belongs to. Empty if there is no such pod.
+/// The other ready replicas of the installation and shard that the pod `own` belongs to. Empty if there is no such pod.
 pub async fn other_replicas(actuator: &Client, namespace: &str, own: &str) -> Result<Vec<PodView>, Failed> {
     // Finished pods stay in the list until they are deleted.
     let params = ListParams::default().labels(LABELS).fields("status.phase=Running").limit(MOST);
     let request = Request::new(Pod::url_path(&(), Some(namespace))).list(&params);
     let items: Vec<PodView> = list(DOING, MOST, actuator.request(request.map_err(unsent(DOING))?)).await?;
-    let Some(instance) = items.iter().find(|pod| pod.name == own).map(|own| own.labels.get(INSTANCE).cloned())
-    else {
+    let group = |pod: &PodView| [INSTANCE, crate::api::SHARD].map(|label| pod.labels.get(label).cloned());
+    let Some(instance) = items.iter().find(|pod| pod.name == own).map(group) else {
         return Ok(Vec::new());
     };
-    let other = |pod: &PodView| pod.name != own && pod.labels.get(INSTANCE) == instance.as_ref();
+    let other = |pod: &PodView| pod.name != own && group(pod) == instance;
     Ok(items.into_iter().filter(|pod| other(pod) && pod.ready && !pod.terminating).collect())
 }
 

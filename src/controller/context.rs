@@ -141,9 +141,17 @@ impl Context {
         Now { mono, wall, server: self.clients.server.now(mono).unwrap_or(Server(wall.0)) }
     }
 
-    /// Whether a network is known to belong to another installation, so that this one must not act on it.
+    /// Whether a network is known to belong to another installation or shard, so that this one must not act on it.
     pub fn is_foreign(&self, network: &str) -> bool {
         self.known.foreign.lock().unwrap_or_else(PoisonError::into_inner).contains(network)
+            || self.is_of_another_shard(network)
+    }
+
+    pub fn is_of_another_shard(&self, network: &str) -> bool {
+        let (shards, networks) = (&self.installation.shards, &self.stores.networks);
+        let label = || networks.get("", network)?.metadata.labels.as_ref()?.get(crate::api::SHARD).cloned();
+        !shards.all.is_empty()
+            && (!networks.is_ready() || label().filter(|label| shards.all.contains(label)) != shards.own)
     }
 
     pub fn set_foreign(&self, network: &str, foreign: bool) {

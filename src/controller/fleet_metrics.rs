@@ -103,7 +103,12 @@ fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {
         |family| {
             for object in ctx.stores.networks.list() {
                 let name = object.metadata.name.as_deref().unwrap_or_default();
-                for condition in object.status.iter().flat_map(|status| &status.conditions) {
+                for condition in object
+                    .status
+                    .iter()
+                    .filter(|_| !ctx.is_of_another_shard(name))
+                    .flat_map(|status| &status.conditions)
+                {
                     if let Some(holds) = holds(condition) {
                         family.sample(&[("network", name), ("condition", &condition.type_)], holds);
                     }
@@ -115,8 +120,11 @@ fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {
 
 fn policies(ctx: &Context, families: &mut Families<'_>) {
     let policies = ctx.stores.policies.list();
-    let known: Vec<_> =
-        policies.iter().filter_map(|policy| Some((labels(policy), policy.status.as_ref()?))).collect();
+    let known: Vec<_> = policies
+        .iter()
+        .filter(|policy| !ctx.is_of_another_shard(&policy.spec.network))
+        .filter_map(|policy| Some((labels(policy), policy.status.as_ref()?)))
+        .collect();
     families.gauge("mainstay_policy_targets", "Targets of the policy, by health", |family| {
         for ([network, namespace, policy], status) in &known {
             let counts = &status.counts;
@@ -175,7 +183,13 @@ fn labels(policy: &NodeHealthPolicy) -> [(&str, &str); 3] {
 
 fn remediations(ctx: &Context, families: &mut Families<'_>) {
     families.gauge("mainstay_remediation_open", "Remediations that have not ended", |family| {
-        for object in ctx.stores.remediations.list().iter().filter(|object| !object.phase().is_final()) {
+        for object in ctx
+            .stores
+            .remediations
+            .list()
+            .iter()
+            .filter(|object| !object.phase().is_final() && !ctx.is_of_another_shard(&object.spec.network))
+        {
             let spec = &object.spec;
             let labels = [
                 ("network", spec.network.as_str()),

@@ -12,8 +12,24 @@ pub struct Installation {
     /// The pod of this process, if any: distinguishes it from the other replicas.
     pub pod: String,
     pub stop: StopRef,
+    pub shards: Shards,
     /// Name of the admission policy that makes approvers use their own name.
     pub approval_policy: String,
+}
+
+/// Each shard is a group of replicas with a lease of its own.
+#[derive(Clone, Debug)]
+pub struct Shards {
+    /// `None`: the default shard, which has every network without the label of another one.
+    pub own: Option<String>,
+    pub all: Vec<String>,
+}
+
+impl Shards {
+    /// A name that differs between shards.
+    pub fn qualified(&self, name: &str) -> String {
+        self.own.as_ref().map_or_else(|| name.to_owned(), |shard| format!("{name}-shard-{shard}"))
+    }
 }
 
 impl Installation {

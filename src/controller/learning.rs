@@ -46,7 +46,7 @@ async fn sample(ctx: &Context) {
     for policy in policies {
         let now = ctx.now();
         if ctx.foresight().observe(&mut ctx.fleet(), &policy, now) {
-            let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+            let key = Key::of(&policy);
             ctx.queues.policies.push(key, now.mono);
         }
         tokio::task::yield_now().await;

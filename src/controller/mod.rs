@@ -25,5 +25,6 @@ mod run;
 mod running;
 mod schema;
 
+pub use installation::Shards;
 pub use options::Options;
 pub use run::{RunError, run};

@@ -23,6 +23,10 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
         return None;
     }
     let now = ctx.now();
+    if ctx.is_of_another_shard(&name) {
+        ctx.notifier.end_all(&report::network_owner(&name), report::timestamp(now.wall));
+        return ctx.stores.networks.get("", &name).map(|_| TICK);
+    }
     let Some(object) = ctx.stores.networks.get("", &name) else {
         let Some(invalid) = ctx.stores.networks.unreadable("", &name) else {
             ctx.notifier.end_all(&report::network_owner(&name), report::timestamp(now.wall));

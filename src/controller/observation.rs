@@ -1,13 +1,16 @@
 //! Keeps the fleet state current: syncs it with the caches, runs the probes that it needs and records their results.
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{
+    collections::HashSet,
+    hash::{DefaultHasher, Hash, Hasher},
+    sync::Arc,
+    time::Duration,
+};
 
 use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    api::Phase,
-    cluster::watch::Key,
     core::{
         fleet::{TargetKey, Touched, Wanted},
         policy::{self, NetworkPlan, Policy, Reference, validate, validate_network},
@@ -18,16 +21,15 @@ use crate::{
 };
 
 use super::{
-    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, remediation::policy_of,
-    run::named, running::Running,
+    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, run::named, running::Running,
 };
 
 /// Longest interval between syncs of the fleet state with the caches.
 const SYNC: Duration = Duration::from_secs(5);
 /// Interval between checks for expired hold durations.
 const TICK: Duration = Duration::from_millis(250);
-/// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state, and each status
-/// update causes a sync: without a pause, polls of a large fleet are not recorded in time.
+/// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state:
+/// without a pause, polls of a large fleet are not recorded in time.
 const PAUSE: Duration = Duration::from_millis(200);
 /// Capacity of the channel of poll results.
 const WAITING_POLLS: usize = 4096;
@@ -86,29 +88,38 @@ pub(super) fn start(
 async fn follow(ctx: Arc<Context>, mut probes: Probes, pulse: server::Pulse, stop: CancellationToken) {
     let stores = &ctx.stores;
     let (mut pods, mut policies) = (stores.pods.subscribe(), stores.policies.subscribe());
-    let (mut networks, mut remediations) = (stores.networks.subscribe(), stores.remediations.subscribe());
+    let mut networks = stores.networks.subscribe();
     while !stop.is_cancelled() {
         pulse.beat();
+        let synced = generations(&ctx);
         sync(&ctx, &mut probes, &stop);
         pause(&ctx, &stop).await;
-        let now = || ctx.clock.mono();
-        tokio::select! {
-            () = stop.cancelled() => {}
-            changed = pods.changed() => readiness::wake(&ctx, changed),
-            changed = policies.changed() => {
-                for key in changed {
-                    ctx.queues.policies.push(key, now());
-                }
+        let (now, due) = (|| ctx.clock.mono(), tokio::time::Instant::now() + SYNC);
+        // Most changes of policies and networks are writes of their status, which need no sync.
+        loop {
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => break,
+                () = tokio::time::sleep_until(due) => break,
+                changed = policies.changed() => changed.into_iter().for_each(|key| ctx.queues.policies.push(key, now())),
+                changed = networks.changed() => changed.into_iter().for_each(|key| ctx.queues.networks.push(key.name, now())),
+                changed = pods.changed() => break readiness::wake(&ctx, changed),
             }
-            changed = networks.changed() => {
-                for key in changed {
-                    ctx.queues.networks.push(key.name, now());
-                }
+            if generations(&ctx) != synced {
+                break;
             }
-            changed = remediations.changed() => wake_remediations(&ctx, changed),
-            () = tokio::time::sleep(SYNC) => {}
         }
     }
+}
+
+/// Changes with the spec or the labels of any policy or network.
+fn generations(ctx: &Context) -> u64 {
+    let (policies, networks, mut hasher) =
+        (ctx.stores.policies.list(), ctx.stores.networks.list(), DefaultHasher::new());
+    for meta in policies.iter().map(|of| &of.metadata).chain(networks.iter().map(|of| &of.metadata)) {
+        (&meta.uid, meta.generation, &meta.labels).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 async fn pause(ctx: &Context, stop: &CancellationToken) {
@@ -119,24 +130,15 @@ async fn pause(ctx: &Context, stop: &CancellationToken) {
     }
 }
 
-fn wake_remediations(ctx: &Context, changed: Vec<Key>) {
-    let now = ctx.clock.mono();
-    for key in changed {
-        if let Some(object) = ctx.stores.remediations.get(&key.namespace, &key.name)
-            && (object.phase().is_final() || object.phase() == Phase::AwaitingApproval)
-            && let Some(policy) = policy_of(&object)
-        {
-            ctx.queues.policies.push(policy, now);
-            // Its concurrency lock should be free now.
-            ctx.queues.networks.push(object.spec.network.clone(), now);
-        }
-        ctx.queues.remediations.push(key, now);
-    }
-}
-
 fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
-    let networks: Vec<NetworkPlan> =
-        ctx.stores.networks.list().iter().filter_map(|network| validate_network(network).ok()).collect();
+    let networks: Vec<NetworkPlan> = ctx
+        .stores
+        .networks
+        .list()
+        .iter()
+        .filter_map(|network| validate_network(network).ok())
+        .filter(|plan| !ctx.is_of_another_shard(&plan.name))
+        .collect();
     let policies: Vec<Policy> = ctx
         .stores
         .policies

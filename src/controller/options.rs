@@ -23,6 +23,7 @@ pub struct Options {
     pub node_off: bool,
     /// The memory that the process may use (bytes).
     pub memory: Option<u64>,
+    pub shards: super::Shards,
     pub learned_config_maps: u8,
     /// The address for the dashboard, if it is served.
     pub dashboard: Option<String>,

@@ -46,9 +46,15 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
             ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
             return None;
         };
-        report::unreadable_policy(&ctx, &invalid, now).await;
+        if ctx.installation.shards.own.is_none() {
+            report::unreadable_policy(&ctx, &invalid, now).await;
+        }
         return Some(TICK);
     };
+    if ctx.is_of_another_shard(&object.spec.network) {
+        ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
+        return Some(TICK);
+    }
     let Some(mut snapshot) = ctx.snapshot(&key, now) else {
         report::not_evaluated(&ctx, &object, now).await;
         return Some(TICK);

@@ -55,7 +55,7 @@ impl Queries {
 }
 
 fn wanted(policy: &Policy) -> impl Iterator<Item = Wanted> + '_ {
-    let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+    let key = Key::of(policy);
     let queries = policy.sources.iter().filter(|source| source.kind.is_a_query()).cloned();
     queries.map(move |source| Wanted { policy: key.clone(), source })
 }

@@ -32,6 +32,9 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     if !ctx.leads() {
         return None;
     }
+    if ctx.is_of_another_shard(&cached.spec.network) {
+        return journal::is_held(&cached).then_some(TICK);
+    }
     if ctx.is_foreign(&cached.spec.network) {
         // The owner of the network may not manage this namespace. Its lock, if any, is released by the owner.
         let deleted = cached.metadata.deletion_timestamp.as_ref().map(|time| time.0.as_millisecond());
@@ -293,7 +296,25 @@ fn stamped(object: &NodeRemediation) -> Server {
     Server(object.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_millisecond()))
 }
 
-/// The policy of a remediation.
-pub fn policy_of(object: &NodeRemediation) -> Option<Key> {
-    Some(Key { namespace: object.metadata.namespace.clone()?, name: object.spec.policy.name.clone() })
+/// Queues each changed remediation, and what may have waited for it.
+pub async fn follow(ctx: Arc<Context>) {
+    let mut remediations = ctx.stores.remediations.subscribe();
+    loop {
+        let (changed, mut networks) = (remediations.changed().await, std::collections::BTreeSet::new());
+        let now = ctx.clock.mono();
+        for key in changed {
+            let object = ctx.stores.remediations.get(&key.namespace, &key.name);
+            let waits =
+                object.filter(|object| object.phase().is_final() || object.phase() == Phase::AwaitingApproval);
+            networks.extend(waits.map(|object| object.spec.network.clone()));
+            ctx.queues.remediations.push(key, now);
+        }
+        // Its concurrency lock should be free now, for any policy of the network.
+        for policy in ctx.fleet().evaluated().iter().filter(|policy| networks.contains(&policy.network)) {
+            ctx.queues.policies.push(Key::of(policy), now);
+        }
+        for network in networks {
+            ctx.queues.networks.push(network, now);
+        }
+    }
 }

@@ -87,6 +87,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
         Arc::new(move || clock.mono())
     };
     let clients = Clients::connect(cluster.clone(), &mono)?;
+    let lease = options.shards.qualified(name);
     let acted = TaskTracker::new();
     let no_more_acts = {
         let (stop, acted) = (stop.clone(), acted.clone());
@@ -98,7 +99,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
     let (lead, mut campaign) = leader::campaign(
         leader::client(cluster.clone())?,
         namespace,
-        name,
+        &lease,
         &options.identity,
         leader::Timing::default(),
         Arc::clone(&mono),
@@ -133,6 +134,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
             namespaces: options.namespaces,
             namespace: namespace.to_owned(),
             pod: options.pod,
+            shards: options.shards,
             stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
             // The name that the chart gives to cluster-scoped objects of this release.
             approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
@@ -142,7 +144,7 @@ pub async fn run(options: Options) -> Result<(), RunError> {
     });
     let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
     start(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
-    let maps = (0..options.learned_config_maps).map(|index| format!("{name}-learned-{index}")).collect();
+    let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
     acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
     show_details(&ctx, &vitals, options.dashboard, &stop);
 
@@ -224,6 +226,7 @@ fn start(
     fleet_metrics::register(ctx);
     let pulse = |name| vitals.liveness.pulse(name, Duration::from_secs(120));
     observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
+    essential.spawn(named("journal", remediation::follow(Arc::clone(ctx))));
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
@@ -265,7 +268,7 @@ fn start(
     }
 
     let config = ctx.config.heartbeat.clone().unwrap_or(Heartbeat { every: UNHEARD, sinks: Vec::new() });
-    let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.name.clone());
+    let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.shards.qualified(&ctx.installation.name));
     let ctx = Arc::clone(ctx);
     let sees = move || {
         let ctx = Arc::clone(&ctx);

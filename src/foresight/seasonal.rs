@@ -1,17 +1,18 @@
-//! A daily profile with a drift, from hourly means. Its range is the error that the same method has made on this series.
+//! A daily and weekly profile with a drift, from hourly means. Its range is the error that the same method has made on this series.
 
 use super::numbers::{Prediction, float, median, quantile, whole};
 
 /// The hours ahead at which past errors are measured.
 const HORIZONS: [usize; 4] = [1, 6, 24, 48];
+const WEEK: usize = 168;
 const PROFILE_DAYS: usize = 7;
 /// Past errors overlap in time, so that their 95th percentile is too small for the future.
 const WIDENING: f64 = 1.15;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Seasonal {
-    /// The next 24 hours without the drift.
-    profile: [f64; 24],
+    /// The hours of the next week, without the drift.
+    profile: [f64; WEEK],
     /// Per hour.
     drift: f64,
     offset: Offset,
@@ -63,7 +64,13 @@ impl Seasonal {
             let off = |hour: usize| values[hour] - usual[hour];
             Offset { hour: off(origin), day: median((origin - 11..=origin).map(off)) }
         };
-        let profile = |origin: usize, ahead: usize| usual[origin - 23 + (ahead - 1) % 24];
+        let profile = |origin: usize, ahead: usize| {
+            let last_day = origin - 23 + (ahead - 1) % 24;
+            let (usual, recent) = (usual[last_day], values[last_day]);
+            let last_week = (origin + ahead).checked_sub(WEEK).map_or(usual, |hour| values[hour]);
+            // The middle one of the three: a new level counts soon, and a weekend or an incident does not carry over.
+            recent.clamp(usual.min(last_week), usual.max(last_week))
+        };
         let origins: Vec<_> = (36..last).map(|origin| (origin, offset(origin))).collect();
         let errors = HORIZONS.map(|ahead| {
             let errors = origins.iter().filter_map(|(origin, offset)| {
@@ -85,7 +92,7 @@ impl Seasonal {
 
     /// The value so many hours after the last one, and half the width of its 95 % range.
     pub fn predict(&self, ahead: f64) -> Prediction {
-        let hour = usize::try_from((whole(ahead) - 1).rem_euclid(24)).unwrap_or(0);
+        let hour = usize::try_from((whole(ahead) - 1).rem_euclid(168)).unwrap_or(0);
         let error = match HORIZONS.iter().position(|horizon| ahead <= float(*horizon)) {
             Some(0) => self.errors[0],
             Some(next) => {

@@ -106,7 +106,7 @@ impl Foresight {
     /// Samples the targets of a policy if that is due, and passes the forecasts to its rules. Returns whether there is or
     /// was something to report.
     pub fn observe(&mut self, fleet: &mut Fleet, policy: &Policy, now: Now) -> bool {
-        let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+        let key = Key::of(policy);
         let (learned, goals, at) = (self.policies.entry(key.clone()).or_default(), Goal::of(policy), now.wall.0);
         let before = std::mem::replace(&mut learned.sampled_at, at);
         let is_due = |every: i64| at / every != before / every;

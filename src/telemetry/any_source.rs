@@ -105,7 +105,7 @@ impl AnySource {
             SourceKind::Scrape { port, path, reads, picks } => {
                 let signals = source.kind.signals();
                 Self::Scrape(Box::new(Scrape::new(
-                    client.clone(),
+                    client.polling_every(Duration::from_millis(source.every)),
                     url(port, path),
                     chain,
                     timeout,

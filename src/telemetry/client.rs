@@ -130,6 +130,13 @@ impl Client {
         Ok(Self { canned: Some(canned), ..Self::new(Reach::Anywhere, &[])? })
     }
 
+    /// For a source that is polled at this interval. A kept connection takes more memory than all else about a target, which
+    /// pays only for frequent polls.
+    pub(super) fn polling_every(&self, every: Duration) -> Self {
+        let keeping = if every < Duration::from_secs(15) { &self.keeping } else { &self.http };
+        Self { keeping: keeping.clone(), ..self.clone() }
+    }
+
     pub(super) const fn reach(&self) -> Reach {
         self.reach
     }

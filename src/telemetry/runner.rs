@@ -111,7 +111,8 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                     };
                     let begun = Instant::now();
                     let asks = Arc::clone(&probe.asks.borrow());
-                    let poll = guarded(&mut probe.source, clock.as_ref(), &asks).await;
+                    // Boxed: inline, the state of a poll would take its kilobytes between polls too.
+                    let poll = Box::pin(guarded(&mut probe.source, clock.as_ref(), &asks)).await;
                     drop(permit);
                     slow = begun.elapsed() > SLOW;
                     if out.send((probe.key.clone(), poll)).await.is_err() {

@@ -4,7 +4,11 @@
 //! page is unsupported. If all known metrics of the software are missing, or the one named for `head`, they are invalid
 //! instead: rules of presets ignore unsupported signals, and the target would count as healthy.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::{Arc, LazyLock, Mutex, PoisonError, Weak},
+    time::Duration,
+};
 
 use super::{
     ask::AskError,
@@ -74,6 +78,20 @@ pub(super) struct Lines<'a, S> {
     skipping: bool,
 }
 
+/// One table of wanted metrics for all targets that read the same: it is larger than everything else about a target.
+fn shared(reads: Option<Exporter>, picks: &[Pick], chain: Expected) -> Arc<Extract> {
+    type Tables = HashMap<(Option<Exporter>, Vec<Pick>, Expected), Weak<Extract>>;
+    static TABLES: LazyLock<Mutex<Tables>> = LazyLock::new(Mutex::default);
+    let (mut tables, key) =
+        (TABLES.lock().unwrap_or_else(PoisonError::into_inner), (reads, picks.to_vec(), chain.clone()));
+    tables.get(&key).and_then(Weak::upgrade).unwrap_or_else(|| {
+        let extract = Arc::new(Extract::new(reads, picks, chain));
+        tables.retain(|_, table| table.strong_count() > 0);
+        tables.insert(key, Arc::downgrade(&extract));
+        extract
+    })
+}
+
 impl Scrape {
     pub fn new(
         client: Client,
@@ -84,9 +102,9 @@ impl Scrape {
         picks: &[Pick],
         signals: Vec<Signal>,
     ) -> Self {
-        let extract = Extract::new(reads, picks, chain);
+        let extract = shared(reads, picks, chain);
         let kept = extract.nothing_kept();
-        Self { client, url, timeout, signals: signals.into(), reads, extract: Arc::new(extract), kept }
+        Self { client, url, timeout, signals: signals.into(), reads, extract, kept }
     }
 }
 

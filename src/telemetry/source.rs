@@ -67,7 +67,7 @@ impl<T: Node> Source for T {
 }
 
 /// The chain that a node must belong to.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Expected(Option<String>);
 
 /// What telemetry needs of a pod.

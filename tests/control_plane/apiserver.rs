@@ -4,7 +4,7 @@
 use std::{
     env,
     ffi::OsStr,
-    fs, io,
+    fs,
     net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
@@ -33,21 +33,32 @@ pub struct ApiServer {
 
 /// The API server is first, because it must end before etcd.
 enum Programs {
-    Real(Process, #[expect(dead_code, reason = "etcd ends when this is dropped")] Process),
+    Real(Box<[Process; 2]>),
     InMemory(Option<Runtime>),
 }
 
-/// An operator process; killed when dropped.
-pub struct Operator(Process);
-
-impl Operator {
-    pub fn pid(&self) -> u32 {
-        self.0.0.id()
-    }
-}
+pub type Operator = Process;
 
 /// A child process; killed when dropped.
-pub struct Process(Child);
+pub struct Process(Child, Command);
+
+impl Process {
+    pub fn start(mut command: Command) -> Self {
+        let child = command.stdin(Stdio::null()).spawn();
+        Self(child.unwrap_or_else(|error| panic!("failed to start {command:?}: {error}")), command)
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.0.id()
+    }
+
+    /// Kills it, and starts it again.
+    pub fn restart(&mut self) {
+        self.0.kill().unwrap();
+        self.0.wait().unwrap();
+        self.0 = self.1.spawn().unwrap();
+    }
+}
 
 impl Drop for Process {
     fn drop(&mut self) {
@@ -122,6 +133,11 @@ impl ApiServer {
             format!("{TOKEN},admin,admin,system:masters\n{OWN_TOKEN},{own},mainstay,system:masters\n{PLAIN_TOKEN},{own},mainstay\n"),
         )
         .unwrap();
+        let audit = directory.path().join("audit.yaml");
+        let rules = format!(
+            "omitStages: [RequestReceived, ResponseStarted]\nrules: [{{level: Metadata, users: ['{own}']}}]"
+        );
+        fs::write(&audit, format!("apiVersion: audit.k8s.io/v1\nkind: Policy\n{rules}")).unwrap();
         let apiserver = spawn(
             assets,
             directory.path(),
@@ -135,6 +151,9 @@ impl ApiServer {
                 &format!("--service-account-key-file={}", public.display()),
                 "--service-account-issuer=https://kubernetes.default.svc",
                 &format!("--token-auth-file={}", tokens.display()),
+                &format!("--audit-policy-file={}", audit.display()),
+                &format!("--audit-log-path={}", directory.path().join("audit.log").display()),
+                "--audit-log-maxsize=2000",
                 "--authorization-mode=RBAC",
                 "--service-cluster-ip-range=10.0.0.0/24",
                 "--disable-admission-plugins=ServiceAccount",
@@ -143,9 +162,27 @@ impl ApiServer {
         );
         let url = format!("https://127.0.0.1:{secure_port}");
         let client = connect(&url, TOKEN);
-        let mut this = Self { client, url, programs: Programs::Real(apiserver, etcd), directory };
+        let mut this = Self { client, url, programs: Programs::Real(Box::new([apiserver, etcd])), directory };
         this.ready().await;
         this
+    }
+
+    /// Kills the real API server, and waits until the next one is ready.
+    pub async fn restart(&mut self) {
+        if let Programs::Real(programs) = &mut self.programs {
+            programs[0].restart();
+        }
+        self.ready().await;
+    }
+
+    /// The requests of Mainstay's service account to the real API server, one JSON object a line.
+    pub fn audit(&self) -> String {
+        fs::read_to_string(self.directory.path().join("audit.log")).unwrap_or_default()
+    }
+
+    /// Starts an operator process with all rights, under the name of Mainstay's service account.
+    pub fn replica(&self, name: &str, arguments: &[&str]) -> Operator {
+        self.start_operator(name, OWN_TOKEN, &[&["--identity", name], arguments].concat())
     }
 
     /// Starts an operator process with all rights, for all namespaces.
@@ -188,16 +225,14 @@ impl ApiServer {
     fn start_program(&self, program: &OsStr, name: &str, token: &str, arguments: &[&str]) -> Operator {
         let log = self.directory.path().join(format!("{name}.operator.log"));
         let log = fs::File::options().create(true).append(true).open(log).unwrap();
-        let child = Command::new(program)
-            .args(["run", "--listen", "127.0.0.1:0"])
+        let mut command = Command::new(program);
+        command
+            .arg("run")
             .args(arguments)
-            .env("KUBECONFIG", self.kubeconfig(name, token))
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap())
-            .stderr(log)
-            .spawn()
-            .unwrap();
-        Operator(Process(child))
+            .env("MAINSTAY_LISTEN", "127.0.0.1:0")
+            .env("KUBECONFIG", self.kubeconfig(name, token));
+        command.stdout(log.try_clone().unwrap()).stderr(log);
+        Process::start(command)
     }
 
     /// A `mainstay` command, run as administrator.
@@ -249,8 +284,8 @@ impl ApiServer {
     async fn ready(&mut self) {
         let mut ended = None;
         for _ in 0..480 {
-            let Programs::Real(apiserver, _) = &mut self.programs else { return };
-            ended = apiserver.0.try_wait().unwrap();
+            let Programs::Real(programs) = &mut self.programs else { return };
+            ended = programs[0].0.try_wait().unwrap();
             if ended.is_some() {
                 break;
             }
@@ -282,14 +317,9 @@ fn connect(url: &str, token: &str) -> Client {
 pub fn spawn(assets: &Path, directory: &Path, name: &str, arguments: &[&str]) -> Process {
     let program = Some(assets.join(name)).filter(|path| path.exists()).unwrap_or_else(|| name.into());
     let log = fs::File::create(directory.join(format!("{name}.log"))).unwrap();
-    let child = Command::new(&program)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .stdout(log.try_clone().unwrap())
-        .stderr(log)
-        .spawn()
-        .unwrap_or_else(|error: io::Error| panic!("failed to start {}: {error}", program.display()));
-    Process(child)
+    let mut command = Command::new(program);
+    command.args(arguments).stdout(log.try_clone().unwrap()).stderr(log);
+    Process::start(command)
 }
 
 pub fn free_ports<const N: usize>() -> [u16; N] {

@@ -24,7 +24,7 @@ fn pod(index: usize, port: u16) -> Value {
 }
 
 /// CPU time in seconds, and resident memory in MiB.
-fn used(pid: u32) -> (f64, u64) {
+pub fn used(pid: u32) -> (f64, u64) {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     // After the name, which may contain spaces: utime and stime are fields 14 and 15, in hundredths of a second.
     let fields: Vec<_> = stat.rsplit_once(')').unwrap().1.split_whitespace().collect();

@@ -31,6 +31,9 @@ mod refusals;
 #[expect(dead_code, reason = "tests/chart uses the rest")]
 #[path = "../chart/render.rs"]
 mod render;
+#[cfg(target_os = "linux")]
+mod scale;
+mod shards;
 mod signers;
 mod signing;
 mod stage;

@@ -45,7 +45,7 @@ impl Cluster<'_> {
     }
 
     /// The condition of an object, as `status reason: message`.
-    async fn condition(&self, kind: &str, name: &str, condition: &str) -> String {
+    pub async fn condition(&self, kind: &str, name: &str, condition: &str) -> String {
         let path = format!("{}/{name}", Self::path(kind, "default"));
         let request = http::Request::get(&path).body(Vec::new()).unwrap();
         let object = self.0.client.request::<Value>(request).await.unwrap();
@@ -100,7 +100,7 @@ impl Cluster<'_> {
     }
 }
 
-fn policy(name: &str, change: &Value) -> Value {
+pub fn policy(name: &str, change: &Value) -> Value {
     let mut policy = refusals::policy();
     policy["metadata"]["name"] = name.into();
     for (field, value) in change.as_object().unwrap() {

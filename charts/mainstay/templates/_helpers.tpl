@@ -124,3 +124,8 @@ env:
 {{- define "mainstay.namespaceArgs" -}}
 {{- with .Values.namespaces }}, --namespaces, {{ join "," . | quote }}{{ end -}}
 {{- end }}
+
+{{/* The name of each shard's lease, separated by spaces. */}}
+{{- define "mainstay.leases" -}}
+{{ include "mainstay.fullname" . }}{{ range .Values.shards }} {{ include "mainstay.fullname" $ }}-shard-{{ . }}{{ end }}
+{{- end }}

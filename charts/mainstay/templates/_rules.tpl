@@ -140,7 +140,7 @@
   verbs: [create]
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
-  resourceNames: [{{ include "mainstay.fullname" . }}]
+  resourceNames: [{{ include "mainstay.leases" . | replace " " ", " }}]
   verbs: [get, update]
 - apiGroups: [""]
   resources: [configmaps]
@@ -150,8 +150,10 @@
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames:
-  {{- range . }}
-  - {{ include "mainstay.fullname" $ }}-learned-{{ . }}
+  {{- range $index := . }}
+  {{- range $lease := splitList " " (include "mainstay.leases" $) }}
+  - {{ $lease }}-learned-{{ $index }}
+  {{- end }}
   {{- end }}
   verbs: [get, patch]
 {{- end }}

@@ -1,7 +1,10 @@
+{{- range $shard := prepend (.Values.shards | default list) "" }}
+{{- with $ }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "mainstay.fullname" . }}
+  name: {{ include "mainstay.fullname" . }}{{ with $shard }}-shard-{{ . }}{{ end }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "mainstay.labels" . | nindent 4 }}
@@ -13,11 +16,17 @@ spec:
     rollingUpdate: {maxUnavailable: 1}
   selector:
     matchLabels: {{- include "mainstay.operatorLabels" . | nindent 6 }}
+      {{- with $shard }}
+      mainstay.dev/shard: {{ . | quote }}
+      {{- end }}
   template:
     metadata:
       labels:
         {{- $labels := merge (include "mainstay.operatorLabels" . | fromYaml) (include "mainstay.labels" . | fromYaml) }}
         {{- merge $labels .Values.podLabels | toYaml | nindent 8 }}
+        {{- with $shard }}
+        mainstay.dev/shard: {{ . | quote }}
+        {{- end }}
       annotations:
         checksum/config: {{ include (print $.Template.BasePath "/config.yaml") . | sha256sum }}
         kubectl.kubernetes.io/default-container: mainstay
@@ -29,7 +38,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - {{ include "mainstay.container" . | nindent 8 | trim }}
-        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}]
+        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}{{ with $shard }}, --shard, {{ . | quote }}{{ end }}]
         ports:
         - {name: http, containerPort: 8080}
         {{- if .Values.dashboard.enabled }}
@@ -72,3 +81,5 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {{- include "mainstay.operatorLabels" . | nindent 12 }}
+{{- end }}
+{{- end }}

@@ -74,7 +74,7 @@ impl Source {
                 let (key, pod) = {
                     let (fleet, now) = (source.ctx.fleet(), source.ctx.clock.mono());
                     let policy = fleet.evaluated().into_iter().find(|of| of.id.uid == policy)?;
-                    let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+                    let key = Key::of(&policy);
                     let pod = fleet.watched(&key, now).find(|target| target.pod.uid == pod)?.pod.name.clone();
                     (key, pod)
                 };

@@ -225,7 +225,7 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let notice = Notice {
-        dedupe_key: format!("{}/ClockSkew", ctx.installation.name),
+        dedupe_key: format!("{}/ClockSkew", ctx.installation.shards.qualified(&ctx.installation.name)),
         severity: Severity::Page,
         title: "clocks of the cluster differ".into(),
         text: skew.message(),

@@ -204,7 +204,7 @@ pub async fn policy(
         sinks_ready(ctx, policy),
         NewCondition { kind: "Invalid", holds: Some(false), reason: "Valid", message: String::new() },
     ];
-    let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
+    let key = Key::of(policy);
     let ahead = outlook::conditions(ctx.foresight().outlook(&key), &known.conditions, now.wall);
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
     let conditions: Vec<_> = reported.into_iter().chain(ahead).map(shown).collect();

@@ -16,8 +16,8 @@ use super::{
     tally::{Side, Tally},
 };
 
-/// Blocks kept per voter.
-const REMEMBERED: usize = 16;
+/// Blocks kept per voter. With the one that is being added they fill a capacity of 16.
+const REMEMBERED: usize = 15;
 /// Common heights requested. More than one, so that a voter that is slightly behind can answer too.
 const CHECKPOINTS: u64 = 3;
 /// Limit of additional heights, for voters that are far behind or have stalled.

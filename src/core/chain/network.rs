@@ -158,10 +158,10 @@ impl Chain {
         });
     }
 
-    /// Whether to count the votes now. In a small fleet that is after every result; with thousands of results per second,
-    /// less often. A rise does not count if a vote joined between the same two refreshes.
+    /// Whether to count the votes now. In a small fleet that is after every result; in a large one that would take
+    /// quadratic time. A rise does not count if a vote joined between the same two refreshes.
     pub fn is_due(&self, now: Mono) -> bool {
-        now.since(self.refreshed_at) >= u64::try_from(self.own.len()).unwrap_or(u64::MAX) / 20
+        now.since(self.refreshed_at) >= if self.own.len() < 40 { 0 } else { 1_000 }
     }
 
     /// Counts the votes. Call it after every result, so that a rise can be distinguished from a vote that joined. Returns

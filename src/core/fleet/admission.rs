@@ -3,10 +3,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
-use super::{
-    Fleet, Key, PodView, key_of,
-    lists::{by_namespace, selects},
-};
+use super::{Fleet, Key, PodView, pod_index::PodIndex};
 use crate::core::policy::Policy;
 
 /// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. A thousand pods with one
@@ -98,19 +95,18 @@ impl Fleet {
 
     /// Selects the pods of each policy, and excludes the policies that are not evaluated.
     pub(super) fn admit<'a>(&mut self, policies: Vec<Policy>, pods: &'a [Arc<PodView>]) -> Vec<Selected<'a>> {
-        let pods = by_namespace(pods);
+        let pods = PodIndex::new(pods, &policies);
         let mut excluded = BTreeMap::new();
         let mut selected = Vec::new();
         for policy in policies {
-            let (key, namespace) = (key_of(&policy), &policy.id.namespace);
+            let (key, namespace) = (Key::of(&policy), &policy.id.namespace);
             let network = self.networks.get(&policy.network);
             if network.is_some_and(|network| !network.plan.allowed_namespaces.contains(namespace)) {
                 let why = Excluded::NotAllowed { network: policy.network.clone(), namespace: namespace.clone() };
                 excluded.insert(key, why);
                 continue;
             }
-            let here = pods.get(key.namespace.as_str()).into_iter().flatten().copied();
-            let pods = here.filter(|pod| selects(&policy, pod)).collect();
+            let pods = pods.selected_by(&policy);
             selected.push(Selected { key, policy, pods });
         }
         let mut needed = BTreeMap::<String, u64>::new();

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{Fleet, Key, PodView, TargetKey, view};
+use super::{Fleet, Key, TargetKey, view};
 use crate::{
     api::policy::Role,
     core::{
@@ -96,20 +96,6 @@ impl Fleet {
     pub fn networks(&self) -> Vec<Arc<NetworkPlan>> {
         self.networks.values().map(|entry| Arc::clone(&entry.plan)).collect()
     }
-}
-
-/// Groups pods by namespace. A policy selects in its own only, so with thousands of each this saves a pass over all pods.
-pub(super) fn by_namespace(pods: &[Arc<PodView>]) -> BTreeMap<&str, Vec<&Arc<PodView>>> {
-    let mut by_namespace: BTreeMap<&str, Vec<_>> = BTreeMap::new();
-    for pod in pods {
-        by_namespace.entry(pod.namespace.as_str()).or_default().push(pod);
-    }
-    by_namespace
-}
-
-/// Whether a policy applies to this pod.
-pub(super) fn selects(policy: &Policy, pod: &PodView) -> bool {
-    pod.namespace == policy.id.namespace && !pod.finished && policy.selector.matches(&pod.labels)
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ mod decision_context;
 mod history;
 mod lists;
 mod pod;
+mod pod_index;
 mod probes;
 pub mod readiness;
 mod seen;
@@ -55,6 +56,12 @@ pub struct Key {
     /// Empty for cluster-scoped kinds.
     pub namespace: String,
     pub name: String,
+}
+
+impl Key {
+    pub fn of(policy: &Policy) -> Self {
+        Self { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() }
+    }
 }
 
 impl fmt::Display for Key {
@@ -367,10 +374,6 @@ impl Fleet {
             health.until = now;
         }
     }
-}
-
-fn key_of(policy: &Policy) -> Key {
-    Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() }
 }
 
 fn health_of(pod: &PodView) -> PodHealth {

@@ -34,6 +34,13 @@ impl Selector {
         })
     }
 
+    /// The labels that a pod must have with one of some values.
+    pub fn required(&self) -> impl Iterator<Item = (&str, &BTreeSet<String>)> {
+        self.terms
+            .iter()
+            .filter_map(|term| if let Term::In(key, values) = term { Some((key.as_str(), values)) } else { None })
+    }
+
     /// Whether it certainly matches every pod that `other` matches.
     pub fn covers(&self, other: &Self) -> bool {
         self.terms.iter().all(|term| other.terms.contains(term))

@@ -162,6 +162,7 @@ impl LatestValues {
     /// Stores the result of polling the source with this rank; it is valid for `stale_after` milliseconds. Observations
     /// older than the stored one are dropped.
     pub fn file(&mut self, poll: &Poll, rank: u8, stale_after: u64) {
+        let known = self.records.len();
         for (signal, value) in &poll.values {
             let place = self.records.binary_search_by_key(&(*signal, rank), |record| (record.signal, record.rank));
             let place = place.unwrap_or_else(|place| {
@@ -169,6 +170,9 @@ impl LatestValues {
                 place
             });
             self.records[place].take(value, poll, stale_after);
+        }
+        if self.records.len() > known {
+            self.records.shrink_to_fit();
         }
     }
 

@@ -48,7 +48,7 @@ pub fn run<S: Stage>(
         source.every = source.every.max(stage.spacing());
     }
     let mut play = Play {
-        key: Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() },
+        key: Key::of(&policy),
         source: source(&policy),
         policy: Arc::new(policy),
         network: network.clone(),

@@ -1,0 +1,83 @@
+//! How CPU, memory and requests grow with the fleet, beside Prometheus scraping the same targets as often.
+
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use kube::{
+    api::{ListParams, ObjectList},
+    core::Request,
+};
+use serde::de::IgnoredAny;
+use serde_json::json;
+
+use super::fleet::{Fleet, PODS, Replica, address, peak, until};
+use crate::{
+    apiserver::{ApiServer, Process, free_ports, spawn},
+    load::used,
+};
+
+/// Seconds: the longest period of the operator's requests.
+const MEASURED: u32 = 60;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "measures for seven minutes: make bench-scale"]
+async fn growth() {
+    let server = ApiServer::start().await;
+    let fleet = Fleet::start(&server).await;
+    println!("| pods | CPU | memory | requests/s | cold start | of it listing | Prometheus CPU | memory |");
+    for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
+        fleet.add(before..pods).await;
+        let listing = listing(&fleet).await;
+        let replica = Replica::start(&server, "a");
+        let cold = until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
+        let folder = tempfile::tempdir().unwrap();
+        let prometheus = prometheus(folder.path(), pods, fleet.port);
+        until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
+        let pids = [replica.process.pid(), prometheus.pid()];
+        let (cpu, requests) = (pids.map(|pid| used(pid).0), server.audit().lines().count());
+        for _ in 0..2 {
+            tokio::time::sleep(Duration::from_secs(MEASURED.into()) / 2).await;
+            assert_eq!(replica.metric("mainstay_targets{verdict=\"Healthy\"").await, pods);
+        }
+        let requests = mainstay::foresight::float(server.audit().lines().count() - requests) / f64::from(MEASURED);
+        let [ours, theirs] = [0, 1].map(|of| {
+            format!("{:.1} % | {} MB", (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED), peak(pids[of]))
+        });
+        println!("| {pods} | {ours} | {requests:.1} | {cold:.2} s | {listing:.2} s | {theirs} |");
+        assert!(peak(pids[0]) < 200 && requests < f64::from(pods) / 200.0);
+    }
+}
+
+/// The seconds that the API server takes to send all pods, in the operator's pages.
+async fn listing(fleet: &Fleet) -> f64 {
+    let (mut params, mut took) = (ListParams::default().limit(500), Duration::ZERO);
+    loop {
+        let begun = Instant::now();
+        let page = fleet.client.request_text(Request::new(PODS).list(&params).unwrap()).await.unwrap();
+        took += begun.elapsed();
+        match serde_json::from_str::<ObjectList<IgnoredAny>>(&page).unwrap().metadata.continue_ {
+            Some(token) if !token.is_empty() => params = params.continue_token(&token),
+            _ => return took.as_secs_f64(),
+        }
+    }
+}
+
+fn prometheus(folder: &Path, pods: u32, port: u16) -> Process {
+    let targets: Vec<_> = (0..pods).map(|pod| format!("{}:{port}", address(pod))).collect();
+    let job = json!({"job_name": "nodes", "scrape_interval": "15s", "static_configs": [{"targets": targets}]});
+    fs::write(folder.join("config.yaml"), json!({"scrape_configs": [job]}).to_string()).unwrap();
+    let ([port], at) = (free_ports(), folder.display());
+    spawn(
+        folder,
+        folder,
+        "prometheus",
+        &[
+            &format!("--config.file={at}/config.yaml"),
+            &format!("--storage.tsdb.path={at}/data"),
+            &format!("--web.listen-address=127.0.0.1:{port}"),
+        ],
+    )
+}
