@@ -1,7 +1,6 @@
 //! Keeps the fleet state current: syncs it with the caches, runs the probes that it needs and records their results.
 
 use std::{
-    collections::HashSet,
     hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
     time::Duration,
@@ -53,8 +52,8 @@ impl ProbeKey {
 struct Probes {
     runner: Runner<ProbeKey>,
     client: Client,
-    running: Running<Wanted>,
-    references: Running<(NetworkPlan, Reference)>,
+    running: Running,
+    references: Running,
     queries: Queries,
     heights: Arc<ComparedHeights>,
     out: mpsc::Sender<(ProbeKey, Poll)>,
@@ -157,14 +156,14 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         let wanted = fleet.sync(networks.clone(), policies, &ctx.stores.pods.list(), seen_at, now);
         (wanted, fleet.evaluated())
     };
-    probes.follow(wanted.into_iter().collect(), stop);
+    probes.follow(wanted, stop);
     probes.follow_references(ctx, &networks, stop);
     let out = probes.out.clone();
     probes.queries.follow(ctx, &policies, &out, stop);
 }
 
 impl Probes {
-    fn follow(&mut self, wanted: HashSet<Wanted>, stop: &CancellationToken) {
+    fn follow(&mut self, wanted: Vec<Wanted>, stop: &CancellationToken) {
         let (runner, client) = (&self.runner, &self.client);
         self.running.follow(wanted, stop, |probe, running| {
             let key = ProbeKey::new(probe.target.clone(), &probe.source);
@@ -190,7 +189,7 @@ impl Probes {
             .iter()
             .flat_map(|network| network.references.iter().map(|reference| (network.clone(), reference.clone())));
         let client = &self.client;
-        self.references.follow(wanted.collect(), stop, |(network, reference), running| {
+        self.references.follow(wanted, stop, |(network, reference), running| {
             let task =
                 watch_reference(Arc::clone(ctx), client.clone(), Arc::clone(&self.heights), network, reference);
             tokio::spawn(running.run_until_cancelled_owned(task));

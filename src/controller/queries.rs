@@ -25,7 +25,7 @@ pub(super) struct Wanted {
 }
 
 pub(super) struct Queries {
-    running: Running<Wanted>,
+    running: Running,
     /// The HTTP client for the Prometheus server in the configuration.
     client: Client,
 }
@@ -43,14 +43,10 @@ impl Queries {
         out: &mpsc::Sender<(ProbeKey, Poll)>,
         stop: &CancellationToken,
     ) {
-        self.running.follow(
-            policies.iter().flat_map(|policy| wanted(policy)).collect(),
-            stop,
-            |query, running| {
-                let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
-                tokio::spawn(running.run_until_cancelled_owned(task));
-            },
-        );
+        self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
+            let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
+            tokio::spawn(running.run_until_cancelled_owned(task));
+        });
     }
 }
 

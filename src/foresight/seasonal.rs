@@ -68,8 +68,8 @@ impl Seasonal {
             let last_day = origin - 23 + (ahead - 1) % 24;
             let (usual, recent) = (usual[last_day], values[last_day]);
             let last_week = (origin + ahead).checked_sub(WEEK).map_or(usual, |hour| values[hour]);
-            // The middle one of the three: a new level counts soon, and a weekend or an incident does not carry over.
-            recent.clamp(usual.min(last_week), usual.max(last_week))
+            // The last day knows a new level, the last week knows weekends, and the median ignores incidents.
+            (usual + recent + last_week) / 3.0
         };
         let origins: Vec<_> = (36..last).map(|origin| (origin, offset(origin))).collect();
         let errors = HORIZONS.map(|ahead| {

@@ -39,6 +39,8 @@ pub struct Client {
     http: reqwest::Client,
     /// The same, with connections that are kept.
     keeping: reqwest::Client,
+    /// Whether the connection for a page of metrics is closed after it.
+    closes: bool,
     reach: Reach,
     denied: Arc<[IpAddr]>,
     canned: Option<Arc<Canned>>,
@@ -122,7 +124,7 @@ impl Client {
             });
             http.map_err(BuildError)
         };
-        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, reach, denied, canned: None })
+        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, closes: false, reach, denied, canned: None })
     }
 
     /// A client without a network: `canned` has every answer. Tests and fuzzing use it to run the production code.
@@ -133,8 +135,7 @@ impl Client {
     /// For a source that is polled at this interval. A kept connection takes more memory than all else about a target, which
     /// pays only for frequent polls.
     pub(super) fn polling_every(&self, every: Duration) -> Self {
-        let keeping = if every < Duration::from_secs(15) { &self.keeping } else { &self.http };
-        Self { keeping: keeping.clone(), ..self.clone() }
+        Self { closes: every >= Duration::from_secs(15), ..self.clone() }
     }
 
     pub(super) const fn reach(&self) -> Reach {
@@ -205,6 +206,11 @@ impl Client {
     ) -> Result<(u16, Duration), Failure> {
         let url = address::parse(url, self.reach, &self.denied)?;
         let ask = |client: &reqwest::Client| client.get(url.clone()).header(http::header::ACCEPT, accept);
+        if self.closes {
+            return self
+                .receive(ask(&self.http).header(http::header::CONNECTION, "close"), deadline, cap, on)
+                .await;
+        }
         let mut begun = false;
         let mut noting = |piece: Piece<'_>| {
             begun = true;

@@ -69,8 +69,8 @@ enum Part {
 /// A value or a reason for each signal.
 pub(super) type Values = Vec<(Signal, Result<Value, Unknown>)>;
 
-/// The state of each want between two pages: for each series its value, and since when it has that value.
-pub(super) type Kept = Vec<HashMap<u64, (f64, Mono)>>;
+/// The state of the few wants that have one between two pages: for each series its value, and since when it has that value.
+pub(super) type Kept = HashMap<usize, HashMap<u64, (f64, Mono)>>;
 
 /// The wanted series of one page.
 pub(super) struct Page<'a> {
@@ -136,10 +136,6 @@ impl Extract {
             filter[place] |= bit;
         }
         Self { wants, chain, by_name, filter }
-    }
-
-    pub fn nothing_kept(&self) -> Kept {
-        vec![HashMap::new(); self.wants.len()]
     }
 
     pub fn page(&self, wall: Wall) -> Page<'_> {
@@ -235,7 +231,7 @@ impl Page<'_> {
     /// A value or a reason for each signal on the page.
     pub fn values(self, kept: &mut Kept, now: Mono, wall: Wall) -> Values {
         let mut values = Vec::<(Signal, Result<Value, Unknown>)>::new();
-        for ((want, mut found), kept) in self.extract.wants.iter().zip(self.found).zip(kept) {
+        for (index, (want, mut found)) in self.extract.wants.iter().zip(self.found).enumerate() {
             if want.own.is_some() || !found.identities.is_empty() {
                 found.leave_own();
             } else if found.about.windows(2).any(|pair| pair[0] != pair[1]) {
@@ -249,7 +245,7 @@ impl Page<'_> {
                 continue;
             }
             let value = found
-                .value(want, kept, now, wall)
+                .value(want, kept.entry(index).or_default(), now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
             let value = value.and_then(|value| convert(want, value, wall));
             match before {
@@ -257,6 +253,8 @@ impl Page<'_> {
                 None => values.push((want.signal, value)),
             }
         }
+        kept.retain(|_, series| !series.is_empty());
+        kept.shrink_to_fit();
         values
     }
 }

@@ -96,7 +96,8 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
         let (clock, out, permits) = (Arc::clone(&self.clock), self.out.clone(), Arc::clone(&self.permits));
         let own = permits.of(&probe.share);
         async move {
-            stop.run_until_cancelled(async {
+            // Pinned in place: `run_until_cancelled` would otherwise keep two copies of it for each probe.
+            let polling = std::pin::pin!(async {
                 let every = u64::try_from(probe.every.as_millis()).unwrap_or(u64::MAX).max(1);
                 let phase = phase(&probe.key, every);
                 let mut slow = false;
@@ -119,8 +120,8 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                         return;
                     }
                 }
-            })
-            .await;
+            });
+            stop.run_until_cancelled(polling).await;
         }
     }
 }

@@ -55,7 +55,7 @@ pub struct PageParser {
 impl PageParser {
     pub fn new(reads: Exporter) -> Self {
         let extract = Extract::new(Some(reads), &[], Expected::any());
-        let kept = extract.nothing_kept();
+        let kept = Kept::new();
         Self { extract: Arc::new(extract), kept }
     }
 
@@ -103,7 +103,7 @@ impl Scrape {
         signals: Vec<Signal>,
     ) -> Self {
         let extract = shared(reads, picks, chain);
-        let kept = extract.nothing_kept();
+        let kept = Kept::new();
         Self { client, url, timeout, signals: signals.into(), reads, extract, kept }
     }
 }

@@ -155,6 +155,11 @@ impl<K> Store<K> {
         news
     }
 
+    pub(super) fn share(&self, mut listed: Guarded<K>) -> Guarded<K> {
+        self.inner().table.share(&mut listed);
+        listed
+    }
+
     /// Stores the complete list of a stream.
     pub(super) fn replace(&self, stream: usize, list: Vec<Guarded<K>>) {
         let mut inner = self.inner();

@@ -50,7 +50,7 @@ pub(super) struct Stream<K> {
 }
 
 /// A failed turn.
-struct Trouble {
+struct Interruption {
     why: String,
     /// The wait that the API server asks for (milliseconds).
     retry_after: u64,
@@ -95,7 +95,7 @@ impl<K: Kind> Stream<K> {
                         pause = pause_after(failures, chance());
                     }
                 }
-                Err(Trouble { why, retry_after, resume }) => {
+                Err(Interruption { why, retry_after, resume }) => {
                     version = resume;
                     failures += 1;
                     pause = pause_after(failures, chance()).max(retry_after);
@@ -113,7 +113,7 @@ impl<K: Kind> Stream<K> {
 
     /// Lists, unless there is a version to continue from, and watches until the server ends the watch. Returns the version
     /// to continue from.
-    async fn turn(&self, version: Option<String>) -> Result<String, Trouble> {
+    async fn turn(&self, version: Option<String>) -> Result<String, Interruption> {
         let from = match version {
             Some(version) => version,
             None => self.list().await?,
@@ -121,25 +121,25 @@ impl<K: Kind> Stream<K> {
         self.watch(from).await
     }
 
-    async fn list(&self) -> Result<String, Trouble> {
+    async fn list(&self) -> Result<String, Interruption> {
         let asked = (self.env.clock)();
         let mut all = Vec::new();
         let mut params = ListParams::default().limit(PAGE);
         let version = loop {
-            let request = self.request.list(&params).map_err(|error| Trouble::again(error.to_string()))?;
+            let request = self.request.list(&params).map_err(|error| Interruption::again(error.to_string()))?;
             // Not `Client::request`, which would log a whole list if it cannot parse it.
             let page = deadline(PAGE_DEADLINE, self.env.client.request_text(request)).await;
-            let page = page.map_err(|error| Trouble::of("list", &error))?;
+            let page = page.map_err(|error| Interruption::of("list", &error))?;
             let page: ObjectList<Guarded<K>> = serde_json::from_str(&page)
-                .map_err(|error| Trouble::again(format!("failed to read a list: {error}")))?;
-            all.extend(page.items);
+                .map_err(|error| Interruption::again(format!("failed to read a list: {error}")))?;
+            all.extend(page.items.into_iter().map(|listed| self.store.share(listed)));
             match page.metadata.continue_.filter(|token| !token.is_empty()) {
                 Some(token) => params = params.continue_token(&token),
                 None => break page.metadata.resource_version.unwrap_or_default(),
             }
         };
         if version.is_empty() {
-            return Err(Trouble::again("failed to list: the answer has no resourceVersion".into()));
+            return Err(Interruption::again("failed to list: the answer has no resourceVersion".into()));
         }
         for object in &all {
             self.look_at(object);
@@ -151,13 +151,14 @@ impl<K: Kind> Stream<K> {
         Ok(version)
     }
 
-    async fn watch(&self, from: String) -> Result<String, Trouble> {
+    async fn watch(&self, from: String) -> Result<String, Interruption> {
         let params = WatchParams::default().timeout(WATCH_SECONDS);
-        let request = self.request.watch(&params, &from).map_err(|error| Trouble::again(error.to_string()))?;
+        let request =
+            self.request.watch(&params, &from).map_err(|error| Interruption::again(error.to_string()))?;
         // If the start is refused, the next turn lists again: 410 and 504 "too large resource version" would otherwise
         // repeat for ever.
         let events = deadline(SILENCE, self.env.client.request_events::<Guarded<K>>(request)).await;
-        let events = events.map_err(|error| Trouble::of("watch", &error))?;
+        let events = events.map_err(|error| Interruption::of("watch", &error))?;
         self.count(StreamEvent::Started);
         self.alive();
         pin_mut!(events);
@@ -165,11 +166,11 @@ impl<K: Kind> Stream<K> {
         loop {
             let Ok(event) = tokio::time::timeout(SILENCE, events.next()).await else {
                 self.count(StreamEvent::Frozen);
-                return Err(Trouble::again(format!("no data for {} s", SILENCE.as_secs())));
+                return Err(Interruption::again(format!("no data for {} s", SILENCE.as_secs())));
             };
             match event {
                 None => return Ok(seen),
-                Some(Ok(WatchEvent::Error(status))) => return Err(Trouble::of_status("watch", &status)),
+                Some(Ok(WatchEvent::Error(status))) => return Err(Interruption::of_status("watch", &status)),
                 Some(Ok(event)) => {
                     self.alive();
                     let version = self.take(event);
@@ -179,9 +180,9 @@ impl<K: Kind> Stream<K> {
                 }
                 // The connection broke, but the version is still valid.
                 Some(Err(error @ kube::Error::ReadEvents(_))) => {
-                    return Err(Trouble { resume: Some(seen), ..Trouble::again(error.to_string()) });
+                    return Err(Interruption { resume: Some(seen), ..Interruption::again(error.to_string()) });
                 }
-                Some(Err(error)) => return Err(Trouble::of("watch", &error.into())),
+                Some(Err(error)) => return Err(Interruption::of("watch", &error.into())),
             }
         }
     }
@@ -233,7 +234,7 @@ fn pause_after(failures: u32, chance: u64) -> u64 {
     full / 2 + chance % (full / 2 + 1)
 }
 
-impl Trouble {
+impl Interruption {
     fn again(why: String) -> Self {
         Self { why, retry_after: 0, resume: None }
     }

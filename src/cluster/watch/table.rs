@@ -96,14 +96,23 @@ impl<K> Table<K> {
             self.entries.remove(key);
         }
         for object in list {
-            let Head { key, uid, version } = &object.head;
-            let same = self.entries.get(key).is_some_and(|known| known.uid == *uid && known.version == *version);
-            if !same {
-                changed.insert(key.clone());
+            if self.unchanged(&object.head).is_none() {
+                changed.insert(object.head.key.clone());
                 self.insert(object);
             }
         }
         changed
+    }
+
+    /// Replaces an unchanged object by the cached one, so that a list does not double the memory.
+    pub fn share(&self, listed: &mut Guarded<K>) {
+        if let Some(known) = self.unchanged(&listed.head) {
+            listed.object.clone_from(&known.object);
+        }
+    }
+
+    fn unchanged(&self, head: &Head) -> Option<&Entry<K>> {
+        self.entries.get(&head.key).filter(|known| known.uid == head.uid && known.version == head.version)
     }
 
     fn insert(&mut self, object: Guarded<K>) {

@@ -25,7 +25,10 @@ impl Claims {
         let mut claims: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for Selected { key, policy, pods } in selected.iter().filter(|of| of.policy.mode.acts()) {
             for pod in pods {
-                claims.entry(pod.uid.clone()).or_default().push((key.clone(), policy.priority));
+                claims
+                    .entry(pod.uid.clone())
+                    .or_insert_with(|| Vec::with_capacity(1))
+                    .push((key.clone(), policy.priority));
             }
         }
         Self(claims)

@@ -12,11 +12,8 @@ use std::{
 use crate::core::{
     chain::{Chain, Seen, Voter},
     health::{HealthState, TargetState},
-    policy::{NetworkPlan, POD_STALE_AFTER, Policy},
-    signal::{
-        Mono, Poll,
-        kubernetes::{self, PodHealth},
-    },
+    policy::{NetworkPlan, Policy},
+    signal::{Mono, Poll},
 };
 
 mod admission;
@@ -32,6 +29,7 @@ mod seen;
 mod sizes;
 mod snapshot;
 mod standby;
+mod sync;
 #[cfg(test)]
 pub(crate) mod testing;
 mod votes;
@@ -39,7 +37,7 @@ mod watched;
 
 use admission::Selected;
 pub use admission::{Excluded, Memory};
-use claims::{Claims, OtherPolicies};
+use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
 pub use pod::{Owner, PodView};
 pub use probes::Wanted;
@@ -47,7 +45,7 @@ pub use readiness::Gate;
 use seen::seen;
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
-use votes::{view, voters};
+use votes::view;
 use watched::HealthChanges;
 pub use watched::Watched;
 
@@ -85,7 +83,7 @@ pub struct Fleet {
     /// Valid policies that are not evaluated.
     excluded: BTreeMap<Key, Excluded>,
     /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
-    selecting: BTreeMap<String, BTreeSet<Key>>,
+    selecting: BTreeMap<String, Vec<Key>>,
     memory: Memory,
 }
 
@@ -102,7 +100,7 @@ struct PolicyEntry {
     voting: Option<u8>,
     /// When it was first seen.
     since: Mono,
-    targets: BTreeMap<String, TargetEntry>,
+    targets: BTreeMap<String, Box<TargetEntry>>,
     /// The number of its targets over time.
     sizes: Sizes,
     /// The last uninterrupted period of health per slot, across pods.
@@ -145,125 +143,6 @@ impl Fleet {
     /// Evaluates as many targets as fit into this memory.
     pub fn within(memory: Memory) -> Self {
         Self { memory, ..Self::default() }
-    }
-
-    /// Takes over the state of the caches, and returns the probes that should be running.
-    pub fn sync(
-        &mut self,
-        networks: Vec<NetworkPlan>,
-        policies: Vec<Policy>,
-        pods: &[Arc<PodView>],
-        seen_at: Mono,
-        now: Mono,
-    ) -> Vec<Wanted> {
-        self.sync_networks(networks);
-        let selected = self.admit(policies, pods);
-        self.sync_policies(&selected, now);
-        self.selecting.clear();
-        for Selected { key, pods, .. } in &selected {
-            for pod in pods {
-                self.selecting.entry(pod.uid.clone()).or_default().insert(key.clone());
-            }
-        }
-        self.sync_targets(&selected, seen_at, now);
-        self.forget_changes(now);
-        self.wanted()
-    }
-
-    fn sync_networks(&mut self, networks: Vec<NetworkPlan>) {
-        let names: BTreeSet<_> = networks.iter().map(|plan| plan.name.clone()).collect();
-        self.networks.retain(|name, _| names.contains(name));
-        for plan in networks {
-            match self.networks.get_mut(&plan.name) {
-                // Earlier observations do not apply to another chain or to a recreated Network.
-                Some(entry) if entry.plan.uid == plan.uid && entry.plan.chain_id == plan.chain_id => {
-                    entry.chain.adopt(&plan);
-                    entry.plan = Arc::new(plan);
-                }
-                _ => {
-                    let chain = Chain::new(&plan);
-                    self.networks.insert(plan.name.clone(), NetworkEntry { plan: Arc::new(plan), chain });
-                }
-            }
-        }
-    }
-
-    fn sync_policies(&mut self, selected: &[Selected<'_>], now: Mono) {
-        let keys: BTreeSet<_> = selected.iter().map(|of| &of.key).collect();
-        self.policies.retain(|key, _| keys.contains(key));
-        for Selected { key, policy, .. } in selected {
-            match self.policies.get_mut(key) {
-                Some(entry) if entry.policy.id == policy.id => {
-                    if *entry.policy != *policy {
-                        // Latest values are stored by the position of their source, which may have changed.
-                        let moved = entry.policy.sources != policy.sources;
-                        for target in entry.targets.values_mut() {
-                            if moved {
-                                target.state.latest_values.forget_from(1);
-                            }
-                            target.state.adopt(policy, now);
-                        }
-                        (entry.policy, entry.voting) = (Arc::new(policy.clone()), policy.voting_rank());
-                    }
-                }
-                _ => {
-                    self.policies.insert(
-                        key.clone(),
-                        PolicyEntry {
-                            policy: Arc::new(policy.clone()),
-                            voting: policy.voting_rank(),
-                            since: now,
-                            targets: BTreeMap::new(),
-                            sizes: Sizes::default(),
-                            health: BTreeMap::new(),
-                            changes: BTreeMap::new(),
-                        },
-                    );
-                }
-            }
-        }
-    }
-
-    fn sync_targets(&mut self, selected: &[Selected<'_>], seen_at: Mono, now: Mono) {
-        let (claims, voters) = (Claims::of(selected), voters(selected));
-        for Selected { key, pods: mine, .. } in selected {
-            let Some(entry) = self.policies.get_mut(key) else { continue };
-            let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
-            entry.targets.retain(|uid, _| uids.contains(uid.as_str()));
-            entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
-            let slots: BTreeSet<_> = mine.iter().map(|pod| slot_of(pod)).collect();
-            entry.health.retain(|slot, _| slots.contains(slot));
-            for pod in mine {
-                let policy = &entry.policy;
-                let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
-                let voter = Voter {
-                    policy: (*shared.unwrap_or(&policy.id.uid.as_str())).to_owned(),
-                    target: pod.uid.clone(),
-                };
-                let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| TargetEntry {
-                    pod: Arc::clone(pod),
-                    state: TargetState::new(policy, now),
-                    first_seen: now,
-                    first_head: None,
-                    voter: voter.clone(),
-                    rivals: OtherPolicies::default(),
-                    remembers: false,
-                });
-                target.pod = Arc::clone(pod);
-                target.voter = voter;
-                target.rivals = claims.rivals(&pod.uid, key, policy);
-                target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
-                if pod.host_network {
-                    // After all sources: a query knows such pods, too.
-                    target.state.file(&probes::not_polled(policy, now), u8::MAX, POD_STALE_AFTER);
-                }
-            }
-        }
-        for (name, network) in &mut self.networks {
-            let here = self.policies.values().filter(|entry| entry.policy.network == *name);
-            let voters = here.flat_map(|entry| entry.targets.values().map(|target| target.voter.clone()));
-            network.chain.retain(&voters.collect());
-        }
     }
 
     /// Stores the result of polling a source of a target for all policies that share the probe, counts its vote on the
@@ -373,16 +252,6 @@ impl Fleet {
             }
             health.until = now;
         }
-    }
-}
-
-fn health_of(pod: &PodView) -> PodHealth {
-    PodHealth {
-        ready: pod.ready,
-        restarts: pod.restarts,
-        waiting_reason: pod.waiting_reason.clone(),
-        last_exit: pod.last_exit.clone(),
-        fatal: pod.fatal_exit,
     }
 }
 

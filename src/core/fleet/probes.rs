@@ -13,7 +13,7 @@ use crate::core::{
 pub struct Wanted {
     /// The target under the first of those policies.
     pub target: TargetKey,
-    pub source: Source,
+    pub source: Arc<Source>,
     pub ip: IpAddr,
     /// The container ports that the pod declares.
     pub ports: Vec<(Option<String>, u16)>,
@@ -35,17 +35,18 @@ impl Fleet {
         let mut wanted = Vec::new();
         for (key, entry) in &self.policies {
             let Some(network) = self.networks.get(&entry.policy.network) else { continue };
+            let sources: Vec<_> = entry.policy.sources.iter().cloned().map(Arc::new).collect();
             for target in entry.targets.values() {
                 let ip = target.pod.ip.as_deref().filter(|_| !target.pod.host_network);
                 let Some(ip) = ip.and_then(|ip| ip.parse().ok()) else { continue };
-                for source in entry.policy.sources.iter().filter(|source| !source.kind.is_a_query()) {
+                for source in sources.iter().filter(|source| !source.kind.is_a_query()) {
                     let mut sharing = self.sharing(&entry.policy, source, &target.pod.uid);
                     if sharing.next().is_some_and(|(first, _)| first != key) {
                         continue;
                     }
                     wanted.push(Wanted {
                         target: TargetKey { policy: key.clone(), uid: target.pod.uid.clone() },
-                        source: source.clone(),
+                        source: Arc::clone(source),
                         ip,
                         ports: target.pod.ports.clone(),
                         network: Arc::clone(&network.plan),

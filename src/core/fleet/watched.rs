@@ -105,7 +105,7 @@ impl Fleet {
         let of = entry.zip(network);
         of.into_iter().flat_map(move |(entry, network)| {
             entry.targets.values().map(move |target| {
-                let TargetEntry { pod, state, voter, .. } = target;
+                let TargetEntry { pod, state, voter, .. } = &**target;
                 Watched {
                     policy: &entry.policy,
                     network: &network.plan,

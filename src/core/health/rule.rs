@@ -1,5 +1,7 @@
 //! One rule applied to one target: its input, the result, and its history.
 
+use std::sync::Arc;
+
 use super::{
     absent,
     course::{AgingSample, AgingValue},
@@ -14,7 +16,7 @@ use crate::core::signal::{Arrival, LatestValues, Mono, Signal, Unknown};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RuleState {
-    rule: Rule,
+    rule: Arc<Rule>,
     course: AgingSample,
     /// For `stalled`: the position of the head.
     mark: Option<Mark>,
@@ -30,7 +32,7 @@ pub(super) struct RuleState {
 impl RuleState {
     pub fn new(rule: &Rule, now: Mono) -> Self {
         let mut state = Self {
-            rule: rule.clone(),
+            rule: Arc::new(rule.clone()),
             course: AgingSample::not_yet(now),
             mark: None,
             arrival: None,
