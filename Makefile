@@ -85,10 +85,11 @@ test: ## Every test that needs only a C compiler and Rust.
 	@echo "skipped: the suites on real programs and the model checker (make test-all)"
 
 test-computing:
-	nice $(CARGO) test --quiet --lib $(addprefix --test ,$(filter-out $(TIMED) control_plane mishaps,$(OFFLINE)))
+	nice $(CARGO) test --quiet --lib $(addprefix --test ,$(filter-out $(TIMED) control_plane mishaps outside,$(OFFLINE)))
 
 test-operator:
 	$(CARGO) test --quiet --test control_plane -- --test-threads 16
+	$(CARGO) test --quiet --test outside -- --test-threads 4
 
 test-all: needs ## The suites on real programs: API server, kubectl, Helm, chains, and a local cluster.
 	$(MAKE) --jobs 2 test-programs test-simulated

@@ -110,6 +110,39 @@ spec:
                 - Solana
                 - Other
                 type: string
+              governance:
+                description: Follows proposals, upgrades and slashing parameters. It needs the family `CometBFT` and a reference with `rest`.
+                properties:
+                  images:
+                    description: The images that nodes need for upgrades.
+                    items:
+                      description: An image with which a node passes an upgrade.
+                      properties:
+                        image:
+                          description: As in a container or init container of the pod.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        upgrade:
+                          description: The name of the upgrade in the chain's plan.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                      required:
+                      - image
+                      - upgrade
+                      type: object
+                    maxItems: 16
+                    type: array
+                  voters:
+                    description: Accounts whose votes are expected, such as `cosmos1…`.
+                    items:
+                      maxLength: 128
+                      minLength: 1
+                      type: string
+                    maxItems: 8
+                    type: array
+                type: object
               maxConcurrent:
                 default: 1
                 description: 'Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none.'
@@ -170,6 +203,63 @@ spec:
                 - FromChain
                 - Ignore
                 type: string
+              witnesses:
+                description: Independent observers outside the cluster.
+                properties:
+                  endpoints:
+                    description: Public RPC addresses of nodes.
+                    items:
+                      maxLength: 256
+                      minLength: 8
+                      type: string
+                    maxItems: 8
+                    type: array
+                  heartbeats:
+                    description: Public addresses of the path `/heartbeat` of Mainstay installations.
+                    items:
+                      maxLength: 256
+                      minLength: 8
+                      type: string
+                    maxItems: 8
+                    type: array
+                  parties:
+                    description: Each has one vote. A majority of three or more can block steps and raise an alert, and never cause a step.
+                    items:
+                      description: One party.
+                      properties:
+                        keys:
+                          description: Its Ed25519 public key in hexadecimal digits; two while it changes its key.
+                          items:
+                            maxLength: 64
+                            minLength: 64
+                            type: string
+                          maxItems: 2
+                          minItems: 1
+                          type: array
+                        name:
+                          description: Its name, unique in the network.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        url:
+                          description: Address of its file of statements.
+                          maxLength: 256
+                          minLength: 8
+                          type: string
+                      required:
+                      - keys
+                      - name
+                      - url
+                      type: object
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                required:
+                - parties
+                type: object
             required:
             - chainId
             - family
@@ -178,7 +268,9 @@ spec:
             description: Observed state of the network. Updated at most once a minute, and whenever a condition changes.
             properties:
               conditions:
-                description: '`Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`.'
+                description: |-
+                  `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`; those of forecasts,
+                  witnesses and governance exist only while they are true.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

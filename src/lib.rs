@@ -41,3 +41,5 @@ pub mod server;
 pub mod signer;
 #[doc(hidden)]
 pub mod telemetry;
+#[doc(hidden)]
+pub mod witness;

@@ -17,6 +17,8 @@ mod policies;
 mod render;
 #[path = "chart/rights.rs"]
 mod rights;
+#[path = "chart/shards.rs"]
+mod shards;
 
 use std::{collections::BTreeSet, fs};
 

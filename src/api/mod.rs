@@ -9,6 +9,7 @@
 mod approval;
 mod duration;
 mod failover;
+mod governance;
 mod handover;
 mod ledger;
 mod network;
@@ -18,6 +19,7 @@ mod remediation;
 mod schema;
 mod signing;
 mod threshold;
+mod witnesses;
 
 pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
 pub use duration::{Duration, DurationError};
@@ -25,6 +27,7 @@ pub use failover::{
     AdoptOrder, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder, MemberStatus,
     OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec, SigningOrderStatus, Standby, SwitchOrder,
 };
+pub use governance::{Governance, UpgradeImage};
 pub use handover::{
     GateHandover, Handover, JobHandover, KeymanagerHandover, LabelHandover, LauncherHandover, SolanaHandover, Way,
 };
@@ -46,6 +49,7 @@ pub use signing::{
     SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,
 };
 pub use threshold::{HealthyShare, Threshold, ThresholdError};
+pub use witnesses::{WitnessParty, Witnesses};
 
 /// The API group of every kind in this module.
 pub const GROUP: &str = "mainstay.dev";

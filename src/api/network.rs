@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{Duration, policy::Budget};
+use super::{Duration, Governance, Witnesses, policy::Budget};
 
 /// One chain: its identity, the namespaces that may use it, and external reference nodes.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -70,6 +70,12 @@ pub struct NetworkSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4))]
     pub budget: Vec<Budget>,
+    /// Independent observers outside the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witnesses: Option<Witnesses>,
+    /// Follows proposals, upgrades and slashing parameters. It needs the family `CometBFT` and a reference with `rest`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub governance: Option<Governance>,
 }
 
 /// Source of planned upgrades.
@@ -133,7 +139,8 @@ pub struct NetworkStatus {
     /// The last response of each reference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
-    /// `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`.
+    /// `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`; those of forecasts,
+    /// witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,

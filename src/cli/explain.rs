@@ -2,7 +2,7 @@
 
 mod experimental;
 pub(super) mod filled;
-mod live;
+pub mod live;
 mod words;
 
 use std::{

@@ -1,13 +1,12 @@
 //! `mainstay learn`: proposes thresholds from history.
 
-mod fetch;
 mod manifest;
 mod page;
 
 use std::{collections::BTreeMap, process::ExitCode};
 
 use super::{
-    recording::{Repeats, recording},
+    recording::{Repeats, fetch, recording},
     terminal::{self, CliError, block_on, print, warn},
 };
 use crate::{
@@ -29,6 +28,9 @@ pub struct Args {
     recordings: Vec<String>,
     #[command(flatten)]
     server: fetch::Server,
+    /// How many days to read from the server
+    #[arg(long, default_value_t = 14, value_parser = clap::value_parser!(i64).range(1..=90))]
+    days: i64,
     /// The label of a series that names its target; defaults to `pod`, or else `instance`
     #[arg(long)]
     label: Option<String>,
@@ -49,7 +51,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let manifest = manifest::Manifest::read(args.policy.as_deref())?;
     let history = if args.recordings.is_empty() {
-        block_on(args.server.fetch(args.label.as_deref()))??
+        block_on(args.server.fetch(args.days, jiff::Timestamp::now().as_second(), args.label.as_deref()))??
     } else {
         recording(&args.recordings, args.label.as_deref(), Repeats::AllowFew)?
     };

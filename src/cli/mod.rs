@@ -3,6 +3,7 @@
 mod anomalies;
 mod api_server;
 mod approve;
+mod canary;
 pub mod check;
 mod copy_key;
 pub mod crds;
@@ -19,9 +20,11 @@ mod order;
 mod probe;
 mod recording;
 mod replay;
+mod report;
 mod request;
 pub mod retire;
 pub mod run;
+mod signatures;
 mod signer;
 mod simulate;
 mod solana;
@@ -30,6 +33,7 @@ mod status;
 pub mod stop;
 mod terminal;
 mod visitor;
+mod witness;
 
 use std::process::ExitCode;
 
@@ -73,6 +77,14 @@ enum Command {
     Learn(learn::Args),
     /// List the anomalies that the operator would have reported in recordings
     Anomalies(anomalies::Args),
+    /// List where a changed policy, running as a dry run, decides otherwise than the current one
+    Canary(canary::Args),
+    /// Write the report of a month, or the post mortem of an incident
+    Report(report::Args),
+    /// Record who signed the latest blocks of a Cosmos chain, for `simulate --slashing` and `report`
+    Signatures(signatures::Args),
+    /// Observe a network from outside of any cluster, and publish signed statements
+    Witness(witness::Args),
     /// Test where alerts and messages go
     Notify(notify::Args),
     /// Run the operator
@@ -126,6 +138,10 @@ pub fn main() -> ExitCode {
         Command::Simulate(args) => simulate::run(&args),
         Command::Learn(args) => learn::run(&args),
         Command::Anomalies(args) => anomalies::run(&args),
+        Command::Canary(args) => canary::run(&args),
+        Command::Report(args) => report::run(&args),
+        Command::Signatures(args) => signatures::run(&args),
+        Command::Witness(args) => witness::run(&args),
         Command::Notify(args) => notify::run(&args),
         Command::Run(args) => run::run(args),
         Command::Init(args) => order::init(&args),

@@ -1,6 +1,7 @@
 //! `mainstay simulate`: shows what a policy would do with recorded or synthetic telemetry.
 
 pub mod picture;
+mod slashing;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -37,13 +38,13 @@ use crate::{
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Files with the policy and, if available, its network; `-` for stdin
-    #[arg(value_name = "FILE", required = true)]
+    #[arg(value_name = "FILE", required_unless_present = "slashing")]
     files: Vec<String>,
     /// Name of the policy; defaults to the first in the files
     #[arg(long, value_name = "NAME")]
     policy: Option<String>,
     /// Failure to simulate on a synthetic chain
-    #[arg(long, value_parser = PossibleValuesParser::new(Fault::ALL.map(|(name, _)| name)), conflicts_with = "recordings", required_unless_present = "recordings")]
+    #[arg(long, value_parser = PossibleValuesParser::new(Fault::ALL.map(|(name, _)| name)), conflicts_with = "recordings", required_unless_present_any = ["recordings", "slashing"])]
     scenario: Option<String>,
     /// Recorded telemetry: CSV (`time,target,signal,value`) or the response of Prometheus' `query_range`; with the prefix
     /// `SIGNAL=`, every series of the file is that signal
@@ -52,6 +53,9 @@ pub struct Args {
     /// The label of a recorded series that names its target; defaults to `pod`, or else `instance`
     #[arg(long)]
     label: Option<String>,
+    /// Instead of a policy, replay the files of `mainstay signatures` under these slashing parameters
+    #[arg(long, value_name = "window=BLOCKS,min-signed=SHARE", conflicts_with_all = ["scenario", "policy", "svg"])]
+    slashing: Option<crate::core::governance::Slashing>,
     /// Number of targets in a scenario
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
     targets: u32,
@@ -98,6 +102,14 @@ pub enum SimulateError {
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if let Some(parameters) = args.slashing {
+        print(&slashing::replay(
+            parameters,
+            &[&args.files[..], &args.recordings].concat(),
+            args.output == Output::Json,
+        )?)?;
+        return Ok(ExitCode::SUCCESS);
+    }
     let texts = args.files.iter().map(|file| Ok((file.clone(), super::terminal::read(file)?)));
     let texts: Vec<(String, String)> = texts.collect::<Result<_, CliError>>()?;
     let report = check::check(&texts, args.family);

@@ -19,10 +19,7 @@ pub struct SpecError(String);
 pub fn read(file: &str) -> Result<(Policy, NetworkSpec), CliError> {
     let text = terminal::read(file)?;
     let wrong = |why: &str| SpecError(line(&format!("{file}: {why}")));
-    let report = check::check(&[(file.to_owned(), text.clone())], None);
-    if let Some(error) = report.findings.iter().find(|finding| finding.weight == check::Weight::Error) {
-        return Err(SpecError(error.to_string()).into());
-    }
+    checked(file, &text)?;
     let policies = explain::policies(&text);
     let [object] = policies.as_slice() else {
         return Err(
@@ -34,4 +31,14 @@ pub fn read(file: &str) -> Result<(Policy, NetworkSpec), CliError> {
         explain::networks(&text).remove(name).ok_or_else(|| wrong(&format!("add the Network {name}")))?;
     let policy = policy::validate(object, &network.spec).map_err(|problem| wrong(&problem.to_string()))?;
     Ok((policy, network.spec))
+}
+
+/// Fails with the first error of `mainstay check`.
+pub fn checked(file: &str, text: &str) -> Result<(), String> {
+    let report = check::check(&[(file.to_owned(), text.to_owned())], None);
+    report
+        .findings
+        .iter()
+        .find(|finding| finding.weight == check::Weight::Error)
+        .map_or(Ok(()), |error| Err(error.to_string()))
 }

@@ -70,6 +70,12 @@ impl From<raw::Pod> for PodView {
             node: spec.node_name,
             host_network: spec.host_network,
             ports,
+            images: spec
+                .containers
+                .iter()
+                .chain(&spec.init_containers)
+                .map(|container| container.image.clone())
+                .collect(),
             terminating: metadata.deletion_timestamp.is_some(),
             grace: grace.map_or(DEFAULT_GRACE, |seconds| u64::try_from(seconds).unwrap_or(0)),
             started: status.start_time.map(|time| Server(time.as_millisecond())),

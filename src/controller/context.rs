@@ -30,7 +30,7 @@ use crate::{
     telemetry::{self, Clock},
 };
 
-use super::{installation::Installation, queue::Queue};
+use super::{external::External, installation::Installation, queue::Queue};
 
 pub struct Stores {
     pub networks: Store<Network>,
@@ -116,6 +116,7 @@ pub struct Known {
     pub foreign: Mutex<BTreeSet<String>>,
     /// The ledger of each network as this process last read it.
     ledgers: Mutex<BTreeMap<String, Stored>>,
+    external: Mutex<BTreeMap<String, External>>,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,
     /// The ages of the objects that it works on.
@@ -125,6 +126,11 @@ pub struct Known {
 }
 
 impl Known {
+    /// By network.
+    pub fn external(&self) -> MutexGuard<'_, BTreeMap<String, External>> {
+        self.external.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub fn ledger(&self, network: &str) -> Stored {
         self.ledgers.lock().unwrap_or_else(PoisonError::into_inner).get(network).cloned().unwrap_or_default()
     }
@@ -174,6 +180,13 @@ impl Context {
         if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
             // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;
+        }
+        let witnessed = |network| {
+            self.known.external().get(network)?.witnessed_halt().map(|halt| format!("network {network}: {halt}"))
+        };
+        let halt = [&snapshot.policy.network].into_iter().chain(&snapshot.policy.joins).find_map(witnessed);
+        for target in &mut snapshot.targets {
+            target.chain.witnessed_halt.clone_from(&halt);
         }
         if !snapshot.policy.joins.is_empty() {
             let journal = self.stores.remediations.list();

@@ -145,7 +145,14 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .iter()
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
-            validate(policy, network).ok()
+            let mut valid = validate(policy, network).ok()?;
+            let slashing = || ctx.known.external().get(&network.name)?.governance.as_ref()?.slashing;
+            if policy.spec.adapt_to_slashing == Some(true)
+                && let Some(slashing) = slashing()
+            {
+                slashing.adapt(&mut valid, network.block_time);
+            }
+            Some(valid)
         })
         .collect();
     let now = ctx.clock.mono();

@@ -22,7 +22,7 @@ use crate::{
     },
     leader,
     notify::{Notifier, SinkClientError, heartbeat},
-    server::{self, Gate, ServeError, ServedState},
+    server::{self, ServeError, ServedState},
     telemetry::{self, Clock, SystemClock, address::Reach},
 };
 
@@ -31,9 +31,9 @@ use super::{
     caches::{CountRestarts, scope, watch_all},
     clocks,
     context::{Context, Queues},
-    dashboard, failover, fleet_metrics, gauges,
+    dashboard, external, failover, fleet_metrics, gauges,
     installation::Installation,
-    network, observation, policy,
+    network, observation, own_health, policy,
     queries::Queries,
     queue, readiness, remediation, schema,
 };
@@ -227,13 +227,21 @@ fn start(
     let pulse = |name| vitals.liveness.pulse(name, Duration::from_secs(120));
     observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
     essential.spawn(named("journal", remediation::follow(Arc::clone(ctx))));
+    essential.spawn(named("external", external::follow(Arc::clone(ctx), stop.clone())));
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
     essential
         .spawn(named("schema", schema::follow(Arc::clone(ctx), vitals.readiness.gate("schema"), stop.clone())));
-    essential
-        .spawn(named("caches", follow_caches(Arc::clone(ctx), vitals.readiness.gate("caches"), stop.clone())));
+    essential.spawn(named(
+        "caches",
+        own_health::follow(
+            Arc::clone(ctx),
+            vitals.readiness.gate("caches"),
+            vitals.heartbeat.gate("operator"),
+            stop.clone(),
+        ),
+    ));
 
     let concurrency = usize::from(ctx.config.concurrency);
     let queues = &ctx.queues;
@@ -272,7 +280,7 @@ fn start(
     let ctx = Arc::clone(ctx);
     let sees = move || {
         let ctx = Arc::clone(&ctx);
-        async move { sees(&ctx) }
+        async move { own_health::works(&ctx) }
     };
     essential.spawn(named("heartbeat", heartbeat(notifier, config, sender, sees)));
 }
@@ -285,21 +293,6 @@ fn addresses(cluster: &kube::Config) -> Vec<IpAddr> {
 pub(super) async fn named(name: &'static str, task: impl Future<Output = ()>) -> &'static str {
     task.await;
     name
-}
-
-/// Whether Mainstay works: the heartbeat stops when this replica's data is outdated or no replica could act.
-fn sees(ctx: &Context) -> Result<(), String> {
-    if !ctx.lead.is_led(ctx.clock.mono()) {
-        return Err("no replica holds the leader lease: nothing is restarted and no alert is sent".into());
-    }
-    if !ctx.own_facts().schema_current {
-        return Err("the CRDs are older than this operator, which only observes: upgrade them".into());
-    }
-    let age = ctx.own_facts().cache_age;
-    if age > 120_000 {
-        return Err(format!("the pod cache was not updated for {} s", age / 1000));
-    }
-    Ok(())
 }
 
 /// A new leader reconciles every object, and so resumes unfinished remediations from the journal.
@@ -342,18 +335,6 @@ fn look_at_everything(ctx: &Context) {
     }
     for invalid in ctx.stores.networks.invalid() {
         ctx.queues.networks.push(invalid.key.name.clone(), now);
-    }
-}
-
-async fn follow_caches(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
-    loop {
-        match ctx.stores.waiting() {
-            None => gate.ready(),
-            Some(what) => gate.waiting(what),
-        }
-        if stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await.is_none() {
-            std::future::pending::<()>().await;
-        }
     }
 }
 

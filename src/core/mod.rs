@@ -6,6 +6,7 @@ pub mod decode;
 pub mod encoding;
 pub mod failover;
 pub mod fleet;
+pub mod governance;
 pub mod health;
 pub mod plan;
 pub mod policy;

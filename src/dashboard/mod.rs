@@ -12,8 +12,8 @@ mod tests;
 mod text;
 
 pub use facts::{
-    Action, Details, Filter, LiveNetwork, Look, Mark, Matter, NetworkRow, Overview, SignalValue, Source, State,
-    TargetRow,
+    Action, Details, Filter, LiveNetwork, Look, Mark, Matter, NetworkRow, Overview, RelayerValues, SignalValue,
+    Source, State, TargetRow, format, incidents,
 };
 pub use server::{router, serve};
 pub use text::text;

@@ -47,6 +47,7 @@ pub fn router(source: Arc<dyn Source>, loopback: bool) -> Router {
         .route("/live.js", file("text/javascript; charset=utf-8", include_str!("assets/live.js")))
         .route("/icon.svg", file("image/svg+xml", include_str!("assets/icon.svg")))
         .route("/live", get(events))
+        .route("/api/paths", get(paths))
         .fallback(get(page))
         .layer(middleware::from_fn_with_state(served.clone(), guarded))
         .with_state(served)
@@ -101,6 +102,10 @@ async fn page(With(served): With<Served>, uri: Uri, Query(filter): Query<Filter>
         return (StatusCode::NOT_FOUND, html_of(&gone, path, state.now)).into_response();
     };
     html_of(&page, path, state.now).into_response()
+}
+
+async fn paths(With(served): With<Served>, Query(filter): Query<Filter>) -> Response {
+    axum::Json(super::facts::paths::paths(&*served.source.state().await, &filter.network)).into_response()
 }
 
 fn html_of(page: &pages::Page, path: &str, now: jiff::Timestamp) -> impl IntoResponse + use<> {

@@ -204,6 +204,7 @@ kind: NodeHealthPolicy
 metadata: {name: hermes, namespace: demo}
 spec:
   network: cosmos
+  joins: [ethereum]
   role: Relayer
   selector: {matchLabels: {app: hermes}}
   mode: Enforce
@@ -211,6 +212,7 @@ spec:
   telemetry:
   - {name: metrics, scrape: {port: metrics}, every: 1s, timeout: 900ms}
   rules:
+  - {name: preset/deaf, signal: relay_events_age, above: 8s, clear: {for: 2s}}
   - {name: preset/silent, signal: reachable, below: 1, for: 3s, clear: {for: 2s}}
   remediation:
     restart: {within: 30s, attempts: 2, cooldown: 5s}

@@ -155,12 +155,15 @@ impl Stage {
                         .map(|_| format!("announced at {used:.0} %; the fixed threshold is {threshold:.0} %"))
                 }
                 End::HandedOver => self.handed_over()?,
-                End::Held | End::Quiet if acted => {
+                End::Held | End::Quiet | End::ChainBlamed if acted => {
                     return Err(DemoError::Ending(
                         "a pod was restarted, although this scenario needs no restart".into(),
                     ));
                 }
                 End::Held => held.filter(|_| late).map(|held| format!("no pod was restarted: {held}")),
+                End::ChainBlamed => {
+                    self.halted_path().await.filter(|_| self.story.health().1 < self.story.health().2)
+                }
                 End::Quiet => late.then(|| "no pod was restarted, as expected".into()),
             };
             if let Some(ended) = ended {
@@ -170,6 +173,15 @@ impl Stage {
                 return Err(DemoError::Late("the scenario did not end in time".into(), self.log()));
             }
         }
+    }
+
+    /// What the dashboard says about the relayer, once that is a halted chain.
+    async fn halted_path(&self) -> Option<String> {
+        let url = format!("http://{}/api/paths", self.addresses().await.ok()?.dashboard);
+        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().ok()?;
+        let paths: Value = client.get(url).send().await.ok()?.json().await.ok()?;
+        let cause = paths[0]["cause"].as_str().filter(|cause| cause.starts_with("No new blocks on ethereum."))?;
+        Some(format!("no pod was restarted; the dashboard says: {cause}"))
     }
 
     /// Describes what the two members signed, once the second one has made a few signatures.

@@ -15,6 +15,8 @@ pub(super) enum End {
     Quiet,
     /// Another member signs, and no height is signed twice.
     HandedOver,
+    /// The dashboard names the halted chain as the cause of an unhealthy relayer, which is not restarted.
+    ChainBlamed,
     /// A forecast is sent before the fixed threshold is reached.
     Announced(Shortage),
 }
@@ -43,7 +45,7 @@ enum Fault {
 const FAR: u64 = 900;
 
 /// The scenarios of `mainstay simulate`, and those that need more than it has.
-pub(super) const SCENARIOS: [Scenario; 11] = [
+pub(super) const SCENARIOS: [Scenario; 12] = [
     Scenario {
         name: "hung",
         says: "full-nodes-1 hangs: its port accepts connections and its readiness probe passes, but its RPC does not respond",
@@ -106,6 +108,13 @@ pub(super) const SCENARIOS: [Scenario; 11] = [
         end: End::HandedOver,
         nodes: &["signer-a-0"],
         fault: Fault::Lost,
+    },
+    Scenario {
+        name: "relayer",
+        says: "the network ethereum halts, and the relayer between it and cosmos gets no more events",
+        end: End::ChainBlamed,
+        nodes: &["geth-", "hermes"],
+        fault: Fault::Stuck,
     },
     Scenario {
         name: "disk",

@@ -105,7 +105,7 @@ impl Stage {
     }
 
     /// Where the operator process listens, once it does.
-    pub(super) async fn addresses(&self) -> io::Result<Addresses> {
+    pub async fn addresses(&self) -> io::Result<Addresses> {
         Addresses::read(&self.folder.path().join(LOG)).await
     }
 
@@ -160,7 +160,7 @@ impl Stage {
 }
 
 /// Where the operator process listens, as its log says.
-pub(super) struct Addresses {
+pub struct Addresses {
     pub http: String,
     pub dashboard: String,
 }

@@ -1,4 +1,4 @@
-//! The HTTP server: `/livez`, `/readyz`, `/metrics`, the peer observations for other replicas, and the details
+//! The HTTP server: `/livez`, `/readyz`, `/heartbeat`, `/metrics`, the peer observations for other replicas, and the details
 //! of a target for `mainstay dashboard`.
 //!
 //! Liveness means that no essential task is stuck. It does not depend on the API server or the network, because a restart
@@ -52,6 +52,8 @@ pub enum ServeError {
 pub struct ServedState {
     pub liveness: Liveness,
     pub readiness: Readiness,
+    /// Whether Mainstay works, as in its heartbeat.
+    pub heartbeat: Readiness,
     pub metrics: Metrics,
     pub peer_api: PeerApi,
     pub details_api: DetailsApi,
@@ -66,6 +68,7 @@ pub async fn listen(address: &str) -> Result<TcpListener, ServeError> {
 pub fn router(vitals: ServedState) -> Router {
     let seats = Arc::new(Semaphore::new(MAX_REQUESTS));
     Router::new()
+        .route("/heartbeat", get(heartbeat))
         .route("/livez", get(livez))
         .route("/readyz", get(readyz))
         .route("/metrics", get(metrics))
@@ -119,6 +122,15 @@ async fn readyz(State(vitals): State<ServedState>, uri: Uri) -> Response {
         .query()
         .is_some_and(|query| query.split('&').any(|part| part == "verbose" || part.starts_with("verbose=")));
     if verbose { (code, report.to_string()).into_response() } else { (code, axum::Json(report)).into_response() }
+}
+
+/// Witnesses read it over the internet, so it has no details.
+async fn heartbeat(State(vitals): State<ServedState>) -> StatusCode {
+    if vitals.heartbeat.report().ready && vitals.liveness.stuck().is_empty() {
+        StatusCode::OK
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
+    }
 }
 
 async fn metrics(State(vitals): State<ServedState>) -> Response {

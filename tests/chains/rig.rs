@@ -63,7 +63,7 @@ impl Rig {
                 references: &network.references,
             };
             let source = AnySource::at(target, &wanted.source, &client).unwrap();
-            (wanted.target, wanted.source.name, source)
+            (wanted.target, wanted.source.name.clone(), source)
         });
         let references = network.references.iter().map(|reference| {
             let timeout = Duration::from_secs(2);

@@ -94,6 +94,10 @@ pub struct NodeHealthPolicySpec {
     /// What follows from an unusual value of a signal without a threshold; never an action. Default: `Notify`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<Anomalies>,
+    /// Shortens the `for` of critical rules to a quarter of the downtime after which the chain jails a validator, but not
+    /// below 30s. It needs `governance` in the network. Default: false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub adapt_to_slashing: Option<bool>,
     /// The escalation: the steps that Mainstay may take, least disruptive first. An omitted step is skipped. Default: the
     /// preset's.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -60,6 +60,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
             "selector": object.spec.selector,
             "mode": mode,
             "anomalies": anomalies,
+            "adaptToSlashing": object.spec.adapt_to_slashing.unwrap_or_default(),
             "priority": priority,
             "telemetry": sources.iter().map(source).collect::<Vec<_>>(),
             "rules": rules.iter().map(rule).chain(disabled).collect::<Vec<_>>(),

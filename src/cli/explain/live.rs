@@ -30,8 +30,8 @@ pub enum LiveError {
 
 #[derive(Debug)]
 pub struct Found {
-    policy: NodeHealthPolicy,
-    remediations: Vec<NodeRemediation>,
+    pub policy: NodeHealthPolicy,
+    pub remediations: Vec<NodeRemediation>,
     slots: Vec<SlotRecord>,
     /// The warning about its failover group.
     experimental: Option<String>,

@@ -5,8 +5,8 @@ use serde_yaml::Value;
 
 use crate::{
     cli::{
-        check,
         explain::filled,
+        spec::checked,
         terminal::{self, CliError},
     },
     core::policy::Rule,
@@ -50,15 +50,6 @@ impl Manifest {
         checked("the policy with the learned rules", &text)?;
         Ok(text)
     }
-}
-
-fn checked(file: &str, text: &str) -> Result<(), String> {
-    let report = check::check(&[(file.to_owned(), text.to_owned())], None);
-    report
-        .findings
-        .iter()
-        .find(|finding| finding.weight == check::Weight::Error)
-        .map_or(Ok(()), |error| Err(error.to_string()))
 }
 
 #[cfg(test)]

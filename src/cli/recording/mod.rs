@@ -1,6 +1,7 @@
 //! Reads recordings: CSV, and responses of Prometheus to range queries.
 
 pub mod csv_file;
+pub mod fetch;
 mod spelling;
 
 use std::{
@@ -79,6 +80,9 @@ pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Res
     }
     merged(points)
 }
+
+/// 1: the validator signed the block of that time; 0: it missed it.
+pub const SIGNED: &str = "custom/signed";
 
 /// Splits `[SIGNAL=]REST`.
 pub fn with_signal(argument: &str) -> (Option<Signal>, &str) {

@@ -31,6 +31,7 @@ fn args() -> Args {
         family: None,
         output: Output::Text,
         svg: None,
+        slashing: None,
     }
 }
 

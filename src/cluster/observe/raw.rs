@@ -72,6 +72,8 @@ pub(super) struct Container {
     pub restart_policy: String,
     #[serde(deserialize_with = "or_default")]
     pub ports: Vec<Port>,
+    #[serde(deserialize_with = "or_default")]
+    pub image: String,
 }
 
 #[derive(Default, Deserialize)]

@@ -17,6 +17,7 @@ use crate::{
     core::{
         encoding::to_hex,
         fleet::Watched,
+        governance::is_shared_miss,
         health::HealthState,
         policy::SourceKind,
         signal::{Mono, Signal},
@@ -35,8 +36,6 @@ const AT_ONCE: usize = 8;
 /// Blocks of a validator without an open page are dropped after this time (milliseconds).
 const KEPT: u64 = 120_000;
 const LEARN_EVERY: u64 = 10_000;
-/// If at least one in this many validators did not vote, a missed block is the network's fault.
-const MANY: usize = 10;
 
 type Of = (Key, String);
 
@@ -149,7 +148,7 @@ fn mark(commit: &Commit, address: &str) -> Mark {
         Mark::Proposed
     } else if commit.voted.iter().any(|voted| voted == address) {
         Mark::Signed
-    } else if commit.absent * MANY >= commit.voted.len() + commit.absent && commit.absent > 1 {
+    } else if is_shared_miss(commit.absent, commit.voted.len() + commit.absent) {
         Mark::MissedWithMany
     } else {
         Mark::MissedAlone
@@ -192,7 +191,12 @@ mod tests {
     use super::*;
 
     fn commit(voted: &[&str], absent: usize) -> Commit {
-        Commit { proposer: "P".into(), voted: voted.iter().map(|of| (*of).into()).collect(), absent }
+        Commit {
+            proposer: "P".into(),
+            voted: voted.iter().map(|of| (*of).into()).collect(),
+            absent,
+            ..Commit::default()
+        }
     }
 
     #[test]

@@ -22,7 +22,7 @@ use crate::{
         policy::words,
         signal::{Mono, Now, Reading, SIGNALS, Signal, Unit, Unknown, Value, Wall},
     },
-    dashboard::{self, Details, Filter, LiveNetwork, SignalValue, State, TargetRow},
+    dashboard::{self, Details, Filter, LiveNetwork, RelayerValues, SignalValue, State, TargetRow},
     server::{self, ServeError},
 };
 
@@ -109,7 +109,20 @@ impl Source {
                 LiveNetwork { height: head.height, risen_at: head.rise().map(|rise| at(now, rise)) },
             ))
         });
+        let relayers = fleet.evaluated().into_iter().filter(|policy| !policy.joins.is_empty()).map(|policy| {
+            let key = Key::of(&policy);
+            let all = |signal| {
+                fleet.watched(&key, now.mono).filter_map(move |target| Some(target.micros(signal)? / 1_000_000))
+            };
+            let values = RelayerValues {
+                backlog: all(Signal::RelayBacklog).max(),
+                backlog_age_seconds: all(Signal::RelayBacklogAge).max(),
+                client_expiry_seconds: all(Signal::ClientExpiry).min(),
+            };
+            ((key.namespace, key.name), values)
+        });
         State {
+            relayers: relayers.collect(),
             now: wall(now.wall),
             networks: stores.networks.list(),
             policies: stores.policies.list(),

@@ -25,7 +25,12 @@ pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
 ];
 
 /// Conditions of the chain that have an alert.
-pub(super) const NETWORK: [ConditionAlert<'static>; 3] = [
+pub(super) const NETWORK: [ConditionAlert<'static>; 8] = [
+    lasting("WitnessedOutage", "has an outage according to its witnesses"),
+    warning("WitnessContradiction", "has a witness that contradicts itself"),
+    warning("VoteMissing", "has a proposal that ends soon without our vote"),
+    warning("UpgradeUnprepared", "has nodes that are not prepared for its upgrade"),
+    warning("SlashingChanged", "has new slashing parameters"),
     ConditionAlert { key: "Stalled", ..lasting("ChainStalled", "has stalled") },
     lasting("Diverged", "has nodes that disagree about a block"),
     lasting("Upgrading", "is about to be upgraded"),

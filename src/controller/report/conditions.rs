@@ -34,6 +34,32 @@ pub fn condition(known: &[Condition], condition: NewCondition, generation: Optio
     }
 }
 
+/// The conditions that exist only while they are true: type, reason, and the message if it is.
+pub(super) fn present<const N: usize>(
+    all: [(&'static str, &'static str, Option<String>); N],
+) -> Vec<NewCondition> {
+    all.into_iter()
+        .filter_map(|(kind, reason, message)| {
+            Some(NewCondition { kind, holds: Some(true), reason, message: message? })
+        })
+        .collect()
+}
+
+pub(super) fn message_of<'a>(known: &'a [Condition], kind: &str) -> Option<&'a str> {
+    known.iter().find(|of| of.type_ == kind).map(|of| of.message.as_str())
+}
+
+/// Items in one message.
+pub(super) const MOST: usize = 8;
+
+/// The first few; `None` without any.
+pub(super) fn listed(items: impl Iterator<Item = String>) -> Option<String> {
+    let items: Vec<_> = items.collect();
+    let all = items.len();
+    let more = (all > MOST).then(|| format!("and {} more", all - MOST));
+    (all > 0).then(|| items.into_iter().take(MOST).chain(more).collect::<Vec<_>>().join("; "))
+}
+
 /// A wall time as Kubernetes writes it: whole seconds.
 pub(super) fn time(at: Wall) -> Time {
     Time(Timestamp::from_second(at.0.div_euclid(1000)).unwrap_or(Timestamp::UNIX_EPOCH))

@@ -4,11 +4,13 @@ mod alert_texts;
 mod alerts;
 mod conditions;
 mod counters;
+mod governance;
 mod network;
 mod outlook;
 mod policy;
 mod remediation;
 mod unreadable;
+mod witnesses;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 

@@ -20,7 +20,7 @@ use super::{
     alert_texts,
     alerts::{Subject, update},
     conditions::{NewCondition, condition, time},
-    outlook, show,
+    governance, outlook, show, witnesses,
 };
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
@@ -60,6 +60,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .into_iter()
         .map(|reported| frozen(reported, &known.conditions))
         .chain(ahead)
+        .chain(external(ctx, object, snapshot, &known.conditions, now))
         .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
         .collect();
     let flipped = conditions != known.conditions;
@@ -96,6 +97,21 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         conditions,
     };
     show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
+}
+
+fn external(
+    ctx: &Context,
+    object: &Network,
+    snapshot: &NetworkSnapshot,
+    known: &[Condition],
+    now: Now,
+) -> Vec<NewCondition> {
+    let read = ctx.known.external().get(&snapshot.plan.name).cloned().unwrap_or_default();
+    let witnessed = object.spec.witnesses.as_ref().map(|_| witnesses::conditions(read.witnessed.as_ref(), known));
+    let governed = object.spec.governance.as_ref().map(|wanted| {
+        governance::conditions(wanted, &read.governance.unwrap_or_default(), (&ctx.fleet(), snapshot), known, now)
+    });
+    witnessed.into_iter().chain(governed).flatten().collect()
 }
 
 /// Keeps the first message while the status and reason stay the same, so that rising heights do not cause writes.

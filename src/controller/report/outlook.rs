@@ -2,7 +2,10 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use super::{conditions::NewCondition, timestamp};
+use super::{
+    conditions::{MOST, NewCondition, listed, message_of},
+    timestamp,
+};
 use crate::{
     core::signal::Wall,
     foresight::{Forecast, Outlook},
@@ -11,7 +14,6 @@ use crate::{
 pub(super) const RUNNING_OUT: &str = "RunningOut";
 pub(super) const ANOMALOUS: &str = "Anomalous";
 const FORECAST: &str = "Forecast";
-const MOST: usize = 8;
 /// Begins the last part of a message with forecasts.
 const AS_OF: &str = "; as of ";
 /// The times in a message are renewed at this interval (milliseconds), so that they do not cause a write at every sample.
@@ -21,7 +23,7 @@ const RENEWED: i64 = 600_000;
 pub(super) fn conditions(outlook: Option<&Outlook>, known: &[Condition], now: Wall) -> Vec<NewCondition> {
     let kinds = [(RUNNING_OUT, "LimitNear"), (FORECAST, "LimitInSight"), (ANOMALOUS, "UnusualValues")];
     let conditions = kinds.into_iter().filter_map(|(kind, reason)| {
-        let before = known.iter().find(|of| of.type_ == kind).map(|of| of.message.as_str());
+        let before = message_of(known, kind);
         let message = match outlook {
             None => before?.to_owned(),
             Some(outlook) if kind == ANOMALOUS => listed(outlook.anomalies.iter().rev().map(|of| {
@@ -51,11 +53,4 @@ fn forecasts(forecasts: &[&Forecast], before: Option<&str>, now: Wall) -> Option
         })
     };
     Some(before.filter(is_current).map_or_else(|| format!("{list}{AS_OF}{:.0}", timestamp(now)), str::to_owned))
-}
-
-/// The first few; `None` without any.
-pub(super) fn listed(items: impl ExactSizeIterator<Item = String>) -> Option<String> {
-    let all = items.len();
-    let more = (all > MOST).then(|| format!("and {} more", all - MOST));
-    (all > 0).then(|| items.take(MOST).chain(more).collect::<Vec<_>>().join("; "))
 }

@@ -41,6 +41,8 @@ pub struct PodView {
     pub owner: Option<Owner>,
     /// TCP container ports by name and number, including those of native sidecars.
     pub ports: Vec<(Option<String>, u16)>,
+    /// Of its containers and init containers.
+    pub images: Vec<String>,
     pub terminating: bool,
     /// Termination grace period (seconds); during a deletion, the one granted for it.
     pub grace: u64,

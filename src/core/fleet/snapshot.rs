@@ -106,7 +106,7 @@ impl Fleet {
                 facts: target_facts(entry, target, &network.chain, now),
                 live: cached(&target.pod, server),
                 chain: chain_facts(&self.networks, &entry.policy, &target.voter, now),
-                joined: joined(&self.networks, &entry.policy, now),
+                joined: joined(&self.networks, &entry.policy, target, now),
                 node: target.pod.node.clone().unwrap_or_default(),
                 claimed_by: target.rivals.acting.clone(),
                 zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
@@ -192,18 +192,26 @@ fn chain_facts(
         patience: (5 * block_time).max(3 * every).max(5_000),
         upgrade: view.upgrade.filter(near).map(|upgrade| (upgrade.name, upgrade.height)),
         split: view.split,
+        witnessed_halt: None,
     }
 }
 
 /// The other networks that a policy depends on, as seen with all votes.
-fn joined(networks: &BTreeMap<String, NetworkEntry>, policy: &Policy, now: Mono) -> Vec<JoinedFacts> {
+fn joined(
+    networks: &BTreeMap<String, NetworkEntry>,
+    policy: &Policy,
+    target: &TargetEntry,
+    now: Mono,
+) -> Vec<JoinedFacts> {
+    // A rule may fire sooner than a halt is certain, so a block since its breach is required as well.
+    let breach = target.state.verdict().firing().map(|finding| finding.breach_since).min();
     let facts = policy.joins.iter().map(|name| {
         let head = networks.get(name).and_then(|entry| entry.chain.head());
         let patience = networks.get(name).map_or(0, |entry| (5 * entry.plan.block_time).max(15_000));
         JoinedFacts {
             network: name.clone(),
             known: head.is_some(),
-            moves: head.is_some_and(|head| now.since(head.risen_at) <= patience),
+            moves: head.is_some_and(|head| now.since(head.risen_at) <= patience && Some(head.risen_at) > breach),
             healing: false,
         }
     });

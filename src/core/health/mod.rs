@@ -22,3 +22,4 @@ mod words;
 pub use rule::read;
 pub use state::{Finding, HealthState, Verdict};
 pub use target::TargetState;
+pub use words::span;

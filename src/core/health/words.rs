@@ -3,7 +3,7 @@
 use crate::core::signal::{Signal, Unit, Value};
 
 /// A duration in milliseconds, in a unit that suits its length.
-pub(super) fn span(millis: u64) -> String {
+pub fn span(millis: u64) -> String {
     const MINUTE: u64 = 60_000;
     const HOUR: u64 = 60 * MINUTE;
     match millis {

@@ -115,6 +115,9 @@ pub struct ChainFacts {
     pub upgrade: Option<(String, u64)>,
     /// The nodes follow different chains, and none has a majority.
     pub split: bool,
+    /// What a majority of the witnesses says, if that is a halt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub witnessed_halt: Option<String>,
 }
 
 /// Another network that a relayer or an oracle depends on.

@@ -179,6 +179,9 @@ pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
 /// node, its last blocks arrive after the first failed poll.
 pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let chain = facts.chain;
+    if let Some(halt) = &chain.witnessed_halt {
+        return Blocked::because(halt);
+    }
     if !chain.known {
         return Blocked::because("the chain may have halted: the network's head is unknown, check its references");
     }

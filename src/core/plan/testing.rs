@@ -87,6 +87,7 @@ pub fn facts() -> Given {
             ..FleetFacts::default()
         },
         chain: ChainFacts {
+            witnessed_halt: None,
             known: true,
             risen_at: ago(2 * SECOND),
             patience: 30 * SECOND,

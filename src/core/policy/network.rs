@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::api::{Family, Network, Upgrades};
+use crate::api::{Family, Network, Upgrades, Witnesses};
 
 use super::BudgetLimit;
 
@@ -56,6 +56,30 @@ pub enum NetworkProblem {
     MaxConcurrent,
     #[error("spec.budget[].actions is negative: write 0 for none, or how many")]
     Budget,
+    #[error("spec.witnesses: {0}")]
+    Witnesses(String),
+    #[error("spec.governance needs the family CometBFT, and a reference with a `rest` address")]
+    Governance,
+}
+
+fn check_witnesses(Witnesses { parties, endpoints, heartbeats }: &Witnesses) -> Result<(), String> {
+    if !parties.iter().map(|party| &party.url).chain(endpoints).chain(heartbeats).all(|url| is_plain(url)) {
+        return Err(
+            "write each address with http:// or https:// and a host, without credentials or a query".into()
+        );
+    }
+    let mut seen = std::collections::BTreeSet::new();
+    for (name, key) in parties.iter().flat_map(|party| party.keys.iter().map(|key| (&party.name, key))) {
+        if key.len() != 64 || !key.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return Err(format!(
+                "a key of {name} is not 64 hexadecimal digits, as `mainstay witness --print-key` prints it"
+            ));
+        }
+        if !seen.insert(key.to_uppercase()) {
+            return Err(format!("a key of {name} is listed twice, and would have two votes"));
+        }
+    }
+    Ok(())
 }
 
 fn is_plain(url: &str) -> bool {
@@ -80,6 +104,12 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
             url: base(&reference.url),
             rest: reference.rest.as_ref().map(base),
         });
+    }
+    spec.witnesses.iter().try_for_each(check_witnesses).map_err(NetworkProblem::Witnesses)?;
+    if spec.governance.is_some()
+        && (spec.family != Family::CometBFT || references.iter().all(|of| of.rest.is_none()))
+    {
+        return Err(NetworkProblem::Governance);
     }
     let budget = spec.budget.iter().map(|budget| {
         let actions = u32::try_from(budget.actions).map_err(|_| NetworkProblem::Budget)?;

@@ -4,8 +4,9 @@ pub mod format;
 pub mod incidents;
 mod networks;
 pub mod overview;
+pub mod paths;
 mod state;
 
 pub use networks::NetworkRow;
 pub use overview::{Action, Filter, Look, Matter, Overview, Subject};
-pub use state::{Details, LiveNetwork, Mark, SignalValue, Source, State, TargetRow};
+pub use state::{Details, LiveNetwork, Mark, RelayerValues, SignalValue, Source, State, TargetRow};

@@ -90,6 +90,17 @@ pub struct Filter {
 /// Listed on the first page at most.
 const MOST: usize = 100;
 
+/// Conditions that need attention, although nothing has failed.
+const WARNINGS: [&str; 7] = [
+    "Upgrading",
+    "RunningOut",
+    "VoteMissing",
+    "UpgradeUnprepared",
+    "SlashingChanged",
+    "GovernanceUnknown",
+    "WitnessContradiction",
+];
+
 impl Filter {
     pub fn accepts(&self, policy: &NodeHealthPolicy) -> bool {
         let is = |wanted: &str, value: &str| wanted.is_empty() || wanted == value;
@@ -152,14 +163,16 @@ impl Overview {
                 continue;
             }
             let conditions = network.status.iter().flat_map(|status| &status.conditions);
-            let reported = ["ChainStalled", "Diverged", "Upgrading", "ClockSkew", "Conflict"];
-            for condition in conditions.filter(|of| of.status == "True" && reported.contains(&of.type_.as_str())) {
-                overview.add_condition(
-                    Subject::Network,
-                    &name,
-                    condition,
-                    "no node of it is restarted while this lasts",
-                );
+            for condition in conditions.filter(|of| of.status == "True") {
+                let then = match condition.type_.as_str() {
+                    "ChainStalled" | "Diverged" | "Upgrading" | "ClockSkew" | "Conflict" => {
+                        "no node of it is restarted while this lasts"
+                    }
+                    "WitnessedOutage" => "witnesses never cause a step",
+                    kind if WARNINGS.contains(&kind) => "an operator has to decide",
+                    _ => continue,
+                };
+                overview.add_condition(Subject::Network, &name, condition, then);
             }
             overview.networks.push(row(state, network));
         }
@@ -237,6 +250,12 @@ impl Overview {
             let subject = || Subject::Policy { namespace: namespace.clone(), policy: name.clone() };
             match condition.type_.as_str() {
                 "Paused" => self.paused.push(format!("{namespace}/{name}: {}", condition.message)),
+                "RunningOut" => self.add_condition(
+                    subject(),
+                    network,
+                    condition,
+                    "a forecast only warns, unless a rule uses it",
+                ),
                 "TelemetryLost" | "Conflict" | "StormActive" | "Invalid" | "MemoryExhausted" => {
                     let then = "its targets get no step while this lasts";
                     self.add_condition(subject(), network, condition, then);
@@ -271,7 +290,7 @@ impl Overview {
 
     fn add_condition(&mut self, subject: Subject, network: &str, condition: &Condition, then: &str) {
         self.matters.push(Matter {
-            look: if condition.type_ == "Upgrading" { Look::Suspect } else { Look::Unhealthy },
+            look: if WARNINGS.contains(&condition.type_.as_str()) { Look::Suspect } else { Look::Unhealthy },
             word: words(&condition.type_),
             subject,
             network: network.to_owned(),

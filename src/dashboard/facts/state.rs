@@ -31,6 +31,8 @@ pub struct State {
     pub groups: Vec<Arc<FailoverGroup>>,
     /// Newer values than in the status of the networks, which is written once a minute.
     pub live: BTreeMap<String, LiveNetwork>,
+    /// By namespace and name of the policy.
+    pub relayers: BTreeMap<(String, String), RelayerValues>,
     /// What everyone must know: an emergency stop, a missing leader, missing permissions.
     pub banners: Vec<String>,
     /// What the visitor may not read.
@@ -42,6 +44,15 @@ pub struct LiveNetwork {
     pub height: u64,
     /// When it last rose; unknown at the start.
     pub risen_at: Option<Timestamp>,
+}
+
+/// The worst values among the targets of a policy.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RelayerValues {
+    pub backlog: Option<i64>,
+    pub backlog_age_seconds: Option<i64>,
+    pub client_expiry_seconds: Option<i64>,
 }
 
 /// A target in a list.

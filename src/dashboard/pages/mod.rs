@@ -3,6 +3,7 @@
 mod first;
 mod incident;
 mod network;
+mod paths;
 mod target;
 mod version;
 

@@ -53,6 +53,8 @@ pub(super) fn page(
     let parts = vec![
         ("facts", facts),
         ("attention", html! { @if !whole.matters.is_empty() { (first::attention(&whole, state, links)) } }),
+        ("paths", super::paths::section(state, name, links)),
+        ("outside", outside(state, name)),
         (
             "groups",
             html! { @for group in state.groups.iter().filter(|of| of.spec.network == name) { (self::group(group)) } },
@@ -73,6 +75,24 @@ pub(super) fn page(
         name.to_owned()
     };
     Some(Page { title, parts })
+}
+
+/// The conditions of governance and witnesses that need no attention.
+fn outside(state: &State, name: &str) -> Markup {
+    let network = state.networks.iter().find(|network| network.metadata.name.as_deref() == Some(name));
+    let conditions =
+        || network.and_then(|network| network.status.as_ref()).into_iter().flat_map(|status| &status.conditions);
+    let sections = [
+        ("Proposals", "Open proposals"),
+        ("UpgradePlanned", "Planned upgrade"),
+        ("Forecast", "Forecast"),
+        ("Slashing", "Slashing"),
+        ("Witnessed", "Witnesses"),
+    ];
+    html! { @for (kind, title) in sections { @if let Some(condition) = conditions().find(|of| of.type_ == kind) {
+        h2 { (title) }
+        ul.card.pad.plain { @for part in condition.message.split("; ") { li { (part) } } }
+    } } }
 }
 
 /// A failover group: who signs, and who could take over.

@@ -16,7 +16,7 @@ const WITHIN: Duration = Duration::from_secs(3);
 const ABSENT: u8 = 1;
 
 /// The votes for one block.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Commit {
     /// Address of the proposer, in capital hexadecimal digits.
     pub proposer: String,
@@ -24,6 +24,9 @@ pub struct Commit {
     pub voted: Vec<String>,
     /// How many did not.
     pub absent: usize,
+    pub time: jiff::Timestamp,
+    /// Changes with the set of validators.
+    pub validators_hash: String,
 }
 
 #[derive(Deserialize)]
@@ -40,6 +43,10 @@ struct SignedHeader {
 #[derive(Deserialize)]
 struct Header {
     proposer_address: String,
+    #[serde(default)]
+    time: jiff::Timestamp,
+    #[serde(default)]
+    validators_hash: String,
 }
 
 #[derive(Deserialize)]
@@ -55,13 +62,23 @@ struct Vote {
 
 /// Reads from a node who signed the block at a height; `None` if it does not have it.
 pub async fn commit(client: &Client, ip: IpAddr, port: u16, height: u64) -> Option<Commit> {
-    let url = format!("http://{}/commit?height={height}", SocketAddr::new(ip, port));
+    commit_at(client, &format!("http://{}", SocketAddr::new(ip, port)), height).await
+}
+
+pub async fn commit_at(client: &Client, base: &str, height: u64) -> Option<Commit> {
+    let url = format!("{base}/commit?height={height}");
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
     let SignedHeader { header, commit } = uri_outcome::<Outer>(&answer.body).ok()?.signed_header;
     let (absent, voted): (Vec<_>, Vec<_>) =
         commit.signatures.into_iter().partition(|vote| vote.block_id_flag == ABSENT);
     let voted = voted.into_iter().map(|vote| vote.validator_address.to_uppercase()).collect();
-    Some(Commit { proposer: header.proposer_address.to_uppercase(), voted, absent: absent.len() })
+    Some(Commit {
+        proposer: header.proposer_address.to_uppercase(),
+        voted,
+        absent: absent.len(),
+        time: header.time,
+        validators_hash: header.validators_hash,
+    })
 }
 
 #[cfg(test)]
@@ -84,6 +101,14 @@ mod tests {
         let client = Client::canned(Arc::new(canned)).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let read = runtime.block_on(commit(&client, IpAddr::from([10, 0, 0, 1]), 26657, 9));
-        assert_eq!(read, Some(Commit { proposer: "AA".into(), voted: vec!["AA".into(), "BB".into()], absent: 1 }));
+        assert_eq!(
+            read,
+            Some(Commit {
+                proposer: "AA".into(),
+                voted: vec!["AA".into(), "BB".into()],
+                absent: 1,
+                ..Commit::default()
+            })
+        );
     }
 }

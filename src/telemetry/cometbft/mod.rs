@@ -3,6 +3,7 @@
 
 mod commit;
 pub mod decode;
+mod governance;
 mod height;
 mod key;
 mod power;
@@ -12,10 +13,11 @@ mod slashing;
 mod staking;
 mod status;
 
-pub use commit::{Commit, commit};
+pub use commit::{Commit, commit, commit_at};
+pub use governance::governance;
 pub use height::height;
 pub use key::{SigningKey, signing_key};
-pub use power::{Power, power};
+pub use power::{Power, power, validators};
 pub use rest::Rest;
 pub(super) use rest::chain as rest_chain;
 pub use rpc::CometBft;

@@ -36,25 +36,25 @@ struct Validator {
 
 /// Reads the validators of the latest height from a node; `None` if the list is incomplete.
 pub async fn power(client: &Client, ip: IpAddr, port: u16, address: &str) -> Option<Power> {
-    let (mut power, mut known) = (Power { own: 0, total: 0 }, 0);
+    let all = validators(client, &format!("http://{}", std::net::SocketAddr::new(ip, port)), None).await?;
+    let own = all.iter().filter(|(of, _)| of.eq_ignore_ascii_case(address)).map(|(_, power)| power).sum();
+    Some(Power { own, total: all.iter().map(|(_, power)| power).sum() })
+}
+
+/// Addresses in capital digits with their voting power, at a height or the latest one.
+pub async fn validators(client: &Client, base: &str, height: Option<u64>) -> Option<Vec<(String, u128)>> {
+    let (mut all, height) = (Vec::new(), height.map_or_else(String::new, |height| format!("height={height}&")));
     let deadline = Deadline::within(WITHIN);
     for page in 1..=PAGES {
-        let url = format!("http://{}/validators?per_page={PAGE}&page={page}", std::net::SocketAddr::new(ip, port));
+        let url = format!("{base}/validators?{height}per_page={PAGE}&page={page}");
         let answer = client.get(&url, deadline, CAP).await.ok()?;
         let Page { validators, total } = uri_outcome::<Page>(&answer.body).ok()?;
         if validators.is_empty() {
             return None;
         }
-        known += validators.len();
-        for validator in validators {
-            let of = u128::from(validator.voting_power.0);
-            power.total += of;
-            if validator.address.eq_ignore_ascii_case(address) {
-                power.own += of;
-            }
-        }
-        if u64::try_from(known).ok()? >= total.0 {
-            return Some(power);
+        all.extend(validators.iter().map(|of| (of.address.to_uppercase(), u128::from(of.voting_power.0))));
+        if u64::try_from(all.len()).ok()? >= total.0 {
+            return Some(all);
         }
     }
     None

@@ -4,8 +4,9 @@
 use bech32::{Bech32, Hrp};
 use serde::Deserialize;
 
-use super::{slashing::allowed, staking::Staking};
+use super::staking::Staking;
 use crate::{
+    core::governance::Slashing,
     core::signal::{Mono, Signal, Unknown, Upgrade, Value, text::excerpt},
     telemetry::{
         ask::{AskError, Endpoint, Session},
@@ -71,12 +72,12 @@ struct Prefix {
 }
 
 #[derive(Deserialize)]
-struct SlashingParams {
-    params: Slashing,
+pub(super) struct SlashingParams {
+    params: Downtime,
 }
 
 #[derive(Deserialize)]
-struct Slashing {
+struct Downtime {
     signed_blocks_window: Decimal,
     min_signed_per_window: String,
 }
@@ -199,11 +200,8 @@ impl Rest {
         {
             return Ok(params.clone());
         }
-        let SlashingParams { params } = session.get("/cosmos/slashing/v1beta1/params").await?;
-        let window = params.signed_blocks_window.0;
-        let least = fraction(&params.min_signed_per_window)
-            .ok_or_else(|| AskError::invalid("min_signed_per_window is not a ratio"))?;
-        let params = Params { prefix: consensus_prefix(session).await?, allowed: allowed(window, least) };
+        let allowed = slashing(session).await?.allowed();
+        let params = Params { prefix: consensus_prefix(session).await?, allowed };
         self.params = Some((params.clone(), now));
         Ok(params)
     }
@@ -218,6 +216,20 @@ impl Rest {
         self.plan = Some((plan, now));
         Ok(())
     }
+}
+
+impl SlashingParams {
+    pub fn read(&self) -> Option<Slashing> {
+        Some(Slashing {
+            window: self.params.signed_blocks_window.0,
+            min_signed: fraction(&self.params.min_signed_per_window)?,
+        })
+    }
+}
+
+pub(super) async fn slashing(session: &Session<'_>) -> Result<Slashing, AskError> {
+    let params: SlashingParams = session.get("/cosmos/slashing/v1beta1/params").await?;
+    params.read().ok_or_else(|| AskError::invalid("min_signed_per_window is not a ratio"))
 }
 
 /// The chain ID of the node behind a REST API.

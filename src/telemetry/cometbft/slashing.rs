@@ -9,6 +9,7 @@ use std::{
 use serde::Deserialize;
 
 use super::decode::base64;
+use crate::core::governance::Slashing;
 use crate::telemetry::{Client, ask::uri_outcome, client::Deadline, number::decimal};
 
 const PATH: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
@@ -44,14 +45,7 @@ pub async fn allowed_misses(client: &Client, ip: IpAddr, port: u16) -> Option<u6
     let Field::Number(window) = field(params, 1)? else { return None };
     let Field::Bytes(least) = field(params, 2)? else { return None };
     let least = decimal(std::str::from_utf8(least).ok()?)? / MICRO;
-    Some(allowed(window, u32::try_from(least).ok().filter(|least| *least <= 1_000_000)?))
-}
-
-/// The allowed misses in a window of which at least `least` millionths must be signed. `MinSignedPerWindow` of x/slashing
-/// rounds to the nearest block.
-pub(super) fn allowed(window: u64, least: u32) -> u64 {
-    let least = (u128::from(window) * u128::from(least) + 500_000) / 1_000_000;
-    window.saturating_sub(u64::try_from(least).unwrap_or(u64::MAX))
+    Some(Slashing { window, min_signed: u32::try_from(least).ok().filter(|least| *least <= 1_000_000)? }.allowed())
 }
 
 /// A field of a protocol buffers message.
@@ -143,11 +137,5 @@ mod tests {
         ] {
             assert_eq!(ask(answer), None, "{answer}");
         }
-    }
-
-    #[test]
-    fn required_signatures_are_rounded_as_on_the_chain() {
-        assert_eq!((allowed(100, 500_000), allowed(10_000, 50_000)), (50, 9_500));
-        assert_eq!((allowed(5, 500_000), allowed(5, 1_000_000), allowed(0, 0)), (2, 0, 0));
     }
 }

@@ -53,6 +53,18 @@ spec:
           spec:
             description: When a set of pods is healthy, and what Mainstay may do when one is not.
             properties:
+              adaptToSlashing:
+                description: |-
+                  Shortens the `for` of critical rules to a quarter of the downtime after which the chain jails a validator, but not
+                  below 30s. It needs `governance` in the network. Default: false.
+                type: boolean
+              anomalies:
+                description: What follows from an unusual value of a signal without a threshold.
+                enum:
+                - Notify
+                - Report
+                - Disabled
+                type: string
               guard:
                 default: {}
                 description: Guards and limits. Omitted fields have the preset's values.
@@ -649,6 +661,35 @@ spec:
                       x-kubernetes-validations:
                       - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                         rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    forecast:
+                      description: |-
+                        The rule is breached while the signal is expected to reach a value within a time, or has reached it. Without a
+                        reliable forecast it is not breached.
+                      properties:
+                        falling:
+                          description: |-
+                            Whether the signal falls to the value. Default: true for the value 0, and for balances, expiries, peers, workers and
+                            rates.
+                          type: boolean
+                        reaches:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: The value, such as `95%`, `"0.5"` or `0`.
+                          maxLength: 20
+                          pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?%?|[1-9][0-9]{0,5}(ms|s|m|h))$
+                          x-kubernetes-int-or-string: true
+                        within:
+                          description: How soon, such as `24h`; at most `720h`.
+                          maxLength: 10
+                          type: string
+                          x-kubernetes-validations:
+                          - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                            rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      required:
+                      - reaches
+                      - within
+                      type: object
                     name:
                       description: Name of the rule, unique in the policy. `preset/NAME` replaces that rule of the preset.
                       maxLength: 63
@@ -685,7 +726,9 @@ spec:
                   - message: 'name the signal to evaluate, such as signal: head_lag'
                     rule: (has(self.disabled) && self.disabled) || has(self.signal)
                   - message: exactly one of above, below, stalled, diverged, absent and forecast
-                    rule: (has(self.disabled) && self.disabled) || [has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent)].filter(x, x).size() == 1
+                    rule: (has(self.disabled) && self.disabled) || [has(self.above), has(self.below), has(self.stalled), has(self.diverged), has(self.absent), has(self.forecast)].filter(x, x).size() == 1
+                  - message: a disabled rule has no forecast
+                    rule: '!has(self.forecast) || !(has(self.disabled) && self.disabled)'
                   - message: 'for or breaching, not both: for is an uninterrupted time, breaching counts samples'
                     rule: '!(has(self.__for__) && has(self.breaching))'
                   - message: 'stalled needs the signal head: write signal: head'
@@ -1254,7 +1297,7 @@ spec:
               conditions:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
-                  `Invalid`.
+                  `Invalid`; while they are true, `RunningOut`, `Forecast` and `Anomalous`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -25,21 +25,19 @@ pub struct Server {
     config: Option<PathBuf>,
     /// What to read: a metric that Mainstay knows, or a signal and any query
     #[arg(long = "query", value_name = "[SIGNAL=]PROMQL")]
-    queries: Vec<String>,
-    /// How many days to read from the server
-    #[arg(long, default_value_t = 14, value_parser = clap::value_parser!(i64).range(1..=90))]
-    days: i64,
+    pub queries: Vec<String>,
 }
 
 impl Server {
-    pub async fn fetch(&self, label: Option<&str>) -> Result<Recording, CliError> {
+    /// So many days up to a Unix time.
+    pub async fn fetch(&self, days: i64, until: i64, label: Option<&str>) -> Result<Recording, CliError> {
         let server = self.connect()?;
-        let (now, mut points) = (jiff::Timestamp::now().as_second() / 60 * 60, Vec::new());
+        let (now, mut points) = (until / 60 * 60, Vec::new());
         for (signal, query) in self.queries.iter().map(|query| recording::with_signal(query)) {
             let before = points.len();
-            for day in 0..self.days {
+            for day in 0..days {
                 if std::io::stderr().is_terminal() {
-                    eprint!("reading day {} of {}\r", day + 1, self.days);
+                    eprint!("reading day {} of {days}\r", day + 1);
                 }
                 let end = now - day * DAY;
                 let answer = server.range(query, (end - DAY + 60, end), 60).await;
@@ -51,7 +49,7 @@ impl Server {
                     read => points.extend(read?),
                 }
                 if points.len() > MOST_POINTS {
-                    return Err("the history has more than 10 million points: read fewer --days or targets".into());
+                    return Err("the history has more than 10 million points: read fewer days or targets".into());
                 }
             }
             if points.len() == before {

@@ -1,0 +1,208 @@
+//! PURE. The steps of the journal, grouped into incidents.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use super::{Period, sources::JOURNAL};
+use crate::{
+    api::{NodeRemediation, Phase},
+    core::plan::Step,
+    dashboard::incidents::incident,
+    foresight::{float, median},
+};
+
+/// A breach so long after the last step on a replica is a new incident (seconds).
+const APART: i64 = 3_600;
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Incident {
+    pub network: String,
+    pub namespace: String,
+    pub policy: String,
+    pub target: String,
+    pub began: Timestamp,
+    pub outcome: Outcome,
+    pub evidence: Vec<String>,
+    /// These three count from `began`.
+    pub seconds_to_detect: Option<i64>,
+    pub seconds_to_act: Option<i64>,
+    pub seconds_to_recover: Option<i64>,
+    pub steps: Vec<TakenStep>,
+    pub source: &'static str,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Outcome {
+    Repaired,
+    RepairedOnRequest,
+    OperatorAlerted,
+    Unverified,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TakenStep {
+    pub remediation: String,
+    pub step: &'static str,
+    pub at: Timestamp,
+    pub result: String,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Figure {
+    pub name: &'static str,
+    pub value: Option<f64>,
+    /// The number of incidents that it is based on.
+    pub incidents: usize,
+    pub source: &'static str,
+}
+
+impl Outcome {
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Repaired => "repaired automatically",
+            Self::RepairedOnRequest => "repaired on an operator's request or approval",
+            Self::OperatorAlerted => "handed to an operator by an alert",
+            Self::Unverified => "without a recorded recovery or alert",
+        }
+    }
+}
+
+fn created(entry: &NodeRemediation) -> Timestamp {
+    entry.metadata.creation_timestamp.as_ref().map(|time| time.0).unwrap_or_default()
+}
+
+fn ended(entry: &NodeRemediation) -> Timestamp {
+    entry.status.as_ref().and_then(|status| status.timeline.last()).map_or(created(entry), |last| last.at.0)
+}
+
+fn recovers(entry: &NodeRemediation) -> bool {
+    entry.phase() == Phase::Succeeded && !matches!(Step::of(&entry.spec.action), Step::Page | Step::Reroute)
+}
+
+/// The entries of each replica, oldest first.
+fn replicas(journal: &[NodeRemediation]) -> impl Iterator<Item = Vec<&NodeRemediation>> {
+    let mut replicas = BTreeMap::<_, Vec<_>>::new();
+    for entry in journal {
+        replicas.entry((&entry.spec.policy.uid, &entry.spec.target.slot)).or_default().push(entry);
+    }
+    replicas.into_values().map(|mut entries| {
+        entries.sort_by_key(|entry| (created(entry), entry.spec.attempt));
+        entries
+    })
+}
+
+pub fn group(journal: &[NodeRemediation]) -> Vec<Incident> {
+    let mut incidents = Vec::new();
+    for mut entries in replicas(journal) {
+        entries.retain(|entry| entry.phase() != Phase::DryRun);
+        let continues = |before: &&NodeRemediation, next: &&NodeRemediation| {
+            next.spec.action.rejoin.is_some()
+                || (!recovers(before) && incident(next).began.as_second() - ended(before).as_second() < APART)
+        };
+        incidents.extend(entries.chunk_by(continues).map(of_steps));
+    }
+    incidents.sort_by_key(|incident| incident.began);
+    incidents
+}
+
+fn of_steps(entries: &[&NodeRemediation]) -> Incident {
+    let first = incident(entries[0]);
+    let after = |millis: i64| {
+        Some(millis.saturating_sub(first.began.as_millisecond()))
+            .filter(|after| *after >= 0)
+            .map(|after| after.saturating_add(500) / 1000)
+    };
+    let recovery = entries.iter().find(|entry| recovers(entry));
+    let is_asked = |entry: &&NodeRemediation| {
+        entry.spec.by_hand()
+            || entry.status.iter().flat_map(|of| &of.timeline).any(|of| of.phase == Phase::AwaitingApproval)
+    };
+    let paged = entries.iter().any(|entry| entry.spec.action.page.is_some() && entry.phase() == Phase::Succeeded);
+    let outcome = match recovery {
+        Some(entry) if is_asked(entry) => Outcome::RepairedOnRequest,
+        _ if paged => Outcome::OperatorAlerted,
+        Some(_) => Outcome::Repaired,
+        None => Outcome::Unverified,
+    };
+    let steps = entries.iter().map(|entry| {
+        let step = incident(entry);
+        let reasons = step.before.into_iter().filter(|_| step.step == Step::Page);
+        let result =
+            [format!("{}: {}", step.word, step.message)].into_iter().chain(reasons).collect::<Vec<_>>().join("; ");
+        TakenStep { remediation: step.name, step: step.step.name(), at: step.taken, result }
+    });
+    Incident {
+        seconds_to_detect: after(entries[0].spec.detected_at),
+        seconds_to_act: entries.iter().find_map(|entry| after(entry.status.as_ref()?.acted_at?)),
+        seconds_to_recover: recovery.and_then(|entry| after(ended(entry).as_millisecond())),
+        network: first.network,
+        namespace: first.namespace,
+        policy: first.policy,
+        target: first.pod,
+        began: first.began,
+        outcome,
+        evidence: if first.evidence.is_empty() { entries[0].spec.rules.clone() } else { first.evidence },
+        steps: steps.collect(),
+        source: JOURNAL,
+    }
+}
+
+pub fn summary(incidents: &[Incident]) -> Vec<Figure> {
+    let count = |name, count: usize| Figure {
+        name,
+        value: Some(float(count)),
+        incidents: incidents.len(),
+        source: JOURNAL,
+    };
+    let outcomes = [Outcome::Repaired, Outcome::RepairedOnRequest, Outcome::OperatorAlerted, Outcome::Unverified];
+    let outcomes = outcomes
+        .map(|outcome| count(outcome.words(), incidents.iter().filter(|of| of.outcome == outcome).count()));
+    let time = |name, of: fn(&Incident) -> Option<i64>| {
+        let times: Vec<_> = incidents.iter().filter_map(of).map(float).collect();
+        Figure { name, incidents: times.len(), value: (!times.is_empty()).then(|| median(times)), source: JOURNAL }
+    };
+    let times = [
+        time("median seconds from the first symptom to detection", |of| of.seconds_to_detect),
+        time("median seconds from the first symptom to an action", |of| of.seconds_to_act),
+        time("median seconds from the first symptom to verified recovery", |of| of.seconds_to_recover),
+    ];
+    [count("incidents", incidents.len())].into_iter().chain(outcomes).chain(times).collect()
+}
+
+pub fn gaps(journal: &[NodeRemediation], period: Period) -> Vec<String> {
+    let mut gaps = vec![
+        "The journal has only faults that led to a step. It lacks those that ended by themselves, that a guard \
+        blocked without an alert (such as a halt of the chain), or that occurred while Mainstay did not run."
+            .to_owned(),
+    ];
+    for entries in replicas(journal) {
+        // Attempts are numbered, so a deleted one shows.
+        let (mut number, mut since, mut missing) = (0_i64, Timestamp::MIN, 0);
+        for entry in entries.iter().filter(|entry| !entry.spec.by_hand()) {
+            if created(entry) >= period.from && since < period.to {
+                missing += (i64::from(entry.spec.attempt) - number - 1).max(0);
+            }
+            (number, since) = (entry.spec.attempt.into(), created(entry));
+        }
+        if missing > 0 {
+            gaps.push(format!(
+                "Steps on {} that are no longer in the journal, and may belong to this period: {missing}.",
+                entries[0].spec.target.slot
+            ));
+        }
+    }
+    let dry = journal
+        .iter()
+        .filter(|entry| entry.phase() == Phase::DryRun && (period.from..period.to).contains(&created(entry)))
+        .count();
+    gaps.extend(
+        (dry > 0)
+            .then(|| format!("Steps that the journal has only as dry runs, and that are not counted: {dry}.")),
+    );
+    gaps
+}

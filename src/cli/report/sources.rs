@@ -1,0 +1,110 @@
+//! Reads what a report is made of, and describes it so that a reader can check it.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use kube::{Api, api::ListParams};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+
+use super::{Args, Period};
+use crate::{
+    api::NodeRemediation,
+    cli::{
+        api_server,
+        recording::{Repeats, recording, with_signal},
+        status::StatusError,
+        terminal::{self, CliError, block_on},
+    },
+    core::simulation::Recording,
+};
+
+pub const JOURNAL: &str = "journal";
+
+#[derive(Debug, Serialize)]
+pub struct Source {
+    pub id: String,
+    pub description: String,
+}
+
+pub fn journal(args: &Args, now: Timestamp) -> Result<(Vec<NodeRemediation>, Vec<Source>), CliError> {
+    let (mut entries, mut origins) = (Vec::new(), Vec::new());
+    for file in &args.journals {
+        let read = exported(&terminal::read(file)?);
+        entries
+            .extend(read.map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?);
+        origins.push(described(file));
+    }
+    if args.journals.is_empty() {
+        let listed = block_on(async {
+            let client = api_server::connect(None).await?.client;
+            let api = args
+                .namespace
+                .as_ref()
+                .map_or_else(|| Api::all(client.clone()), |name| Api::namespaced(client.clone(), name));
+            api.list(&ListParams::default()).await
+        });
+        entries = listed?.map_err(StatusError::new)?.items;
+        origins.push(format!("the cluster at {now:.0}"));
+    }
+    entries.retain(|entry| {
+        args.network.iter().all(|name| *name == entry.spec.network)
+            && (args.namespace.is_none() || args.namespace == entry.metadata.namespace)
+    });
+    // Of the copies in several exports, the most advanced one stays.
+    entries.sort_by_key(|entry| entry.status.as_ref().map(|status| status.timeline.len()));
+    let unique: BTreeMap<_, _> = entries
+        .into_iter()
+        .map(|entry| ((entry.metadata.uid.clone(), entry.metadata.name.clone()), entry))
+        .collect();
+    let description = format!(
+        "Mainstay's record of each step ({} NodeRemediation objects), from {}",
+        unique.len(),
+        origins.join(", ")
+    );
+    Ok((unique.into_values().collect(), vec![Source { id: JOURNAL.into(), description }]))
+}
+
+fn exported(text: &str) -> Result<Vec<NodeRemediation>, CliError> {
+    let documents: Vec<Value> = if text.trim_start().starts_with(['{', '[']) {
+        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<_, _>>()?
+    } else {
+        serde_yaml::Deserializer::from_str(text).map(Value::deserialize).collect::<Result<_, _>>()?
+    };
+    if documents.iter().all(Value::is_null) {
+        return Err("it is empty".into());
+    }
+    let objects = documents
+        .iter()
+        .flat_map(|of| of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(of), Vec::as_slice));
+    let read =
+        objects.filter(|object| !object.is_null()).map(NodeRemediation::deserialize).collect::<Result<_, _>>();
+    read.map_err(|error| crate::core::signal::text::excerpt(error.to_string().as_bytes()).into())
+}
+
+pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>, CliError> {
+    let mut all = Vec::new();
+    if !args.recordings.is_empty() {
+        let files: Vec<_> = args.recordings.iter().map(|file| described(with_signal(file).1)).collect();
+        all.push((
+            recording(&args.recordings, None, Repeats::Refuse)?,
+            Source { id: "recording".into(), description: files.join(", ") },
+        ));
+    }
+    if !args.server.queries.is_empty() {
+        let days = (period.to.as_second() - period.from.as_second()) / 86_400 + 1;
+        let description = format!("Prometheus, one sample a minute of {}", args.server.queries.join(" and "));
+        all.push((
+            block_on(args.server.fetch(days, period.to.as_second(), None))??,
+            Source { id: "prometheus".into(), description },
+        ));
+    }
+    Ok(all)
+}
+
+fn described(file: &str) -> String {
+    // A pipe cannot be read twice.
+    let bytes = std::path::Path::new(file).is_file().then(|| std::fs::read(file).ok()).flatten();
+    bytes.map_or_else(|| "a pipe".into(), |bytes| format!("{file} (SHA-256 {:x})", Sha256::digest(bytes)))
+}

@@ -1,0 +1,46 @@
+use clap::Parser;
+use serde_json::{Value, json};
+
+use super::*;
+
+#[derive(Parser)]
+struct Line {
+    #[command(flatten)]
+    args: Args,
+}
+
+fn written(more: &str) -> String {
+    let line = format!("report --journal examples/report/journal.json {more}");
+    page(&Line::parse_from(line.split(' ')).args, "2026-12-02T00:00:00Z".parse().unwrap()).unwrap()
+}
+
+const RECORDING: &str = "--recording reachable=examples/report/reachable.csv";
+
+#[test]
+fn example_is_current() {
+    assert_eq!(written(RECORDING), std::fs::read_to_string("examples/report/2026-11.md").unwrap());
+}
+
+#[test]
+fn overlapping_exports_count_once_and_gaps_count_as_neither() {
+    let report: Value =
+        serde_json::from_str(&written(&format!("examples/report/journal.json {RECORDING} {RECORDING} -o json")))
+            .unwrap();
+    let outcomes: Vec<_> = report["incidents"].as_array().unwrap().iter().map(|of| &of["outcome"]).collect();
+    assert_eq!(outcomes, ["repaired", "operatorAlerted", "repaired"]);
+    let row = &report["availability"][0];
+    assert_eq!(json!([row["percent"], row["samples"], row["observedPercent"]]), json!([100.0, 714, 99.166]));
+    assert_eq!(row["unobserved"], json!([{"from": "2026-11-17T02:00:00Z", "to": "2026-11-17T08:00:00Z"}]));
+    let last = report["incidents"][1]["steps"][2]["remediation"].as_str().unwrap();
+    assert_eq!(written(&format!("--incident {last}")).matches("| restart |").count(), 2);
+}
+
+#[test]
+fn month_without_samples_has_no_uptime() {
+    assert!(written(&format!("{RECORDING} --month 2026-10")).contains("| uptime | unknown | 0 of 0 | 0 | 0 % |"));
+}
+
+#[test]
+fn text_stays_text() {
+    assert_eq!(markdown::escaped("a|<b>[c](d)\n"), r"a\|\<b\>\[c\](d)\\n");
+}

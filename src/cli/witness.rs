@@ -1,0 +1,151 @@
+//! `mainstay witness`: observes a network from outside, publishes signed statements, and alerts its own party.
+
+use std::{
+    fs,
+    io::Write,
+    os::unix::fs::OpenOptionsExt,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+
+use jiff::Timestamp;
+use ring::{
+    rand::{SecureRandom, SystemRandom},
+    signature::{Ed25519KeyPair, KeyPair},
+};
+
+use super::{
+    explain, spec,
+    terminal::{self, CliError, block_on, log, print},
+};
+use crate::{
+    config::Config,
+    core::{
+        encoding::{hex, to_hex},
+        policy::validate_network,
+    },
+    notify::{Alert, Notice, Notifier, Severity},
+    server::Metrics,
+    telemetry::{Client, SystemClock, address::Reach},
+    witness::{self, Board, Observer, Statement},
+};
+
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// A file with one Network, whose `witnesses` lists the parties and what they observe
+    #[arg(value_name = "NETWORK", required_unless_present = "print_key", requires = "publish")]
+    network: Option<String>,
+    /// The file with this party's private key
+    #[arg(long, value_name = "FILE")]
+    key: String,
+    /// Create that file if it is missing, print the public key, and exit
+    #[arg(long, conflicts_with = "network")]
+    print_key: bool,
+    /// Write the statements into this file, for any web server to serve
+    #[arg(long, value_name = "FILE")]
+    publish: Option<String>,
+    /// A configuration as for the operator; all its sinks get the alerts. Without it they are only logged
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if args.print_key && !Path::new(&args.key).exists() {
+        create_key(&args.key).map_err(|error| format!("failed to create {}: {error}", args.key))?;
+    }
+    let key =
+        hex(terminal::read(&args.key)?.trim()).and_then(|seed| Ed25519KeyPair::from_seed_unchecked(&seed).ok());
+    let key =
+        key.ok_or_else(|| format!("{} is not the key of a witness: create one with --print-key", args.key))?;
+    match args.network.as_ref().zip(args.publish.as_ref()) {
+        Some((network, file)) => block_on(witness(network, &key, file, args.config.as_deref()))??,
+        None => print(&(to_hex(key.public_key().as_ref()) + "\n"))?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn create_key(file: &str) -> Result<(), CliError> {
+    let mut seed = [0; 32];
+    SystemRandom::new().fill(&mut seed).map_err(|_| "the system has no source of randomness")?;
+    Ok(writeln!(fs::File::options().write(true).create_new(true).mode(0o600).open(file)?, "{}", to_hex(&seed))?)
+}
+
+async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Option<&Path>) -> Result<(), CliError> {
+    let text = terminal::read(manifest)?;
+    spec::checked(manifest, &text)?;
+    let networks = explain::networks(&text);
+    let witnessed: Vec<_> =
+        networks.values().filter_map(|network| Some((network, network.spec.witnesses.as_ref()?))).collect();
+    let [(network, listed)] = witnessed[..] else {
+        return Err(
+            format!("{manifest} has {} Networks with spec.witnesses: write exactly one", witnessed.len()).into()
+        );
+    };
+    let (network, public) = (validate_network(network)?, to_hex(key.public_key().as_ref()));
+    let mut board = Board::new(&network.chain_id, listed);
+    let party = board
+        .party(&public)
+        .ok_or_else(|| format!("{manifest} lists no party with the key {public}: add yours"))?
+        .name
+        .clone();
+    let config = config.map_or_else(|| Ok(Config::default()), |file| Config::load(Some(file)))?;
+    let (client, clock) = (Client::new(Reach::Anywhere, &[])?, SystemClock::start());
+    let notifier = Notifier::new(&config, Metrics::default())?;
+    let mut observer = Observer::new(network.clone(), listed, &client, &clock);
+    let before = if Path::new(file).exists() { terminal::read(file)? } else { String::new() };
+    if !before.is_empty() && !before.contains("\"signature\"") {
+        return Err(format!("{file} has other content than statements: name a new file with --publish").into());
+    }
+    publish(file, &before)?;
+    board.read(&before, Timestamp::now().as_second());
+
+    log(false);
+    let (mut logged, mut rounds) = (Vec::new(), tokio::time::interval(witness::EVERY));
+    rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        rounds.tick().await;
+        // Two statements with one time would be a contradiction, also those of a predecessor.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        let begun = Timestamp::now().as_second();
+        witness::collect(&mut board, &client, begun).await;
+        let missing = board.absent(begun).into_iter().filter(|absent| *absent != party).count();
+        let own = observer.observe(&clock, missing + 1 < listed.parties.len()).await;
+        let now = Timestamp::now();
+        board.read(&own.iter().map(|statement| statement.sign(key).line()).collect::<String>(), now.as_second());
+        if let Err(error) = publish(file, &board.file(now.as_second())) {
+            tracing::warn!("{error}");
+        }
+        let view: Vec<_> =
+            board.tallies(now.as_second()).iter().map(ToString::to_string).chain(board.contradictions()).collect();
+        view.iter().filter(|line| !logged.contains(*line)).for_each(|line| tracing::info!("{line}"));
+        logged = view;
+        let alerts = notices(&board, &own, &network.name, now)
+            .map(|notice| Alert { sinks: config.sinks.keys().cloned().collect(), notice });
+        notifier.sync("witness", alerts.collect(), Vec::new(), |_, _| false, now);
+    }
+}
+
+/// By a rename, so that a reader never gets half of it.
+fn publish(file: &str, text: &str) -> Result<(), String> {
+    let next = format!("{file}.new");
+    fs::write(&next, text)
+        .and_then(|()| fs::rename(&next, file))
+        .map_err(|error| format!("failed to write {file}: {error}"))
+}
+
+fn notices(board: &Board, own: &[Statement], network: &str, now: Timestamp) -> impl Iterator<Item = Notice> {
+    let notice = move |severity, what: String, text| Notice {
+        dedupe_key: format!("witness/{network}/{what}"),
+        severity,
+        title: format!("network {network}: {what}"),
+        text,
+        labels: [("network".to_owned(), network.to_owned())].into(),
+        starts_at: now,
+    };
+    let claim =
+        |subject: &str| own.iter().find(|statement| statement.subject == subject).map(|statement| statement.claim);
+    let down = board.tallies(now.as_second()).into_iter().filter(move |tally| tally.alerts(claim(&tally.subject)));
+    let proof = "The file of this witness has both statements. Ask that party whether its key was copied.";
+    down.map(move |tally| notice(Severity::Page, format!("{} is down", tally.subject), tally.to_string()))
+        .chain(board.contradictions().into_iter().map(move |what| notice(Severity::Notify, what, proof.into())))
+}

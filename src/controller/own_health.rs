@@ -1,0 +1,42 @@
+//! The health of Mainstay itself.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio_util::sync::CancellationToken;
+
+use super::context::Context;
+use crate::server::Gate;
+
+/// Whether Mainstay works: the heartbeat stops when this replica's data is outdated or no replica could act.
+pub fn works(ctx: &Context) -> Result<(), String> {
+    if !ctx.lead.is_led(ctx.clock.mono()) {
+        return Err("no replica holds the leader lease: nothing is restarted and no alert is sent".into());
+    }
+    if !ctx.own_facts().schema_current {
+        return Err("the CRDs are older than this operator, which only observes: upgrade them".into());
+    }
+    let age = ctx.own_facts().cache_age;
+    if age > 120_000 {
+        return Err(format!("the pod cache was not updated for {} s", age / 1000));
+    }
+    Ok(())
+}
+
+/// Keeps the readiness of the caches and `/heartbeat` current.
+pub async fn follow(ctx: Arc<Context>, gate: Gate, heartbeat: Gate, stop: CancellationToken) {
+    loop {
+        match ctx.stores.waiting() {
+            None => gate.ready(),
+            Some(what) => gate.waiting(what),
+        }
+        match works(&ctx) {
+            Err(why) => heartbeat.waiting(why),
+            // Earlier than the heartbeat for sinks, so that witnesses alert within two minutes.
+            Ok(()) if ctx.own_facts().cache_age > 60_000 => heartbeat.waiting("the API server"),
+            Ok(()) => heartbeat.ready(),
+        }
+        if stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await.is_none() {
+            std::future::pending::<()>().await;
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! What one witness observes itself.
+
+use futures::{future::join_all, join};
+
+use super::{CHAIN, Claim, EVERY, Statement, TIMEOUT};
+use crate::{
+    api::Witnesses,
+    core::{
+        fleet::Fleet,
+        policy::{NetworkPlan, Reference},
+        signal::{Signal, Unknown},
+    },
+    telemetry::{AnySource, BODY_CAP, Client, Clock, Deadline, Source},
+};
+
+/// Seconds; long enough for a web server's cache and a missed round.
+const VALID: i64 = 60;
+/// Failed rounds in a row after which an address is down: longer than a change of Mainstay's leader.
+const FAILURES: u32 = 4;
+
+pub struct Observer {
+    network: NetworkPlan,
+    /// Has only the network, whose head is found as in the operator.
+    fleet: Fleet,
+    client: Client,
+    references: Vec<AnySource>,
+    addresses: Vec<Address>,
+}
+
+struct Address {
+    url: String,
+    /// `None`: HTTP 200 is enough.
+    node: Option<AnySource>,
+    failures: u32,
+}
+
+impl Observer {
+    pub fn new(mut network: NetworkPlan, listed: &Witnesses, client: &Client, clock: &dyn Clock) -> Self {
+        let node = |url: &String| {
+            let reference = Reference { name: String::new(), url: url.trim_end_matches('/').into(), rest: None };
+            AnySource::of_reference(network.family, &network.chain_id, &reference, client, TIMEOUT)
+        };
+        let references = network.references.iter().filter_map(|reference| node(&reference.url)).collect();
+        let addresses = listed
+            .endpoints
+            .iter()
+            .map(|url| (url, node(url)))
+            .chain(listed.heartbeats.iter().map(|url| (url, None)));
+        let addresses = addresses.map(|(url, node)| Address { url: url.clone(), node, failures: 0 }).collect();
+        // A rise of the head shows only over several rounds.
+        network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
+        let mut fleet = Fleet::default();
+        fleet.sync(vec![network.clone()], Vec::new(), &[], clock.mono(), clock.mono());
+        Self { network, fleet, client: client.clone(), references, addresses }
+    }
+
+    /// One round. `connected`: whether statements of another party arrive. Without that or any answer nothing is claimed,
+    /// because this machine may be the one that is cut off.
+    pub async fn observe(&mut self, clock: &dyn Clock, connected: bool) -> Vec<Statement> {
+        let (polls, answers) = join!(
+            join_all(self.references.iter_mut().map(|reference| reference.poll(clock, &[]))),
+            join_all(self.addresses.iter_mut().map(|address| address.ask(&self.client, clock))),
+        );
+        let (now, time) = (clock.mono(), clock.wall().0 / 1000);
+        let connected = connected
+            || polls.iter().any(|poll| poll.whole(Signal::Reachable) == Some(1))
+            || answers.iter().any(Result::is_ok);
+        let statement = |subject: &str, claim, height| Statement {
+            chain_id: self.network.chain_id.clone(),
+            subject: subject.to_owned(),
+            claim,
+            height,
+            time,
+            valid_until: time + VALID,
+        };
+        for (reference, poll) in self.network.references.iter().zip(&polls) {
+            self.fleet.file_reference(&self.network.name, &reference.name, poll, now);
+        }
+        let chain = self.fleet.network(&self.network.name, now).and_then(|chain| {
+            let claim = chain.stalled_since.map(|_| Claim::Down).or(chain.head?.rise().map(|_| Claim::Up))?;
+            Some(statement(CHAIN, claim, Some(chain.head?.height)))
+        });
+        let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
+            address.failures = if answer.is_err() && connected { address.failures.saturating_add(1) } else { 0 };
+            match answer {
+                Ok(height) => Some(statement(&address.url, Claim::Up, height)),
+                Err(why) => {
+                    if address.failures == 1 {
+                        tracing::warn!(address = address.url, %why, "no usable answer");
+                    }
+                    (address.failures >= FAILURES).then(|| statement(&address.url, Claim::Down, None))
+                }
+            }
+        });
+        chain.into_iter().chain(addresses).collect()
+    }
+}
+
+impl Address {
+    /// The height, if it is a node.
+    async fn ask(&mut self, client: &Client, clock: &dyn Clock) -> Result<Option<u64>, Unknown> {
+        if let Some(node) = &mut self.node {
+            return node.poll(clock, &[]).await.reference_head().map(Some);
+        }
+        match client
+            .get(&self.url, Deadline::within(TIMEOUT), BODY_CAP)
+            .await
+            .map_err(|failure| failure.unknown())?
+            .status
+        {
+            200 => Ok(None),
+            status => Err(Unknown::Invalid(format!("HTTP {status}"))),
+        }
+    }
+}
