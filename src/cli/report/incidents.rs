@@ -101,8 +101,8 @@ pub fn group(journal: &[NodeRemediation]) -> Vec<Incident> {
     for mut entries in replicas(journal) {
         entries.retain(|entry| entry.phase() != Phase::DryRun);
         let continues = |before: &&NodeRemediation, next: &&NodeRemediation| {
-            next.spec.action.rejoin.is_some()
-                || (!recovers(before) && incident(next).began.as_second() - ended(before).as_second() < APART)
+            let pause = incident(next).began.as_second() - ended(before).as_second();
+            next.spec.action.rejoin.is_some() || pause < if recovers(before) { 0 } else { APART }
         };
         incidents.extend(entries.chunk_by(continues).map(of_steps));
     }
@@ -122,7 +122,9 @@ fn of_steps(entries: &[&NodeRemediation]) -> Incident {
         entry.spec.by_hand()
             || entry.status.iter().flat_map(|of| &of.timeline).any(|of| of.phase == Phase::AwaitingApproval)
     };
-    let paged = entries.iter().any(|entry| entry.spec.action.page.is_some() && entry.phase() == Phase::Succeeded);
+    // A page after a failover is about the former signer, and has no part in the recovery.
+    let mut before = entries.iter().take_while(|entry| !recovers(entry));
+    let paged = before.any(|entry| entry.spec.action.page.is_some() && entry.phase() == Phase::Succeeded);
     let outcome = match recovery {
         Some(entry) if is_asked(entry) => Outcome::RepairedOnRequest,
         _ if paged => Outcome::OperatorAlerted,
