@@ -176,7 +176,6 @@ fn nothing_is_learned_from_an_unhealthy_target() {
 #[test]
 fn state_of_this_and_former_builds_survives_a_restart() {
     let saved = Rig::warm().foresight.save(&key()).unwrap();
-    std::fs::write("tests/kept/learned-1.bin", &saved).unwrap();
     for saved in [saved, std::fs::read("tests/kept/learned-1.bin").unwrap()] {
         let mut rig = Rig { minute: 1_100, ..Rig::new() };
         assert!(!rig.foresight.restore(key(), &saved[..saved.len() / 2]));

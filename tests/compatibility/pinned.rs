@@ -23,11 +23,16 @@ pub fn pinned(name: &str, today: &BTreeSet<String>) {
     );
 }
 
-/// Whether a required argument became optional, or a validation rule is an older one with further names
-/// at the end of its list of allowed names.
+/// Whether a required argument became optional, or a flag or validation rule is an older one with further
+/// names at the end of its list of allowed names.
 fn allows_more(new: &str, old: &str) -> bool {
     if old.starts_with("mainstay ") && old.strip_suffix(" required") == Some(new) {
         return true;
+    }
+    if let Some((flag, rest)) = old.split_once(" one of ").filter(|_| old.starts_with("mainstay ")) {
+        let (names, after) = rest.split_at(rest.find(' ').unwrap_or(rest.len()));
+        let added = new.strip_prefix(&format!("{flag} one of {names}|")).and_then(|rest| rest.strip_suffix(after));
+        return added.is_some_and(|added| !added.contains(' '));
     }
     let Some((before, after)) = old.rsplit_once("']").filter(|_| old.contains(" in ['")) else { return false };
     let added = new.strip_prefix(before).and_then(|rest| rest.strip_suffix(after)?.strip_suffix("']"));
