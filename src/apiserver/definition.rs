@@ -36,11 +36,20 @@ impl Definition {
     /// All errors of an object, also in comparison with the one `before`. Rules are evaluated only if no schema error
     /// prevents it.
     pub fn problems(&self, object: &Value, before: Option<&Value>) -> Vec<Problem> {
-        let errors = schema::validate(&self.schema, object);
+        // Kubernetes accepts unchanged fields as well (ratcheting). Validating the spec at each write of a status takes
+        // so long on a busy machine that simulated nodes miss their probes.
+        let unchanged = before.is_some_and(|before| before["spec"] == object["spec"])
+            && self.schema["x-kubernetes-validations"].is_null();
+        let mut object = object.clone();
+        if let Some(fields) = object.as_object_mut().filter(|_| unchanged) {
+            fields.remove("spec");
+        }
+        let mut errors = schema::validate(&self.schema, &object);
+        errors.retain(|error| !unchanged || error.path != "spec");
         let blocked = errors.iter().any(|error| error.blocks_rules);
         let mut problems: Vec<_> = errors.into_iter().map(|error| (error.path, error.message)).collect();
         if !blocked {
-            problems.extend(self.rules.broken(&without_nulls(object.clone()), before));
+            problems.extend(self.rules.broken(&without_nulls(object), before));
         }
         problems
     }
@@ -133,5 +142,8 @@ mod tests {
         assert_eq!(definition.fit(&mut object), ["metadata.x", "spec.guard.bogus"]);
         assert_eq!(object["spec"], json!({"mode": "Observe", "guard": {"share": 1}, "any": {"thing": 1}}));
         assert_eq!(definition.problems(&json!({"spec": {"mode": 3}}), None).len(), 1);
+        let stored = json!({"spec": {"mode": 3}});
+        assert_eq!(definition.problems(&stored, Some(&stored)), []);
+        assert_eq!(definition.problems(&json!({"spec": {"mode": 4}}), Some(&stored)).len(), 1);
     }
 }
