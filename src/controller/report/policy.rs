@@ -249,11 +249,17 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
     NewCondition { kind: "SinksReady", holds: Some(reason == "Configured"), reason, message }
 }
 
-/// Keeps the first message while the same guard blocks the same target, so that changing numbers do not cause writes.
+/// Keeps the first message while the same reason blocks the same target, so that changing numbers do not cause writes.
 fn freeze(target: &mut TargetStatus, known: &[TargetStatus]) {
     let before = known.iter().find(|before| before.pod == target.pod && before.verdict == target.verdict);
     let Some(before) = before else { return };
     target.since.clone_from(&before.since);
+    let words = |of: &TargetStatus| {
+        of.guard_message.split(' ').filter(|word| !word.contains(char::is_numeric)).collect::<String>()
+    };
+    if before.guard == target.guard && words(before) != words(target) {
+        return;
+    }
     let names = |of: &TargetStatus| of.holding.iter().map(|held| held.guard.clone()).collect::<Vec<_>>();
     if names(before) == names(target) {
         target.holding.clone_from(&before.holding);
@@ -330,4 +336,21 @@ fn problem(object: &NodeHealthPolicy, network: Option<crate::api::Family>) -> Op
         ));
     };
     crate::core::policy::validate(object, family).err().map(|problem| problem.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_follows_its_reason_and_not_its_numbers() {
+        let blocked = |why: &str| -> TargetStatus {
+            serde_json::from_value(serde_json::json!({"pod": "a", "verdict": "Unhealthy", "since": "2026-01-01T00:00:00Z", "guardMessage": why})).unwrap()
+        };
+        for (new, shown) in [("no block for 9 s", "no block for 5 s"), ("network b halted", "network b halted")] {
+            let mut target = blocked(new);
+            freeze(&mut target, &[blocked("no block for 5 s")]);
+            assert_eq!(target.guard_message, shown);
+        }
+    }
 }
