@@ -1,5 +1,7 @@
 //! What one witness observes itself.
 
+use std::collections::BTreeSet;
+
 use futures::{future::join_all, join};
 
 use super::{CHAIN, Claim, EVERY, Statement, TIMEOUT};
@@ -8,7 +10,7 @@ use crate::{
     core::{
         fleet::Fleet,
         policy::{NetworkPlan, Reference},
-        signal::{Signal, Unknown},
+        signal::{Mono, Signal, Unknown},
     },
     telemetry::{AnySource, BODY_CAP, Client, Clock, Deadline, Source},
 };
@@ -24,6 +26,8 @@ pub struct Observer {
     fleet: Fleet,
     client: Client,
     references: Vec<AnySource>,
+    /// References whose failure is logged.
+    unusable: BTreeSet<String>,
     addresses: Vec<Address>,
 }
 
@@ -32,6 +36,8 @@ struct Address {
     /// `None`: HTTP 200 is enough.
     node: Option<AnySource>,
     failures: u32,
+    /// Its last height, and since when.
+    head: (u64, Mono),
 }
 
 impl Observer {
@@ -46,12 +52,14 @@ impl Observer {
             .iter()
             .map(|url| (url, node(url)))
             .chain(listed.heartbeats.iter().map(|url| (url, None)));
-        let addresses = addresses.map(|(url, node)| Address { url: url.clone(), node, failures: 0 }).collect();
+        let addresses = addresses
+            .map(|(url, node)| Address { url: url.clone(), node, failures: 0, head: (0, clock.mono()) })
+            .collect();
         // A rise of the head shows only over several rounds.
         network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
         let mut fleet = Fleet::default();
         fleet.sync(vec![network.clone()], Vec::new(), &[], clock.mono(), clock.mono());
-        Self { network, fleet, client: client.clone(), references, addresses }
+        Self { network, fleet, client: client.clone(), references, unusable: BTreeSet::new(), addresses }
     }
 
     /// One round. `connected`: whether statements of another party arrive. Without that or any answer nothing is claimed,
@@ -75,12 +83,26 @@ impl Observer {
         };
         for (reference, poll) in self.network.references.iter().zip(&polls) {
             self.fleet.file_reference(&self.network.name, &reference.name, poll, now);
+            match poll.reference_head() {
+                Ok(_) => self.unusable.retain(|name| *name != reference.name),
+                Err(why) if self.unusable.insert(reference.name.clone()) => {
+                    tracing::warn!(reference = reference.name, %why, "no usable answer");
+                }
+                Err(_) => {}
+            }
         }
         let chain = self.fleet.network(&self.network.name, now).and_then(|chain| {
             let claim = chain.stalled_since.map(|_| Claim::Down).or(chain.head?.rise().map(|_| Claim::Up))?;
             Some(statement(CHAIN, claim, Some(chain.head?.height)))
         });
+        let rising = chain.as_ref().filter(|chain| chain.claim == Claim::Up).and_then(|chain| chain.height);
         let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
+            let answer = match answer {
+                Ok(Some(height)) if address.behind_for(height, rising, now) > self.network.stalled_after => {
+                    Err(Unknown::Invalid(format!("its head stands at {height} while the chain goes on")))
+                }
+                answer => answer,
+            };
             address.failures = if answer.is_err() && connected { address.failures.saturating_add(1) } else { 0 };
             match answer {
                 Ok(height) => Some(statement(&address.url, Claim::Up, height)),
@@ -97,6 +119,14 @@ impl Observer {
 }
 
 impl Address {
+    /// For how many milliseconds it has stood below the head of a rising chain.
+    fn behind_for(&mut self, height: u64, chain: Option<u64>, now: Mono) -> u64 {
+        if height != self.head.0 || chain <= Some(height) {
+            self.head = (height, now);
+        }
+        now.since(self.head.1)
+    }
+
     /// The height, if it is a node.
     async fn ask(&mut self, client: &Client, clock: &dyn Clock) -> Result<Option<u64>, Unknown> {
         if let Some(node) = &mut self.node {
@@ -111,5 +141,18 @@ impl Address {
             200 => Ok(None),
             status => Err(Unknown::Invalid(format!("HTTP {status}"))),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn standing_head_counts_only_while_the_chain_rises() {
+        let mut address = Address { url: String::new(), node: None, failures: 0, head: (7, Mono(0)) };
+        assert_eq!(address.behind_for(7, Some(9), Mono(10)), 10);
+        assert_eq!(address.behind_for(8, Some(9), Mono(20)), 0);
+        assert_eq!(address.behind_for(8, None, Mono(30)), 0);
     }
 }
