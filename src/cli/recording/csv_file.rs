@@ -100,7 +100,7 @@ pub fn read(
             Columns::Wide(_, targets) => {
                 let signal = signal.ok_or_else(|| {
                     line(format!(
-                        "it has a column for each target, and nothing names the signal: write --recording head={file}"
+                        "it has a column for each target, and nothing names the signal: write SIGNAL=FILE, such as head={file}"
                     ))
                 })?;
                 for (index, target) in targets {
@@ -273,7 +273,7 @@ mod tests {
                 format!("{long}\"1767607200\",\"a\nb\",head,1\n1767607200,a,speed,1\n"),
                 "line 4: speed is not a signal",
             ),
-            ("Time,full-0\n1767607200,1\n".to_owned(), "--recording head=r.csv"),
+            ("Time,full-0\n1767607200,1\n".to_owned(), "such as head=r.csv"),
             (format!("{long}1767607200,a,head,many\n"), "line 2: many is not a number"),
             (format!("\r\n\r\n{long}\r\n#\r\n1767607200,a,speed,1\r\n"), "line 6: speed is not a signal"),
             (

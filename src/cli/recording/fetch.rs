@@ -46,6 +46,12 @@ impl Server {
                 match recording::answer(query, &answer, signal, label) {
                     // Before the retention of the server, or in an outage.
                     Err(RecordingError::NoSeries(_)) => {}
+                    Err(RecordingError::Answer { why, .. }) => {
+                        return Err(format!(
+                            "{query}: {why}; check the server's address, the query and the name of the signal"
+                        )
+                        .into());
+                    }
                     read => points.extend(read?),
                 }
                 if points.len() > MOST_POINTS {
@@ -53,7 +59,7 @@ impl Server {
                 }
             }
             if points.len() == before {
-                return Err(RecordingError::NoSeries(query.to_owned()).into());
+                return Err(format!("{query}: the query found no series with valid values of its signal").into());
             }
         }
         Ok(recording::merged(points)?)

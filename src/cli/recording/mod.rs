@@ -218,6 +218,8 @@ fn meaning(labels: &BTreeMap<String, String>, signal: Option<Signal>) -> Option<
         let combine = match signal.unit() {
             Unit::Count | Unit::PerSecond | Unit::Number => Combine::Sum,
             Unit::Coins => Combine::Min,
+            // A sidecar that answers must not hide an outage.
+            Unit::Flag if matches!(signal, Signal::Reachable | Signal::Ready) => Combine::Min,
             _ => Combine::Max,
         };
         return Some((signal, How::AsIs, combine));
@@ -259,5 +261,12 @@ mod tests {
         };
         assert_eq!(head(["700", "699"]).unwrap(), Value::Whole(700));
         assert!(matches!(head(["700", "90000"]), Err(RecordingError::Heights { .. })));
+    }
+
+    #[test]
+    fn target_is_unreachable_if_one_of_its_series_is() {
+        let series = ["0", "1"].map(|up| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, up]]}));
+        let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
+        assert_eq!(answer("f", &text, Some(Signal::Reachable), None).unwrap()[0].3, Value::Whole(0));
     }
 }

@@ -10,15 +10,18 @@ use crate::{
     foresight::float,
 };
 
+const BLOCKS: &str = "blocks signed";
+
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     pub target: String,
     pub measure: &'static str,
-    /// Of the samples, rounded down; `None` without any.
+    /// Of the observed time or of the blocks, rounded down; `None` without samples.
     pub percent: Option<f64>,
     pub good_samples: usize,
     pub samples: usize,
+    pub longest_interval_seconds: i64,
     /// Of the period, rounded down.
     pub observed_percent: f64,
     pub interruptions: Vec<Period>,
@@ -32,7 +35,7 @@ pub fn rows(recording: &Recording, period: Period, source: &str) -> Vec<Row> {
             let (measure, good) = match signal.name() {
                 "reachable" => ("uptime", true),
                 "jailed" => ("not jailed", false),
-                SIGNED => ("blocks signed", true),
+                SIGNED => (BLOCKS, true),
                 _ => return None,
             };
             let sample = |(at, value): &(i64, Value)| (*at, (value.micros() > Some(0)) == good);
@@ -46,35 +49,63 @@ fn row(target: &str, measure: &'static str, mut samples: Vec<(i64, bool)>, perio
     let (from, to) = (period.from.as_millisecond(), period.to.as_millisecond());
     samples.dedup_by_key(|(at, _)| *at);
     samples.retain(|(at, _)| (from..to).contains(at));
-    let mut gaps: Vec<_> = samples.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
-    gaps.sort_unstable();
-    // A few samples that are days apart do not cover those days.
-    let spacing = gaps.get(gaps.len() / 2).map_or(0, |usual| 3_600_000.min(*usual));
-    let is_gap = |length: i64| length > (spacing / 2).max(30_000);
+    let samples = with_intervals(&samples);
+    let is_gap = |length: i64, interval: i64| length > (interval / 2).max(30_000);
     let between = |from, to| {
         let [from, to] = [from, to].map(|at| Timestamp::from_millisecond(at).unwrap_or_default());
         Period { from, to }
     };
     let (mut unobserved, mut interruptions, mut covered) = (Vec::new(), Vec::new(), from);
-    for run in samples.chunk_by(|a, b| a.1 == b.1 && !is_gap(b.0 - a.0 - spacing)) {
-        let (begin, good) = run[0];
-        unobserved.extend(is_gap(begin - covered).then(|| between(covered, begin)));
-        covered = to.min(run[run.len() - 1].0 + spacing);
+    for run in samples.chunk_by(|a, b| a.1 == b.1 && !is_gap(b.0 - a.0 - a.2, a.2)) {
+        let ((begin, good, interval), last) = (run[0], run[run.len() - 1]);
+        unobserved.extend(is_gap(begin - covered, interval).then(|| between(covered, begin)));
+        covered = to.min(last.0 + last.2);
         interruptions.extend((!good).then(|| between(begin, covered)));
     }
-    unobserved.extend(is_gap(to - covered).then(|| between(covered, to)));
+    unobserved.extend(is_gap(to - covered, samples.last().map_or(0, |last| last.2)).then(|| between(covered, to)));
     let missing: i64 = unobserved.iter().map(|gap| gap.to.as_millisecond() - gap.from.as_millisecond()).sum();
     let percent = |part: f64, all: f64| (100_000.0 * part / all).floor() / 1_000.0;
-    let good_samples = samples.iter().filter(|(_, good)| *good).count();
+    let good = || samples.iter().filter(|(_, good, _)| *good);
+    let weight =
+        |(.., interval): &(i64, bool, i64)| if measure == BLOCKS { 1.0 } else { float(*interval).max(1.0) };
     Row {
         target: target.to_owned(),
         measure,
-        percent: (!samples.is_empty()).then(|| percent(float(good_samples), float(samples.len()))),
-        good_samples,
+        percent: (!samples.is_empty())
+            .then(|| percent(good().map(weight).sum::<f64>().abs(), samples.iter().map(weight).sum())),
+        good_samples: good().count(),
+        longest_interval_seconds: samples.iter().map(|(.., interval)| interval / 1000).max().unwrap_or(0),
         samples: samples.len(),
         observed_percent: percent(float(to - from - missing), float(to - from)),
         interruptions,
         unobserved,
         source: source.to_owned(),
+    }
+}
+
+/// Adds the time that each sample stands for: the usual interval around it, which may change within a recording.
+fn with_intervals(samples: &[(i64, bool)]) -> Vec<(i64, bool, i64)> {
+    let gaps: Vec<_> = samples.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
+    let interval = |index: usize| {
+        let mut around = gaps[index.saturating_sub(10)..gaps.len().min(index + 11)].to_vec();
+        around.sort_unstable();
+        // A few samples that are days apart do not cover those days.
+        around.get(around.len() / 2).map_or(0, |usual| 3_600_000.min(*usual))
+    };
+    samples.iter().enumerate().map(|(index, (at, good))| (*at, *good, interval(index))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn uptime_does_not_depend_on_the_interval() {
+        let day = 86_400_000;
+        let up = (0..day).step_by(15_000).map(|at| (at, true));
+        let down = (day..2 * day).step_by(300_000).map(|at| (at, false));
+        let period = Period { from: Timestamp::UNIX_EPOCH, to: Timestamp::from_millisecond(2 * day).unwrap() };
+        let row = row("a", "uptime", up.chain(down).collect(), period, "");
+        assert_eq!((row.percent, row.interruptions.len(), row.unobserved.len()), (Some(50.0), 1, 0));
     }
 }

@@ -33,18 +33,28 @@ pub fn report(report: &Report) -> String {
         );
     }
     if !report.availability.is_empty() {
-        page += "\n## Availability\n\nUptime is the share of samples in which the node answered. Time without samples counts \
-            neither way, and an\ninterruption between two samples is not seen.\n\n\
-            | node | measure | result | good samples | interruptions | period observed | source |\n|---|---|---:|---:|---:|---:|---|\n";
+        page += "\n## Availability\n\nUptime is the share of the observed time in which the node answered, with or without new blocks.\nTime without samples counts \
+            neither way, and an interruption between two samples is not seen.\n\n\
+            | node | measure | result | good samples | sampled every | interruptions | period observed | source |\n|---|---|---:|---:|---:|---:|---:|---|\n";
     }
-    for Row { target, measure, percent, good_samples, samples, observed_percent, interruptions, source, .. } in
-        &report.availability
+    for row @ Row {
+        target,
+        measure,
+        percent,
+        good_samples,
+        samples,
+        observed_percent,
+        interruptions,
+        source,
+        ..
+    } in &report.availability
     {
         let percent = percent.map_or("unknown".into(), |percent| format!("{percent} %"));
         let _ = writeln!(
             page,
-            "| {} | {measure} | {percent} | {good_samples} of {samples} | {} | {observed_percent} % | {source} |",
+            "| {} | {measure} | {percent} | {good_samples} of {samples} | {} | {} | {observed_percent} % | {source} |",
             escaped(target),
+            format::duration(row.longest_interval_seconds),
             interruptions.len()
         );
     }
@@ -97,7 +107,7 @@ pub fn post_mortem(incident: &Incident, heading: &str) -> String {
         });
     let mut page = format!(
         "{heading} {target}, {}\n\n- Where: network {network}, policy {namespace}/{policy}.\n- First symptom: {} UTC.\n\
-         - Rule and evidence: {evidence}.\n- Detection: {detected}. First action: {acted}. Recovery: {recovered}.\n\
+         - Failed health rule, and its evidence at the first step: {evidence}.\n- Detection: {detected}. First action: {acted}. Recovery: {recovered}.\n\
          - Root cause: not determined by Mainstay.\n\n| time | step | result | source |\n|---|---|---|---|\n",
         incident.outcome.words(),
         time(incident.began)
@@ -112,6 +122,9 @@ pub fn post_mortem(incident: &Incident, heading: &str) -> String {
             incident.source,
             escaped(&step.remediation)
         );
+    }
+    if incident.steps.iter().any(|step| step.step == "failover") {
+        page += "\nA failover is done when the standby signs for the validator. This node itself may have been down for longer.\n";
     }
     page
 }

@@ -1,9 +1,9 @@
 //! Reads what a report is made of, and describes it so that a reader can check it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use kube::{Api, api::ListParams};
+use kube::{Api, ResourceExt, api::ListParams};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -48,10 +48,17 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<(Vec<NodeRemediation>, Vec
         entries = listed?.map_err(StatusError::new)?.items;
         origins.push(format!("the cluster at {now:.0}"));
     }
+    let scope =
+        |entry: &NodeRemediation| format!("{} in {}", entry.spec.network, entry.namespace().unwrap_or_default());
+    let scopes: BTreeSet<_> = entries.iter().map(scope).collect();
     entries.retain(|entry| {
         args.network.iter().all(|name| *name == entry.spec.network)
             && (args.namespace.is_none() || args.namespace == entry.metadata.namespace)
     });
+    if entries.is_empty() && !scopes.is_empty() {
+        let scopes = Vec::from_iter(scopes).join(", ");
+        terminal::warn(&format!("no step matches --network and --namespace: the journal has only {scopes}"));
+    }
     // Of the copies in several exports, the most advanced one stays.
     entries.sort_by_key(|entry| entry.status.as_ref().map(|status| status.timeline.len()));
     let unique: BTreeMap<_, _> = entries

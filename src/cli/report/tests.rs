@@ -37,7 +37,9 @@ fn overlapping_exports_count_once_and_gaps_count_as_neither() {
 
 #[test]
 fn month_without_samples_has_no_uptime() {
-    assert!(written(&format!("{RECORDING} --month 2026-10")).contains("| uptime | unknown | 0 of 0 | 0 | 0 % |"));
+    assert!(
+        written(&format!("{RECORDING} --month 2026-10")).contains("| uptime | unknown | 0 of 0 | 0 s | 0 | 0 % |")
+    );
 }
 
 #[test]

@@ -33,23 +33,35 @@ impl Slashing {
             let (absent, all) = blocks.entry(*at).or_default();
             (*absent, *all) = (*absent + usize::from(!signed), *all + 1);
         }
-        let is_shared = |at: i64| is_shared_miss(blocks[&at].0, blocks[&at].1);
-        let jailings = signatures.iter().filter_map(|(validator, duties)| {
+        let found = signatures.iter().filter_map(|(validator, duties)| {
             // A validator that joins is not jailed during its first window.
             let grace = if duties.first()?.0 > *blocks.keys().next()? { self.window } else { 0 };
             let (at, missed) = self.jailed(duties.iter().copied(), grace)?;
-            Some(Jailing {
+            Some((missed.front()?.1, at, validator, grace, missed))
+        });
+        let mut found: Vec<_> = found.collect();
+        found.sort_unstable();
+        let mut leaving: Vec<_> = found.iter().map(|(_, at, validator, ..)| (*at, *validator)).collect();
+        leaving.sort_unstable();
+        let (mut leaving, mut jailings) = (leaving.into_iter().peekable(), Vec::new());
+        for (since, at, validator, grace, missed) in found {
+            // A validator that was in jail before these misses began does not make them a common outage.
+            while let Some((left, other)) = leaving.next_if(|(left, _)| *left < since) {
+                for (at, _) in signatures[other].iter().filter(|(at, signed)| *at > left && !signed) {
+                    blocks.entry(*at).and_modify(|(absent, all)| (*absent, *all) = (*absent - 1, *all - 1));
+                }
+            }
+            let is_shared = |at: i64| is_shared_miss(blocks[&at].0, blocks[&at].1);
+            let excused = signatures[validator].iter().map(|(at, signed)| (*at, *signed || is_shared(*at)));
+            jailings.push(Jailing {
                 validator: validator.clone(),
                 at,
-                since: missed.front()?.1,
+                since,
                 missed: missed.len(),
                 shared: missed.iter().filter(|(_, at)| is_shared(*at)).count(),
-                own_fault: self
-                    .jailed(duties.iter().map(|(at, signed)| (*at, *signed || is_shared(*at))), grace)
-                    .is_some(),
-            })
-        });
-        let mut jailings: Vec<_> = jailings.collect();
+                own_fault: self.jailed(excused, grace).is_some(),
+            });
+        }
         jailings.sort_by_key(|jailing| jailing.at);
         jailings
     }
@@ -77,7 +89,8 @@ mod tests {
     #[test]
     fn jailing_needs_one_miss_too_many_within_a_window() {
         let rows = [
-            ("alone", "..xxx..........."),
+            ("alone", "..xxx...............xxx"),
+            ("later", "....................xxx"),
             ("spread", "xx...xx........."),
             ("outage-1", "........xxx....."),
             ("outage-2", "........xxx....."),
@@ -89,6 +102,9 @@ mod tests {
         let jailings = Slashing { window: 5, min_signed: 600_000 }
             .replay(&rows.map(|(name, row)| (name.to_owned(), duties(row))).into());
         let found: Vec<_> = jailings.iter().map(|of| (of.validator.as_str(), of.at, of.own_fault)).collect();
-        assert_eq!(found, [("alone", 4, true), ("outage-1", 10, false), ("outage-2", 10, false)]);
+        assert_eq!(
+            found,
+            [("alone", 4, true), ("outage-1", 10, false), ("outage-2", 10, false), ("later", 22, true)]
+        );
     }
 }

@@ -22,7 +22,7 @@ fn mainstay(arguments: &[&str]) -> Vec<u8> {
 async fn votes_are_read_and_the_replay_jails_when_the_chain_does() {
     // Half of 21 is rounded to the even 10.
     let mut chain = Chain::start("gov-1", 4, |genesis| {
-        genesis["app_state"]["slashing"]["params"]["signed_blocks_window"] = json!("21")
+        genesis["app_state"]["slashing"]["params"]["signed_blocks_window"] = json!("21");
     })
     .await;
     let (rpc, rest) = (chain.nodes[0].rpc, chain.nodes[0].rest);
