@@ -18,7 +18,7 @@ use crate::{
         signal::{Signal, Unit, Value},
         simulation::Recording,
     },
-    foresight::{Replicas, number, rounded},
+    foresight::{Replicas, has_default_goal, number, rounded},
 };
 
 #[derive(Debug, clap::Args)]
@@ -58,7 +58,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         match find(&recording(file, args.label.as_deref(), Repeats::AllowFew)?) {
             Some(found) => rows.extend(found),
             None => warn(&format!(
-                "{} was not searched: it needs 49 samples, a minute or more apart, of a signal that is no height or flag",
+                "{} was not searched: it needs 49 samples, a minute or more apart, of a signal that is no height or flag and does not run out",
                 file[0]
             )),
         }
@@ -81,7 +81,7 @@ fn find(recording: &Recording) -> Option<Vec<Row>> {
             let bad = Value::Whole(u64::from(signal == Signal::Syncing));
             unhealthy
                 .extend(points.iter().filter(|(_, value)| *value == bad).map(|(at, _)| (target, minute(*at))));
-        } else if !matches!(signal.unit(), Unit::Flag | Unit::Height) {
+        } else if !matches!(signal.unit(), Unit::Flag | Unit::Height) && !has_default_goal(signal) {
             let firsts = points.chunk_by(|a, b| minute(a.0) == minute(b.0)).map(|points| &points[0]);
             let before = samples.len();
             samples.extend(

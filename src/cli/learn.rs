@@ -29,7 +29,7 @@ pub struct Args {
     #[command(flatten)]
     server: fetch::Server,
     /// How many days to read from the server
-    #[arg(long, default_value_t = 14, value_parser = clap::value_parser!(i64).range(1..=90))]
+    #[arg(long, default_value_t = 14, conflicts_with = "recordings", value_parser = clap::value_parser!(i64).range(1..=90))]
     days: i64,
     /// The label of a series that names its target; defaults to `pod`, or else `instance`
     #[arg(long)]
@@ -49,19 +49,24 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if let Some(file) = args.write.as_ref().filter(|file| std::path::Path::new(file).exists()) {
         return Err(format!("{file} exists, and its comments would be lost: name a new file with --write").into());
     }
+    let mut lessons = Vec::new();
     let manifest = manifest::Manifest::read(args.policy.as_deref())?;
     let history = if args.recordings.is_empty() {
         block_on(args.server.fetch(args.days, jiff::Timestamp::now().as_second(), args.label.as_deref()))??
     } else {
         recording(&args.recordings, args.label.as_deref(), Repeats::AllowFew)?
     };
-    let mut lessons = Vec::new();
-    for (signal, targets) in by_signal(&history) {
+    let signals = by_signal(&history);
+    if history.series().any(|(_, signal, _)| signal == Signal::Head) && !signals.contains_key(&Signal::HeadLag) {
+        warn(
+            "head_lag is not learned: it needs the heads of several nodes at the same times, as a range query returns them",
+        );
+    }
+    for (signal, targets) in signals {
         let name = signal.name();
         if has_default_goal(signal) {
             warn(&format!("{name} has no normal range, because it runs out: the operator forecasts it"));
         } else if let Some(lesson) = learn(signal, &targets) {
-            print(&page::text(&lesson))?;
             lessons.push(lesson);
         } else {
             warn(&format!("{name} has less than a day of history"));
@@ -71,13 +76,17 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         return Err("nothing was learned: record a day or more of a quantity such as peers or rpc_latency, or of the heads of several nodes".into());
     }
     if let Some(file) = &args.svg {
-        terminal::write(file, &page::picture(&lessons))?;
+        terminal::write_picture(file, &page::picture(&lessons))?;
     }
     let policy = manifest.with(lessons.iter().filter_map(|lesson| Some(&lesson.proposal.as_ref()?.0)))?;
+    // Files first: a closed pipe ends the command.
+    if let Some(file) = &args.write {
+        terminal::write(file, &policy)?;
+    }
+    print(&lessons.iter().map(page::text).collect::<String>())?;
     print("The rules only warn. Try them with `mainstay simulate` before you raise their severity.\n")?;
-    match &args.write {
-        Some(file) => terminal::write(file, &policy)?,
-        None => print(&format!("---\n{policy}"))?,
+    if args.write.is_none() {
+        print(&format!("---\n{policy}"))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -105,4 +114,20 @@ fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
         }
     }
     signals
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn picture_does_not_replace_a_recording() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let name = file.path().to_str().unwrap();
+        for (former, after) in [("time,a", "time,a"), ("<svg></svg>", "<svg/>")] {
+            terminal::write(name, former).unwrap();
+            assert_eq!(terminal::write_picture(name, "<svg/>").is_ok(), former != after);
+            assert_eq!(terminal::read(name).unwrap(), after);
+        }
+    }
 }

@@ -139,7 +139,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     if let Some(file) = &args.svg {
         let drawn = picture::draw(&policy.id.name, &story);
-        super::terminal::write(file, &drawn)?;
+        super::terminal::write_picture(file, &drawn)?;
     }
     print(&match args.output {
         Output::Text => table::text(&policy, &network, &story, args.scenario.as_deref()),

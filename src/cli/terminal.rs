@@ -59,6 +59,17 @@ pub fn write(name: &str, text: &str) -> Result<(), FileError> {
     fs::write(name, text).map_err(|source| FileError::Write { name: name.to_owned(), source })
 }
 
+/// Replaces only a former picture: a misplaced `--svg` would take the name of a recording.
+pub fn write_picture(name: &str, svg: &str) -> Result<(), FileError> {
+    let path = std::path::Path::new(name);
+    let former = if path.is_file() { fs::read(path).unwrap_or_default() } else { Vec::new() };
+    if former.first().is_some_and(|first| *first != b'<') && path.extension().is_none_or(|end| end != "svg") {
+        let source = io::Error::other("it exists and is not a picture: name another file");
+        return Err(FileError::Write { name: name.to_owned(), source });
+    }
+    write(name, svg)
+}
+
 /// Writes to stdout; unlike `print!`, a closed pipe is an error and not a panic. Text of users and of other software cannot
 /// control the terminal: only line ends and tabs are written as they are.
 pub fn print(text: &str) -> Result<(), FileError> {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Goal, Seasonal,
-    numbers::{HOUR, Prediction, float, hours, narrow, whole},
+    numbers::{HOUR, Prediction, float, hours, median, narrow, whole},
     trend::Trend,
 };
 use crate::core::signal::Arrival;
@@ -42,7 +42,7 @@ impl Forecaster {
             // After a reset the model is outdated until it has seen the new level.
             let (expected, error) = seasonal.predict(age);
             let shift = (distance - expected + error).min(0.0);
-            arrival(FURTHEST, |ahead| {
+            arrival(goal, FURTHEST, |ahead| {
                 let (value, error) = seasonal.predict(age + ahead);
                 (value + shift, error)
             })
@@ -91,15 +91,20 @@ impl Forecaster {
             windows.flatten().filter(|points| 2.0 * goal.reach * (distance - points[0].1) > -distance);
         let arrivals = approaching.map(Trend::fit).filter(|trend| trend.slope > usual).filter_map(|trend| {
             let (expected, error) = trend.predict(0.0);
-            let fits = (distance - expected).abs() <= 2.0 * error - distance / 20.0;
-            fits.then(|| arrival((goal.reach * trend.span).min(FURTHEST), |ahead| trend.predict(ahead)))?
+            // One sample is noisier than the hourly means that the error may come from.
+            let jitter = || median(tracks[0].windows(2).map(|pair| (pair[1].1 - pair[0].1).abs()));
+            let beyond = (distance - expected).abs() - 2.0 * error + distance / 20.0;
+            let fits = beyond <= 0.0 || (tracks[0].len() > 10 && beyond <= 4.0 * jitter());
+            fits.then(|| arrival(goal, (goal.reach * trend.span).min(FURTHEST), |ahead| trend.predict(ahead)))?
         });
         arrivals.min_by_key(|arrival| 1000 * arrival.latest / arrival.earliest.max(1))
     }
 }
 
 /// When a prediction and the two ends of its range first reach 0, if the former does within `furthest` hours.
-fn arrival(furthest: f64, predict: impl Fn(f64) -> Prediction) -> Option<Arrival> {
+fn arrival(goal: &Goal, furthest: f64, predict: impl Fn(f64) -> Prediction) -> Option<Arrival> {
+    // Close to the limit, noise brings the earliest time near 0. The warning must not end for that.
+    let imminent = if goal.alerts { hours(goal.limit.within.cast_signed()) / 8.0 } else { 0.0 };
     let (mut ahead, mut earliest, mut expected) = (0.0_f64, None, None);
     loop {
         let before = ahead;
@@ -109,7 +114,7 @@ fn arrival(furthest: f64, predict: impl Fn(f64) -> Prediction) -> Option<Arrival
         earliest = earliest.or((value + error >= 0.0).then_some(before));
         expected = expected.or((value >= 0.0).then_some(ahead));
         // Within ten minutes no range is too wide to act on.
-        if earliest.is_some_and(|earliest| ahead > WIDEST * earliest + 1.0 / 6.0)
+        if earliest.is_some_and(|earliest| ahead > imminent.max(WIDEST * earliest + 1.0 / 6.0))
             || (expected.is_none() && ahead > furthest)
         {
             return None;

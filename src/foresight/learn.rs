@@ -48,7 +48,7 @@ pub fn learn(signal: Signal, targets: &[Series]) -> Option<Lesson> {
     let normal = range(by_hour.concat())?;
     let gaps = targets.iter().flat_map(|series| series.windows(2).map(|pair| float(pair[1].0 - pair[0].0)));
     let spacing = whole(median(gaps)).unsigned_abs();
-    let rules = candidates(signal, normal, spacing);
+    let rules = candidates(signal, on_usual_days(targets)?, spacing);
     let counted = |rule: Rule| {
         let alerts = targets.iter().map(|series| alerts(&rule, series, spacing)).sum();
         (rule, alerts)
@@ -61,6 +61,21 @@ pub fn learn(signal: Signal, targets: &[Series]) -> Option<Lesson> {
 
 fn range(mut values: Vec<f64>) -> Option<Range> {
     (!values.is_empty()).then(|| [0.01, 0.5, 0.99].map(|share| quantile(&mut values, share)))
+}
+
+/// Leaves out the worst fifth of each target's days: an incident of hours is more than a percent of two weeks.
+fn on_usual_days(targets: &[Series]) -> Option<Range> {
+    let across = |ranges: Vec<Range>, outer: f64| {
+        let of = |(part, share): (usize, f64)| {
+            quantile(&mut ranges.iter().map(|range| range[part]).collect::<Vec<_>>(), share)
+        };
+        (!ranges.is_empty()).then(|| [(0, outer), (1, 0.5), (2, 1.0 - outer)].map(of))
+    };
+    let of_target = |series: &Series| {
+        let days = series.chunk_by(|a, b| a.0 / whole(DAY) == b.0 / whole(DAY));
+        across(days.filter_map(|day| range(day.iter().map(|(_, value)| *value).collect())).collect(), 0.2)
+    };
+    across(targets.iter().filter_map(of_target).collect(), 0.01)
 }
 
 fn candidates(signal: Signal, [low, middle, high]: Range, spacing: u64) -> Vec<Rule> {

@@ -193,3 +193,22 @@ fn proposed_hold_outlasts_daily_spikes() {
     assert_eq!(shown(&lesson.candidates[0]), "mempool above 105 for 2m: 3");
     assert_eq!(shown(&lesson.proposal.unwrap()), "mempool above 105 for 6m: 0");
 }
+
+#[test]
+fn long_incident_is_not_learned_as_normal() {
+    let peers = |minute| if (5_000..5_300).contains(&minute) { 0.0 } else { 40.0 };
+    let series = (0..20_160).step_by(5).map(|minute| (minute * MINUTE, peers(minute)));
+    let (rule, alerts) = learn::learn(Signal::Peers, &[series.collect()]).unwrap().proposal.unwrap();
+    assert_eq!((words::breach(&rule).as_str(), alerts), ("peers below 38 for 10m", 1));
+}
+
+#[test]
+fn noisy_series_keeps_its_forecast_up_to_the_limit() {
+    let (goal, mut forecaster) = (Goal::default_for(Signal::MissedRatio).unwrap(), Forecaster::default());
+    let mut random = Rng::with_seed(1);
+    for minute in 0..3_000 {
+        let value = 0.5 + (hours(minute * MINUTE) + random.f64() - random.f64()) / 100.0;
+        let arrival = forecaster.observe(&goal, minute * MINUTE, value);
+        assert!(minute < 1_600 || arrival.is_some(), "no forecast in minute {minute}");
+    }
+}

@@ -34,7 +34,9 @@ pub fn text(lesson: &Lesson) -> String {
         let mark = if lesson.proposal.as_ref() == Some(candidate) { "  <- proposed" } else { "" };
         let _ = writeln!(page, "  {alerts:>7}  {}{mark}", words::breach(rule));
     }
-    if lesson.proposal.is_none() {
+    if lesson.candidates.is_empty() {
+        page += "  no threshold is possible beyond these values: check their unit (a share is 0 to 1)\n";
+    } else if lesson.proposal.is_none() {
         page += "  no threshold is quiet enough: leave this signal to the anomaly detection\n";
     }
     page + "\n"

@@ -90,6 +90,7 @@ pub fn json(story: &Story) -> String {
 fn words(event: &Event) -> (&'static str, String) {
     match &event.what {
         What::Verdict(kind, why) => (kind.name(), why.clone()),
+        What::Warning(rule, why) => ("warning", format!("{rule}: {}", why.as_deref().unwrap_or("cleared"))),
         What::Blocked(guard, why) => ("held", format!("by {}: {why}", guard.name())),
         What::Begun(step, attempt) => (step.name(), format!("attempt {attempt}")),
         What::Ended(step, attempt, phase, why) => {

@@ -149,6 +149,7 @@ impl Play {
                 };
                 self.story.note(self.at, &target.facts.slot, What::Verdict(verdict.kind, why));
             }
+            self.story.note_warnings(self.at, &target.facts.slot, &verdict.findings);
         }
         Some(snapshot)
     }

@@ -1,11 +1,11 @@
 //! The result of a simulation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::Phase,
+    api::{Phase, policy::Severity},
     core::{
-        health::HealthState,
+        health::{Finding, HealthState},
         plan::{Guard, Step},
     },
 };
@@ -28,6 +28,8 @@ pub struct Track {
     pub steps: BTreeMap<Step, u32>,
     /// How long each guard was the first that blocked a step (milliseconds).
     pub held: BTreeMap<Guard, u64>,
+    /// The rules of severity `Warning` that fire.
+    pub warnings: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub struct Event {
 pub enum What {
     /// A new health state, and why.
     Verdict(HealthState, String),
+    /// A rule of severity `Warning` fires, with its evidence, or has cleared.
+    Warning(String, Option<String>),
     /// Another guard blocks a step, and why.
     Blocked(Guard, String),
     /// A step and the number of its attempt.
@@ -51,6 +55,19 @@ pub enum What {
 }
 
 impl Story {
+    pub(super) fn note_warnings(&mut self, at: u64, target: &str, findings: &[Finding]) {
+        let Some(track) = self.tracks.get_mut(target) else { return };
+        let firing = || findings.iter().filter(|finding| finding.firing && finding.severity == Severity::Warning);
+        let mut before =
+            std::mem::replace(&mut track.warnings, firing().map(|finding| finding.rule.clone()).collect());
+        for finding in firing().filter(|finding| !before.remove(&finding.rule)) {
+            self.note(at, target, What::Warning(finding.rule.clone(), Some(finding.evidence.clone())));
+        }
+        for rule in before {
+            self.note(at, target, What::Warning(rule, None));
+        }
+    }
+
     pub(super) fn note(&mut self, at: u64, target: &str, what: What) {
         let track = self.tracks.entry(target.to_owned()).or_default();
         match &what {
@@ -58,7 +75,7 @@ impl Story {
             What::Ended(step, _, phase, _) if !matches!(phase, Phase::Withdrawn | Phase::Superseded) => {
                 *track.steps.entry(*step).or_default() += 1;
             }
-            What::Blocked(..) | What::Begun(..) | What::Ended(..) => {}
+            What::Warning(..) | What::Blocked(..) | What::Begun(..) | What::Ended(..) => {}
         }
         self.events.push(Event { at, target: target.to_owned(), what });
     }

@@ -92,3 +92,25 @@ fn nodes_that_recover_from_a_common_outage_get_no_step() {
         }
     }
 }
+
+#[test]
+fn warning_is_listed_when_it_fires_and_when_it_clears() {
+    let rules =
+        serde_json::json!({"rules": [{"name": "full", "signal": "mempool", "above": 5, "severity": "Warning"}]});
+    let rules = crate::core::fleet::testing::policy("p", crate::api::Family::CometBFT, &rules).rules;
+    let policy = Policy { rules, ..policy() };
+    let points = (0..200_i64).flat_map(|poll| {
+        [
+            (Signal::Reachable, 1),
+            (Signal::Head, poll.unsigned_abs()),
+            (Signal::Mempool, if poll / 50 == 1 { 9 } else { 0 }),
+        ]
+        .map(|(signal, value)| ("a".to_owned(), signal, 1_767_607_200_000 + poll * 15_000, Value::Whole(value)))
+    });
+    let story = recorded(points.collect(), &policy);
+    let fires = story.events.iter().filter_map(|event| match &event.what {
+        super::What::Warning(rule, evidence) if rule == "full" => Some(evidence.is_some()),
+        _ => None,
+    });
+    assert_eq!(fires.collect::<Vec<_>>(), [true, false]);
+}
