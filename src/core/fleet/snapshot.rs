@@ -302,9 +302,7 @@ mod tests {
         let relayer = json!({"role": "Relayer", "joins": ["other"],
             "telemetry": [{"name": "s", "prometheus": {"query": "q"}, "signals": [{"signal": "custom/queue"}]}],
             "rules": [{"name": "long", "signal": "custom/queue", "above": 5, "for": "3s"}]});
-        let nodes = json!({"network": "other", "selector": {"matchLabels": {"app": "y"}},
-            "telemetry": [{"name": "s", "cometbft": {"port": "rpc"}}],
-            "rules": [{"name": "silent", "signal": "reachable", "below": 1, "for": "30s"}]});
+        let nodes = json!({"network": "other", "selector": {"matchLabels": {"app": "y"}}});
         let at = |second: u64| Mono(86_400_000 + 1_000 * second);
         let key = |name: &str| Key { namespace: "n".into(), name: name.into() };
         for (last_block, moves) in [(19, false), (25, true)] {
@@ -312,28 +310,19 @@ mod tests {
             fleet.sync(
                 vec![network("net", "Other", &["n"]), network("other", "CometBFT", &["n"])],
                 vec![policy("relayer", Family::Other, &relayer), policy("nodes", Family::CometBFT, &nodes)],
-                &[
-                    pod("n", "relayer", "x"),
-                    pod("n", "nodes-0", "y"),
-                    pod("n", "nodes-1", "y"),
-                    pod("n", "nodes-2", "y"),
-                ],
+                &[pod("n", "relayer", "x"), pod("n", "nodes", "y")],
                 at(0),
                 at(0),
             );
             for second in 1..=28 {
                 let queue = Value::Micros(if second < 22 { 0 } else { 9_000_000 });
-                let heads = ["nodes-0", "nodes-1", "nodes-2"]
-                    .map(|uid| ("nodes", uid, Signal::Head, Value::Whole(second.min(last_block))));
-                for (name, uid, signal, value) in heads.into_iter().chain([(
-                    "relayer",
-                    "relayer",
-                    Signal::named("custom/queue").unwrap(),
-                    queue,
-                )]) {
+                for (name, source, signal, value) in [
+                    ("nodes", "rpc", Signal::Head, Value::Whole(second.min(last_block))),
+                    ("relayer", "s", Signal::named("custom/queue").unwrap(), queue),
+                ] {
                     let (now, values) = (at(second), vec![(signal, Ok(value))]);
                     let poll = Poll { asked_at: now, observed_at: now, values, ..Poll::default() };
-                    fleet.file(&TargetKey { policy: key(name), uid: uid.into() }, "s", &poll, now);
+                    fleet.file(&TargetKey { policy: key(name), uid: name.into() }, source, &poll, now);
                 }
                 fleet.tick(at(second));
             }
