@@ -25,7 +25,7 @@ fn answer(path: &str, window: u64) -> Value {
     }
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn votes_images_and_changed_parameters_are_reported_and_a_policy_adapts() {
     let (mut rig, window) = (Rig::start().await, Arc::new(AtomicU64::new(10_000)));
     let served = Arc::clone(&window);

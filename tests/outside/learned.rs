@@ -12,7 +12,7 @@ fn saved(rig: &Rig) -> Vec<u8> {
     serde_json::from_value::<k8s_openapi::ByteString>(entry.unwrap_or(Value::Null)).unwrap_or_default().0
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn next_process_continues_from_the_saved_state() {
     let mut rig = Rig::start().await;
     let text = |rig: &Rig| String::from_utf8_lossy(&saved(rig)).into_owned();

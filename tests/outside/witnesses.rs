@@ -133,7 +133,7 @@ fn witness(party: u8, folder: &Path, url: &str) -> Child {
         .unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn every_party_is_alerted_of_a_cut_although_four_of_seven_are_faulty() {
     let (mut rig, folder) = (Rig::start().await, tempfile::tempdir().unwrap());
     let (web, url) = web(&rig, [Honest, Honest, Honest, Lies, Lies, Silent, Repeats], folder.path()).await;
@@ -158,7 +158,7 @@ async fn every_party_is_alerted_of_a_cut_although_four_of_seven_are_faulty() {
     assert_eq!(rig.list("noderemediations").len(), 0);
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn lying_majority_blocks_a_restart_and_causes_none() {
     let (mut rig, folder) = (Rig::start().await, tempfile::tempdir().unwrap());
     let (web, _) = web(&rig, [Lies, Lies, Lies, Lies, Silent, Silent, Repeats], folder.path()).await;

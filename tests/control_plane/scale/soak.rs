@@ -56,11 +56,13 @@ async fn soak() {
             server.restart().await;
         }
         fleet.silent.lock().unwrap().retain(|pod| pod % MACHINES != machine);
+        let report = tokio::spawn(explain_backlog(fleet.clone()));
         let cleared = until("the backlog", 3_000, async || {
             let left = TOO_MANY.iter().filter(|pod| !hung[pod].is_finished()).count() as u64;
             pods.iter().all(|pod| hung[pod].is_finished()) && fleet.healthy().await + left >= u64::from(SIZE)
         })
         .await;
+        report.abort();
         fleet.machine(machine, "True").await;
         slowest = slowest.max(cleared);
         let removed = removals(&server);
@@ -92,6 +94,20 @@ async fn soak() {
     );
     assert!(at_once <= AT_ONCE && spent <= BUDGET);
     assert!(slowest <= 120.0 && memory < 200, "{slowest} s, {memory} MB");
+}
+
+/// Prints what is still waiting after two minutes.
+async fn explain_backlog(fleet: Fleet) {
+    sleep(Duration::from_secs(120)).await;
+    for (plural, field) in [("nodehealthpolicies", "targets"), ("noderemediations", "timeline")] {
+        let list = fleet.send("GET", &format!("/apis/mainstay.dev/v1alpha1/{plural}"), Value::Null).await;
+        for object in list["items"].as_array().into_iter().flatten() {
+            let status = &object["status"];
+            if status["phase"] != "Succeeded" && status[field].get(0).is_some() {
+                println!("{}: {}", object["metadata"]["name"], status[field]);
+            }
+        }
+    }
 }
 
 /// Lets a pod hang until it is evicted, and replaces it as its workload would. Returns when it went and came back.
