@@ -19,6 +19,7 @@ use mainstay::{
 /// Generous: the machine may be busy.
 const SOON: Duration = Duration::from_secs(150);
 const NODE: &str = "full-nodes-1";
+const CRDS: &str = "/customresourcedefinitions";
 /// Concurrent clusters: each waits most of its time.
 const AT_ONCE: usize = 3;
 
@@ -54,7 +55,8 @@ async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
     let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all(), None).await.expect("a stage");
     let server = stage.server.clone();
     // The operator lists objects and starts its watches at its start; all other faults are injected later.
-    let starts = |fault: &Fault| fault.method == "WATCH" || matches!(fault.effect, Effect::Stale(_));
+    let starts =
+        |fault: &Fault| fault.method == "WATCH" || fault.path == CRDS || matches!(fault.effect, Effect::Stale(_));
     let (watches, others): (Vec<_>, Vec<_>) = faults.iter().cloned().partition(starts);
     for fault in watches {
         server.faults().inject(fault);
@@ -82,6 +84,10 @@ async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
         pods.look(&server);
     }
     assert_eq!(pods.renewed(), [(NODE, 1)], "{title}");
+    let ledgers = server.list("mainstay.dev", "v1alpha1", "networkledgers");
+    let spent: usize =
+        ledgers.iter().filter_map(|ledger| ledger["spec"]["actions"].as_array()).map(Vec::len).sum();
+    assert_eq!(spent, 1, "{title}: budget spent");
     println!("{title}: repaired after {:.1} s", begun.elapsed().as_secs_f64());
     over
 }
@@ -109,6 +115,7 @@ fn fault(method: &'static str, path: &str, times: u32, effect: Effect) -> Fault 
 async fn node_is_restarted_once_despite_api_server_faults() {
     let late = Effect::Late(Duration::from_secs(2));
     let cases = [
+        ("failed checks of the CRDs", fault("GET", CRDS, 6, Effect::Refused(403, None))),
         ("late answers", fault("", "", 20, late)),
         ("requests that never arrive", fault("", "", 10, Effect::Lost)),
         ("an eviction whose answer is lost", fault("POST", "/eviction", 1, Effect::AnswerLost)),
@@ -150,4 +157,9 @@ async fn node_is_restarted_once_despite_killed_operators() {
 #[ignore = "takes a minute: make scenarios"]
 async fn node_is_restarted_once_wherever_the_operator_is_killed() {
     assert!(heals_although_killed(0..10).await >= 6);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_operator_completes_an_announced_restart() {
+    assert!(heals("killed before the eviction", &[fault("POST", "/eviction", 3, Effect::Lost)], true).await);
 }

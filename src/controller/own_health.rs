@@ -13,7 +13,7 @@ pub fn works(ctx: &Context) -> Result<(), String> {
         return Err("no replica holds the leader lease: nothing is restarted and no alert is sent".into());
     }
     if !ctx.own_facts().schema_current {
-        return Err("the CRDs are older than this operator, which only observes: upgrade them".into());
+        return Err("the CRDs are not read yet (see /readyz), or older than this operator (upgrade them)".into());
     }
     let age = ctx.own_facts().cache_age;
     if age > 120_000 {

@@ -37,6 +37,8 @@ const NAMES: [&str; 8] = [
 
 /// Interval between schema checks and cleanups.
 const EVERY: Duration = Duration::from_secs(60);
+/// The interval after a failed check. It is short, because no action is taken until a check succeeds.
+const RETRY: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Schema {
@@ -69,27 +71,26 @@ pub async fn ask(client: &Client) -> Schema {
 
 /// Periodically checks the schema and the admission policy for approvals; the leader also cleans up.
 pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
-    let mut every = Duration::from_secs(2);
     loop {
         let found = ask(&ctx.clients.reader).await;
         // Stored first: no action is taken before `schema_current` is set.
         ctx.known.schema_later.store(found == Schema::Later, Relaxed);
         ctx.known.schema_current.store(matches!(found, Schema::Current | Schema::Later), Release);
-        match found {
+        let every = match found {
             Schema::Current | Schema::Later => {
                 gate.ready();
-                every = EVERY;
+                EVERY
             }
             Schema::Older(what) => {
                 tracing::warn!(what, "the CRDs are older than this operator: it only observes");
                 gate.ready();
-                every = EVERY;
+                EVERY
             }
             Schema::Missing(what) => {
                 gate.waiting(what);
-                every = (every * 2).min(EVERY);
+                RETRY
             }
-        }
+        };
         ctx.known.approvals_guarded.store(
             approvals::guarded(&ctx.clients.reader, &ctx.installation.approval_policy).await.is_some(),
             Relaxed,

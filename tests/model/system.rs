@@ -177,7 +177,8 @@ impl System {
         let tries = ledger::Tries::of(Step::Restart, &self.policy.escalation, &record).expect("a restart");
         let seat = ledger::seat_refused(&before, &self.policy, self.policy.limits.max_concurrent, SLOTS[which]);
         let refused = if held {
-            Some(Guard::Evidence)
+            // A guard that ends the step. Waiting for one leaves the same state as a crash, which is tried anyway.
+            Some(Guard::Paused)
         } else if world.removed[which] {
             Some(Guard::Moved)
         } else if tries.rests_until().is_some_and(|end| end > Server(NOW)) {

@@ -177,7 +177,7 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     }
     if !seen.schema_current {
         // The API server would drop fields that an older definition does not know.
-        let why = "the custom resource definitions are older than Mainstay, which only observes: upgrade them";
+        let why = "the CRDs could not be read, or are older than Mainstay: check the API server, or upgrade them";
         return wait(State::OldSchema, why);
     }
     if let Some(record) = requests::carry_out(seen, answers) {

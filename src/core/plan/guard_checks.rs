@@ -31,7 +31,7 @@ pub(super) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
         return None;
     }
     Blocked::because(
-        "the CRDs of the cluster are older than this operator: upgrade the chart; until then Mainstay only observes",
+        "the CRDs could not be read, or are older than this operator: check the API server, or upgrade the chart",
     )
 }
 

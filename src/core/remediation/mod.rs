@@ -10,9 +10,9 @@
 //!
 //! None of this requires a single process. Every journal write is a compare-and-swap against the version that its writer
 //! read, and a process that takes over an announced action announces it again before it acts. So the last process to
-//! announce an action knows whether another may have acted. If the outcome is unknown (a lost answer, a crash), the action
-//! counts as done: the target is watched, the lock stays taken and the budget spent. Only then may an attempt be spent
-//! although nothing was removed.
+//! announce an action knows whether another may have acted. If the outcome is unknown (a lost answer, a crash) and the action
+//! cannot be repeated, it counts as done: the target is watched, the lock stays taken and the budget spent. Only then may
+//! an attempt be spent although nothing was removed.
 
 pub mod entry;
 mod executor;

@@ -21,7 +21,7 @@ const CREATED: &str = "the job is created; waiting for its end and for a healthy
 const ORDERED: &str = "a failover is ordered; waiting for the new active signer";
 /// The reason of a step that an approver rejected.
 pub const REJECTED: &str = "Rejected";
-/// Interval between two checks for approvals (milliseconds).
+/// Interval between two checks while approvals are missing or a guard blocks an interrupted restart (milliseconds).
 const ASK_AGAIN: u64 = 5_000;
 /// Delay before a failed effect is repeated (milliseconds).
 const RETRY: u64 = 2_000;
@@ -180,16 +180,34 @@ fn checked(
         }
         (_, _) => return accepted(order, now, said(order.step)),
     };
+    let expired = now.saturating_sub(order.created_at) > ACTING_AT_MOST;
     if let Some((guard, why)) = refused {
+        // The pod is still there, so no removal has arrived. A replica that has just started, or lost the API server, is
+        // blocked until it has observed the targets again: giving up would spend the attempt without a restart.
+        if order.step == Step::Restart && doubt != Doubt::None && !expired && !is_set_by_users(guard) {
+            return (State::Checking { moved, doubt }, Effect::Later(ASK_AGAIN));
+        }
         return held_back(order, doubt, guard.name(), why, now);
     }
     if doubt == Doubt::Inherited && order.step != Step::Page {
-        if now.saturating_sub(order.created_at) > ACTING_AT_MOST {
+        if expired {
             return held_back(order, doubt, "Expired", "the step could not be taken in time".into(), now);
         }
         return (State::Reseating { now }, Effect::TakeSeat { simulated: false });
     }
     (State::Acting { moved, doubt }, Effect::Act { resource_version: version })
+}
+
+const fn is_set_by_users(guard: Guard) -> bool {
+    matches!(
+        guard,
+        Guard::EmergencyStop
+            | Guard::Mode
+            | Guard::Approval
+            | Guard::Paused
+            | Guard::NeverTouched
+            | Guard::Request
+    )
 }
 
 fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> (State, Effect) {

@@ -5,7 +5,16 @@ use std::{
     time::Duration,
 };
 
+use futures::{
+    StreamExt,
+    future::{join_all, ready},
+};
 use jiff::Timestamp;
+use kube::{
+    Api,
+    api::{ListParams, WatchEvent, WatchParams},
+};
+use mainstay::api::{NetworkLedger, NodeRemediation, Phase};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -27,7 +36,7 @@ async fn soak() {
     let mut replicas = ["a", "b"].map(|name| Replica::start(&server, name));
     until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
     let mut hung: BTreeMap<_, _> = TOO_MANY.map(|pod| (pod, tokio::spawn(hang(fleet.clone(), pod)))).into();
-    let (mut slowest, mut memory) = (0.0_f64, 0);
+    let mut memory = 0;
     for round in 0..rounds {
         let begun = Instant::now();
         // In each of ten networks, one pod more than may be restarted at once.
@@ -42,13 +51,12 @@ async fn soak() {
         fleet.machine(machine, "Unknown").await;
         fleet.silent.lock().unwrap().extend((0..SIZE).filter(|pod| pod % MACHINES == machine));
 
-        // In the midst of the restarts.
-        sleep(Duration::from_secs((35 + round % 5 * 4).into())).await;
         let fault = ["leader", "API server", "both replicas", "leader and API server"][round as usize % 4];
-        for replica in &mut replicas {
-            let leads = replica.metric("mainstay_leader ").await == 1;
+        let leading = join_all(replicas.iter().map(|replica| replica.metric("mainstay_leader "))).await;
+        announced(&fleet, 1 + round as usize % 5 * 5).await;
+        for (replica, leads) in replicas.iter_mut().zip(leading) {
             memory = memory.max(peak(replica.process.pid()));
-            if fault == "both replicas" || (leads && fault.contains("leader")) {
+            if fault == "both replicas" || (leads == 1 && fault.contains("leader")) {
                 replica.process.restart();
             }
         }
@@ -64,14 +72,17 @@ async fn soak() {
         .await;
         report.abort();
         fleet.machine(machine, "True").await;
-        slowest = slowest.max(cleared);
         let removed = removals(&server);
         println!(
             "round {round}, killed {fault}: all healthy after {cleared:.0} s; {} restarts so far, at most {memory} MB",
             removed.len()
         );
         assert!(removed.keys().all(|pod| hung.contains_key(pod)), "a pod was restarted that did not hang");
+        assert!(cleared <= 120.0, "the backlog lasted too long");
         sleep_until(begun + ROUND).await;
+        memory = replicas.iter().map(|replica| peak(replica.process.pid())).fold(memory, u64::max);
+        let restarted = hung.values().filter(|task| task.is_finished()).count();
+        assert_eq!(spent_budget(&fleet).await, restarted, "the ledgers must count each restart once");
     }
 
     let (removed, mut outages) = (removals(&server), Vec::new());
@@ -88,17 +99,32 @@ async fn soak() {
     let spent = most(&|a, b| shares(a, b, POLICIES));
     let networks: BTreeSet<_> = outages.iter().map(|(pod, _)| pod % NETWORKS).collect();
     println!(
-        "{} restarts in {} networks; at most {at_once} at once in a network and {spent} in a policy",
+        "{} restarts in {} networks; at most {at_once} at once in a network and {spent} in a policy; {memory} MB",
         outages.len(),
         networks.len()
     );
     assert!(at_once <= AT_ONCE && spent <= BUDGET);
-    assert!(slowest <= 120.0 && memory < 200, "{slowest} s, {memory} MB");
+    assert!(memory < 200, "{memory} MB");
 }
 
-/// Prints what is still waiting after two minutes.
+/// Waits until that many restarts are announced in the journal. A crash is hardest to recover from right then, because the
+/// next leader cannot know whether the eviction was sent.
+async fn announced(fleet: &Fleet, restarts: usize) {
+    let journal = Api::<NodeRemediation>::all(fleet.client.clone());
+    let changes = journal.watch(&WatchParams::default(), "0").await.unwrap();
+    let acting = changes
+        .filter(|event| ready(matches!(event, Ok(WatchEvent::Modified(entry)) if entry.phase() == Phase::Acting)));
+    assert_eq!(acting.take(restarts).count().await, restarts, "too few restarts began");
+}
+
+async fn spent_budget(fleet: &Fleet) -> usize {
+    let ledgers = Api::<NetworkLedger>::all(fleet.client.clone()).list(&ListParams::default()).await.unwrap();
+    ledgers.iter().map(|ledger| ledger.spec.actions.len()).sum()
+}
+
+/// Prints what is still waiting shortly before the time is up.
 async fn explain_backlog(fleet: Fleet) {
-    sleep(Duration::from_secs(120)).await;
+    sleep(Duration::from_secs(100)).await;
     for (plural, field) in [("nodehealthpolicies", "targets"), ("noderemediations", "timeline")] {
         let list = fleet.send("GET", &format!("/apis/mainstay.dev/v1alpha1/{plural}"), Value::Null).await;
         for object in list["items"].as_array().into_iter().flatten() {
