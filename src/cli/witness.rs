@@ -6,6 +6,7 @@ use std::{
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     process::ExitCode,
+    time::Duration,
 };
 
 use jiff::Timestamp;
@@ -29,6 +30,9 @@ use crate::{
     telemetry::{Client, SystemClock, address::Reach},
     witness::{self, Board, Observer, Statement},
 };
+
+/// Parties that start together have not read each other before this time.
+const START_UP: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -102,10 +106,11 @@ async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Optio
     log(false);
     let (mut logged, mut rounds) = (Vec::new(), tokio::time::interval(witness::EVERY));
     rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let started = Timestamp::now();
     loop {
         rounds.tick().await;
         // Two statements with one time would be a contradiction, also those of a predecessor.
-        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
         let begun = Timestamp::now().as_second();
         witness::collect(&mut board, &client, begun).await;
         let missing = board.absent(begun).into_iter().filter(|absent| *absent != party).count();
@@ -119,7 +124,8 @@ async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Optio
             board.tallies(now.as_second()).iter().map(ToString::to_string).chain(board.contradictions()).collect();
         view.iter().filter(|line| !logged.contains(*line)).for_each(|line| tracing::info!("{line}"));
         logged = view;
-        let alerts = notices(&board, &own, &network.name, now)
+        let absent = board.missing_for_quorum(now.as_second()).filter(|_| now > started + START_UP);
+        let alerts = notices(&board, (&own, &observer), absent, &network.name, now)
             .map(|notice| Alert { sinks: config.sinks.keys().cloned().collect(), notice });
         notifier.sync("witness", alerts.collect(), Vec::new(), |_, _| false, now);
     }
@@ -133,7 +139,13 @@ fn publish(file: &str, text: &str) -> Result<(), String> {
         .map_err(|error| format!("failed to write {file}: {error}"))
 }
 
-fn notices(board: &Board, own: &[Statement], network: &str, now: Timestamp) -> impl Iterator<Item = Notice> {
+fn notices(
+    board: &Board,
+    (own, observer): (&[Statement], &Observer),
+    absent: Option<Vec<&str>>,
+    network: &str,
+    now: Timestamp,
+) -> impl Iterator<Item = Notice> {
     let notice = move |severity, what: String, text| Notice {
         dedupe_key: format!("witness/{network}/{what}"),
         severity,
@@ -146,6 +158,19 @@ fn notices(board: &Board, own: &[Statement], network: &str, now: Timestamp) -> i
         |subject: &str| own.iter().find(|statement| statement.subject == subject).map(|statement| statement.claim);
     let down = board.tallies(now.as_second()).into_iter().filter(move |tally| tally.alerts(claim(&tally.subject)));
     let proof = "The file of this witness has both statements. Ask that party whether its key was copied.";
-    down.map(move |tally| notice(Severity::Page, format!("{} is down", tally.subject), tally.to_string()))
+    let no_quorum = absent.map(|absent| {
+        let text = format!("No valid statement from {}: check their witnesses and files.", absent.join(", "));
+        notice(Severity::Notify, "too few witnesses for a quorum".into(), text)
+    });
+    let pages = down.map(move |tally| {
+        let cause = observer.cause(&tally.subject).map(|why| format!("; from this witness: {why}"));
+        notice(
+            Severity::Page,
+            format!("{} is down", tally.subject),
+            format!("{tally}{}", cause.unwrap_or_default()),
+        )
+    });
+    pages
+        .chain(no_quorum)
         .chain(board.contradictions().into_iter().map(move |what| notice(Severity::Notify, what, proof.into())))
 }

@@ -135,6 +135,11 @@ impl Board {
         self.listed.parties.iter().filter(is_absent).map(|party| party.name.as_str()).collect()
     }
 
+    /// The absent parties, if the others are too few for any quorum.
+    pub fn missing_for_quorum(&self, now: i64) -> Option<Vec<&str>> {
+        Some(self.absent(now)).filter(|absent| 2 * absent.len() >= self.listed.parties.len())
+    }
+
     pub fn contradictions(&self) -> Vec<String> {
         let parties = self.contradictions.keys().filter_map(|key| self.party(key));
         parties

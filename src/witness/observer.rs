@@ -36,6 +36,8 @@ struct Address {
     /// `None`: HTTP 200 is enough.
     node: Option<AnySource>,
     failures: u32,
+    /// Why the last round failed.
+    cause: Option<String>,
     /// Its last height, and since when.
     head: (u64, Mono),
 }
@@ -53,13 +55,24 @@ impl Observer {
             .map(|url| (url, node(url)))
             .chain(listed.heartbeats.iter().map(|url| (url, None)));
         let addresses = addresses
-            .map(|(url, node)| Address { url: url.clone(), node, failures: 0, head: (0, clock.mono()) })
+            .map(|(url, node)| Address {
+                url: url.clone(),
+                node,
+                failures: 0,
+                cause: None,
+                head: (0, clock.mono()),
+            })
             .collect();
         // A rise of the head shows only over several rounds.
         network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
         let mut fleet = Fleet::default();
         fleet.sync(vec![network.clone()], Vec::new(), &[], clock.mono(), clock.mono());
         Self { network, fleet, client: client.clone(), references, unusable: BTreeSet::new(), addresses }
+    }
+
+    /// Why this address failed in the last round, if it did.
+    pub fn cause(&self, url: &str) -> Option<&str> {
+        self.addresses.iter().find(|address| address.url == url)?.cause.as_deref()
     }
 
     /// One round. `connected`: whether statements of another party arrive. Without that or any answer nothing is claimed,
@@ -104,6 +117,7 @@ impl Observer {
                 answer => answer,
             };
             address.failures = if answer.is_err() && connected { address.failures.saturating_add(1) } else { 0 };
+            address.cause = answer.as_ref().err().map(ToString::to_string);
             match answer {
                 Ok(height) => Some(statement(&address.url, Claim::Up, height)),
                 Err(why) => {
@@ -150,7 +164,7 @@ mod tests {
 
     #[test]
     fn standing_head_counts_only_while_the_chain_rises() {
-        let mut address = Address { url: String::new(), node: None, failures: 0, head: (7, Mono(0)) };
+        let mut address = Address { url: String::new(), node: None, failures: 0, cause: None, head: (7, Mono(0)) };
         assert_eq!(address.behind_for(7, Some(9), Mono(10)), 10);
         assert_eq!(address.behind_for(8, Some(9), Mono(20)), 0);
         assert_eq!(address.behind_for(8, None, Mono(30)), 0);

@@ -80,3 +80,10 @@ fn majority_overrules_the_own_observation() {
     assert!(tally(3, 1).alerts(Some(Claim::Down)) && !tally(4, 1).alerts(Some(Claim::Down)));
     assert!(tally(1, 4).alerts(Some(Claim::Up)) && !tally(0, 3).alerts(None));
 }
+
+#[test]
+fn quorum_is_lost_with_half_of_the_parties() {
+    let lines = [0, 1].map(|key| signed(key, &halted()).line());
+    assert_eq!(board(3, &lines).missing_for_quorum(NOW), None);
+    assert_eq!(board(4, &lines).missing_for_quorum(NOW), Some(vec!["p2", "p3"]));
+}

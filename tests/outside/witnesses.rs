@@ -102,6 +102,7 @@ async fn web(rig: &Rig, parties: [Party; 7], folder: &Path) -> (Arc<Mutex<Web>>,
         .route(
             "/page/{party}",
             post(async move |extract::Path(party), Json(notice): Json<Value>| {
+                assert!(notice["text"].as_str().unwrap().contains("; from this witness: "), "{notice}");
                 pager.lock().unwrap().pages.insert((party, notice["title"].as_str().unwrap().to_owned()));
             }),
         );
