@@ -102,16 +102,21 @@ impl Story {
 
     /// Prints what has changed.
     pub fn follow(&mut self) {
+        let mut ill = BTreeSet::new();
         for policy in self.list("nodehealthpolicies") {
             let name = text(&policy["metadata"]["name"]).to_owned();
-            let mut ill = BTreeSet::new();
             for target in policy["status"]["targets"].as_array().into_iter().flatten() {
                 let pod = text(&target["pod"]);
                 if target["verdict"] != "Unhealthy" {
                     continue;
                 }
-                ill.insert(pod.to_owned());
-                self.once(format!("verdict {pod}"), format!("{pod} is unhealthy: {}", text(&target["evidence"])));
+                // Several policies may select the pod, each with its own evidence.
+                if ill.insert(pod.to_owned()) {
+                    self.once(
+                        format!("verdict {pod}"),
+                        format!("{pod} is unhealthy: {}", text(&target["evidence"])),
+                    );
+                }
                 let (guard, why) = (text(&target["guard"]), text(&target["guardMessage"]));
                 // These guards also block while a remediation is in progress.
                 if !guard.is_empty()
@@ -125,18 +130,8 @@ impl Story {
                     }
                 }
             }
-            let well: Vec<_> = self
-                .said
-                .iter()
-                .filter_map(|(matter, text)| {
-                    let pod = matter.strip_prefix("verdict ")?;
-                    (!text.is_empty() && pod.starts_with(&name) && !ill.contains(pod)).then(|| matter.clone())
-                })
-                .collect();
-            for matter in well {
-                self.said.insert(matter, String::new());
-            }
         }
+        self.said.retain(|matter, _| matter.strip_prefix("verdict ").is_none_or(|pod| ill.contains(pod)));
         for network in self.list("networks") {
             let conditions = network["status"]["conditions"].as_array().into_iter().flatten();
             let stalled = conditions.into_iter().find(|of| of["type"] == "ChainStalled" && of["status"] == "True");
