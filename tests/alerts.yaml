@@ -36,8 +36,19 @@ tests:
   input_series:
   - {series: 'mainstay_leader{instance="a"}', values: '0x60'}
   - {series: 'mainstay_leader{instance="b"}', values: '1x60'}
+  - {series: 'mainstay_shard_leader{instance="b"}', values: '1x60'}
+  - {series: 'mainstay_shard_leader{instance="b",shard="east"}', values: '0x60'}
+  - {series: 'mainstay_shard_leader{instance="c",shard="east"}', values: '1x10 stale'}
   alert_rule_test:
   - {eval_time: 10m, alertname: MainstayNoLeader, exp_alerts: []}
+  - eval_time: 15m
+    alertname: MainstayNoLeader
+    exp_alerts:
+    - exp_labels: {severity: critical, shard: east}
+      exp_annotations:
+        summary: 'No Mainstay replica leads shard east'
+        description: 'All replicas observe, and none acts: nothing is restarted, and no alert is sent to the sinks.'
+        runbook_url: RUNBOOKS/MainstayNoLeader.md
 - interval: 1m
   input_series:
   - {series: 'mainstay_heartbeat_timestamp_seconds{instance="a"}', values: '0x60'}

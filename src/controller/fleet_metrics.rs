@@ -46,6 +46,7 @@ pub fn register(ctx: &Arc<Context>) {
     ctx.metrics.fleet(move |families| {
         if let Some(ctx) = weak.upgrade().filter(|ctx| ctx.leads()) {
             let now = ctx.clock.mono();
+            shards(&ctx, families);
             networks(&ctx, families, now);
             policies(&ctx, families);
             remediations(&ctx, families);
@@ -53,6 +54,20 @@ pub fn register(ctx: &Arc<Context>) {
             targets(&ctx, families, now);
         }
     });
+}
+
+/// Names the other shards too, because one without any replica has no metrics.
+fn shards(ctx: &Context, families: &mut Families<'_>) {
+    let shards = &ctx.installation.shards;
+    families.gauge(
+        "mainstay_shard_leader",
+        "1 for the shard that this replica leads, 0 for the others",
+        |family| {
+            for shard in shards.all.iter().map(String::as_str).chain([""]) {
+                family.sample(&[("shard", shard)], u8::from(shards.own.as_deref().unwrap_or_default() == shard));
+            }
+        },
+    );
 }
 
 fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {

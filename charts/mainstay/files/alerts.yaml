@@ -11,11 +11,11 @@ groups:
       description: 'Prometheus gets no metrics from Mainstay. Nodes may fail without a repair and without an alert.'
       runbook_url: RUNBOOKS/MainstayDown.md
   - alert: MainstayNoLeader
-    expr: 'max(mainstay_leader) == 0'
+    expr: 'max(mainstay_leader) == 0 or max by (shard) (mainstay_shard_leader) == 0'
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: 'No Mainstay replica leads'
+      summary: 'No Mainstay replica leads{{ with $labels.shard }} shard {{ . }}{{ end }}'
       description: 'All replicas observe, and none acts: nothing is restarted, and no alert is sent to the sinks.'
       runbook_url: RUNBOOKS/MainstayNoLeader.md
   - alert: MainstayHeartbeatStopped
