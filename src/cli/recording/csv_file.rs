@@ -1,7 +1,7 @@
 //! Reads recordings from CSV files as people, Grafana and spreadsheets save them: with another separator, order of columns,
 //! spelling of dates or decimal sign, and with a title above the header.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, rc::Rc};
 
 use super::{
     Point, RecordingError,
@@ -18,7 +18,7 @@ const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
 struct Row {
     line: u64,
-    fields: Vec<String>,
+    fields: ::csv::StringRecord,
 }
 
 /// What the columns mean.
@@ -26,7 +26,7 @@ enum Columns {
     /// One row for each value: the positions of time, target, signal and value.
     Long([usize; 4]),
     /// One column for each target: the positions of the time and of the targets.
-    Wide(usize, BTreeMap<usize, String>),
+    Wide(usize, BTreeMap<usize, Rc<str>>),
 }
 
 /// What to do about different values of one series at one time.
@@ -57,18 +57,18 @@ pub fn read(
     let at = match &columns {
         Columns::Long([time, ..]) | Columns::Wide(time, _) => *time,
     };
-    let slashes = slashes(data.iter().filter_map(|row| row.fields.get(at)).map(String::as_str));
+    let slashes = slashes(data.iter().filter_map(|row| row.fields.get(at)));
     let is_value = |index: usize| match &columns {
         Columns::Long([.., value]) => index == *value,
         Columns::Wide(time, _) => index != *time,
     };
     let values = data.iter().flat_map(|row| {
         let signal = match &columns {
-            Columns::Long([_, _, name, _]) => row.fields.get(*name).and_then(|name| named(name)),
+            Columns::Long([_, _, name, _]) => row.fields.get(*name).and_then(named),
             Columns::Wide(..) => signal,
         };
         let fields = row.fields.iter().enumerate().filter(move |(index, _)| is_value(*index));
-        fields.filter_map(move |(_, value)| Some((signal?, value.as_str())))
+        fields.filter_map(move |(_, value)| Some((signal?, value)))
     });
     let sign = decimal_sign(values, separator);
     let mut points = Vec::new();
@@ -76,7 +76,7 @@ pub fn read(
     let is_blank = |row: &&Row| !row.fields.iter().any(|field| field.contains(char::is_alphanumeric));
     for row in data.iter().filter(|row| !is_blank(row)) {
         let line = |why: String| refuse(row.line, why);
-        let field = |index: usize| row.fields.get(index).map_or("", String::as_str);
+        let field = |index: usize| row.fields.get(index).unwrap_or_default();
         let number = |signal: Signal, text: &str| number(signal, text, sign).map_err(line);
         let at = instant(field(at), slashes).map_err(line)?;
         match &columns {
@@ -94,7 +94,7 @@ pub fn read(
                     return Err(line("it names no target".into()));
                 }
                 if !is_missing(value) {
-                    points.push((line_of(target), signal, at, number(signal, value)?));
+                    points.push((line_of(target).into(), signal, at, number(signal, value)?));
                 }
             }
             Columns::Wide(_, targets) => {
@@ -111,6 +111,7 @@ pub fn read(
             }
         }
     }
+    drop(rows);
     contradiction(&points, if repeats == Repeats::AllowFew { points.len() / 10 } else { 0 })
         .map_or(Ok(points), |why| Err(RecordingError::Times { file: file.to_owned(), why }))
 }
@@ -136,7 +137,7 @@ fn contradiction(points: &[Point], allowed: usize) -> Option<String> {
 
 /// How Grafana, Prometheus and spreadsheets write that there is no value.
 fn is_missing(value: &str) -> bool {
-    ["", "null", "undefined", "nan", "n/a", "#n/a"].contains(&value.to_ascii_lowercase().as_str())
+    ["", "null", "undefined", "nan", "n/a", "#n/a"].iter().any(|word| word.eq_ignore_ascii_case(value))
 }
 
 /// The rows that are neither empty nor comments.
@@ -151,15 +152,14 @@ fn rows(text: &str, separator: u8) -> Result<Vec<Row>, (u64, String)> {
     let mut rows = Vec::new();
     let (mut line, mut counted) = (1, 0);
     for record in reader.records() {
-        let record = record.map_err(|error| (line, format!("it is not CSV: {error}")))?;
+        let fields = record.map_err(|error| (line, format!("it is not CSV: {error}")))?;
         // The position of a record is before the empty lines and comments that precede it.
-        let position = record.position().map_or(0, ::csv::Position::byte);
+        let position = fields.position().map_or(0, ::csv::Position::byte);
         let begin = begin(text, usize::try_from(position).unwrap_or(usize::MAX));
         line += text[counted..begin].matches('\n').count() as u64;
         counted = begin;
-        let fields: Vec<String> = record.iter().map(str::to_owned).collect();
         // Excel writes its separator into the first line.
-        let names_separator = line == 1 && fields.first().is_some_and(|first| first.starts_with("sep="));
+        let names_separator = line == 1 && fields.get(0).is_some_and(|first| first.starts_with("sep="));
         if fields.iter().any(|field| !field.is_empty()) && !names_separator {
             rows.push(Row { line, fields });
         }
@@ -218,7 +218,7 @@ fn columns(header: &Row) -> Columns {
         return Columns::Long([time, target, signal, value]);
     }
     let others = header.fields.iter().enumerate().filter(|(index, name)| *index != time && !name.is_empty());
-    Columns::Wide(time, others.map(|(index, name)| (index, line_of(name))).collect())
+    Columns::Wide(time, others.map(|(index, name)| (index, line_of(name).into())).collect())
 }
 
 /// A signal as people write it: `Head`, `missed blocks`.
@@ -236,7 +236,7 @@ mod tests {
 
     fn read(text: &str) -> Vec<(String, i64, Value)> {
         let points = points("r.csv", text, Some(Signal::Head)).unwrap();
-        points.into_iter().map(|(target, _, at, value)| (target, at, value)).collect()
+        points.into_iter().map(|(target, _, at, value)| (target.to_string(), at, value)).collect()
     }
 
     fn refusal(text: &str) -> String {

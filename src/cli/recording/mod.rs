@@ -7,6 +7,7 @@ mod spelling;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
+    rc::Rc,
 };
 
 use serde::Deserialize;
@@ -64,7 +65,7 @@ const MOST_TARGETS: usize = 1_000;
 const HEIGHTS_APART: f64 = 1_000.0;
 
 /// One point: target, signal, time (Unix milliseconds), value.
-pub type Point = (String, Signal, i64, Value);
+pub type Point = (Rc<str>, Signal, i64, Value);
 
 /// Reads and merges recordings.
 pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Result<Recording, RecordingError> {
@@ -73,12 +74,12 @@ pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Res
         let (signal, file) = with_signal(argument);
         let text = terminal::read(file).map_err(|error| RecordingError::File(error.to_string()))?;
         if text.trim_start().starts_with(['{', '<']) {
-            points.extend(answer(file, &text, signal, label)?);
+            points.push(answer(file, &text, signal, label)?);
         } else {
-            points.extend(csv_file::read(file, &text, signal, repeats)?);
+            points.push(csv_file::read(file, &text, signal, repeats)?);
         }
     }
-    merged(points)
+    merged(points.into_iter().flatten())
 }
 
 /// 1: the validator signed the block of that time; 0: it missed it.
@@ -90,7 +91,8 @@ pub fn with_signal(argument: &str) -> (Option<Signal>, &str) {
     named.map_or((None, argument), |(signal, rest)| (Some(signal), rest))
 }
 
-pub fn merged(points: Vec<Point>) -> Result<Recording, RecordingError> {
+pub fn merged(points: impl IntoIterator<Item = Point>) -> Result<Recording, RecordingError> {
+    let points = points.into_iter().map(|(target, signal, at, value)| (String::from(&*target), signal, at, value));
     let recording = Recording::of(points).ok_or(RecordingError::Empty)?;
     match recording.targets().count() {
         targets if targets > MOST_TARGETS => Err(RecordingError::Targets(targets)),
@@ -164,7 +166,7 @@ pub fn answer(
         terminal::warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
     }
     let labels: Vec<&str> = label.map_or_else(|| vec!["pod", "instance"], |label| vec![label]);
-    let mut found = BTreeMap::<(String, Signal), BTreeMap<i64, (f64, Option<&String>)>>::new();
+    let mut found = BTreeMap::<(Rc<str>, Signal), BTreeMap<i64, (f64, Option<&String>)>>::new();
     let mut strange = BTreeSet::new();
     for series in &data.result {
         let Some((reported, how, combine)) = meaning(&series.metric, signal) else {
@@ -174,7 +176,7 @@ pub fn answer(
         let target = labels.iter().find_map(|label| series.metric.get(*label));
         let target =
             target.ok_or_else(|| RecordingError::NoTarget { file: file.to_owned(), labels: labels.join(", ") })?;
-        let values = found.entry((line(target), reported)).or_default();
+        let values = found.entry((line(target).into(), reported)).or_default();
         let (name, denomination) = (series.metric.get("__name__"), series.metric.get("denom").map(String::as_str));
         for &(seconds, Number(value)) in &series.values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;

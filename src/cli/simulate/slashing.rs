@@ -56,6 +56,9 @@ pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<Str
 }
 
 fn read(files: &[String]) -> Result<Signatures, CliError> {
+    if files.is_empty() {
+        return Err("--slashing needs a recording: make one with `mainstay signatures`".into());
+    }
     let files: Vec<_> =
         files.iter().map(|file| format!("{SIGNED}={}", crate::cli::recording::with_signal(file).1)).collect();
     let mut signatures = Signatures::new();

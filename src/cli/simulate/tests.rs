@@ -1,6 +1,9 @@
 use std::{fmt::Write, fs};
 
-use super::{recording::csv_file, *};
+use super::{
+    recording::{csv_file, merged},
+    *,
+};
 use crate::core::{health::HealthState, plan::Step};
 
 const POLICY: &str = "
@@ -115,7 +118,7 @@ fn csv(interval: usize) -> String {
 
 #[test]
 fn recording_shows_the_steps_of_a_dry_run() {
-    let recording = Recording::of(csv_file::points("x.csv", &csv(10), None).unwrap()).unwrap();
+    let recording = merged(csv_file::points("x.csv", &csv(10), None).unwrap()).unwrap();
     let (mut policy, mut network) = subject(&args(), POLICY).unwrap();
     policy.mode = Mode::DryRun;
     let story = recorded(recording, &policy, &mut network).unwrap();
@@ -135,7 +138,7 @@ fn dead_node_is_found_at_every_interval_of_the_recording() {
     policy.mode = Mode::DryRun;
     for interval in [1, 5, 8, 12, 15, 20, 30, 45, 60, 120] {
         let points = csv_file::points("x.csv", &csv(interval), None).unwrap();
-        let story = recorded(Recording::of(points).unwrap(), &policy, &mut network).unwrap();
+        let story = recorded(merged(points).unwrap(), &policy, &mut network).unwrap();
         assert!(story.tracks["full-1"].count(Step::Restart) >= 1, "{interval} s: {:?}", story.events);
         assert!(story.tracks["full-0"].steps.is_empty(), "{interval} s: {:?}", story.events);
     }
@@ -151,7 +154,7 @@ fn prometheus_metrics_are_mapped_to_signals() {
     .to_string();
     let points = recording::answer("x.json", &body, None, None).unwrap();
     assert_eq!(points.len(), 60);
-    assert!(points.iter().all(|(target, signal, ..)| target == "full-0" && signal.name() == "head"));
+    assert!(points.iter().all(|(target, signal, ..)| target.as_ref() == "full-0" && signal.name() == "head"));
     let named = recording::answer("x.json", &body, crate::core::signal::Signal::named("peers"), None).unwrap();
     assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
     let wrong = recording::answer("x.json", &body, None, Some("node")).unwrap_err().to_string();
@@ -167,7 +170,7 @@ fn invalid_recordings_are_refused_with_a_reason() {
     assert!(say("noon,full-0,head,7").contains("noon is neither"));
     assert!(say("1,full-0,head_lag,7").contains("is derived from other signals"));
     assert!(
-        Recording::of(csv_file::points("x.csv", "1,@hub,head,7", None).unwrap()).is_none(),
+        merged(csv_file::points("x.csv", "1,@hub,head,7", None).unwrap()).is_err(),
         "it has only references and no target"
     );
     let vector = r#"{"data": {"resultType": "vector", "result": []}}"#;
