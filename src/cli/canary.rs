@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     api::{NodeHealthPolicy, NodeRemediation, Phase, policy::Mode},
-    core::{health::span, plan::Step},
+    core::{health::span, plan::Step, signal::text::line},
 };
 
 /// Decisions within this time are the same (milliseconds).
@@ -113,6 +113,10 @@ fn health(policies: [&NodeHealthPolicy; 2]) -> Vec<String> {
         }
     }
     let [current, changed] = statuses.each_ref().map(|status| status.counts.targets);
+    let invalid = statuses[1].conditions.iter().find(|of| of.type_ == "Invalid" && of.status == "True");
+    if let Some(invalid) = invalid {
+        return vec![format!("now: the changed policy is invalid: {}", line(&invalid.message))];
+    }
     let targets = (current != changed)
         .then(|| format!("now: the changed policy has {changed} targets instead of {current}"));
     let differing = states.into_iter().filter(|(_, [current, changed])| current != changed);

@@ -135,3 +135,28 @@ fn nothing_watched_is_not_called_healthy() {
     let empty = State { live: BTreeMap::new(), ..State::default() };
     assert_eq!(Overview::of(&empty, &Filter::default()).headline(), "Nothing is watched yet");
 }
+
+#[test]
+fn old_status_is_not_shown_as_current() {
+    let page = |stalled: &str, risen_at: Option<&str>| {
+        let mut state = fleet(1, 0, "x");
+        let condition = json!({"type": "ChainStalled", "status": stalled, "reason": "X", "message": "", "lastTransitionTime": now()});
+        let head = json!({"height": 7, "agree": 3, "of": 3, "risenAt": risen_at});
+        Arc::make_mut(&mut state.networks[0]).status =
+            serde_json::from_value(json!({"conditions": [condition], "referenceHead": head})).unwrap();
+        let page = text(&state, &Filter::default());
+        ["Outdated", "in the last minute"].map(|words| page.contains(words))
+    };
+    assert_eq!(page("False", Some("2026-01-02T03:02:30Z")), [false, true]);
+    assert_eq!(page("False", Some("2026-01-02T02:54:00Z")), [true, false]);
+    assert_eq!(page("True", Some("2026-01-02T02:54:00Z")), [false, false]);
+    assert_eq!(page("True", None), [false, false]);
+}
+
+#[test]
+fn canaries_add_no_targets() {
+    let mut state = fleet(1, 5, "x");
+    Arc::make_mut(&mut state.policies[0]).spec.mode = crate::api::policy::Mode::Enforce;
+    let overview = Overview::of(&state, &Filter::default());
+    assert_eq!((overview.targets, overview.networks[0].targets[0].1), (5, 5));
+}

@@ -56,7 +56,7 @@ pub fn text(state: &State, filter: &Filter) -> String {
                 row.height.map_or_else(|| "unknown".to_owned(), format::number),
                 match row.risen_at {
                     Some(at) => format!("{} ago", format::between(at, state.now)),
-                    None if row.height.is_some() => "in the last minute".to_owned(),
+                    None if row.height.is_some() && !row.stalled => "in the last minute".to_owned(),
                     None => "unknown".to_owned(),
                 },
                 row.upgrade.as_ref().map_or_else(String::new, |(name, height, _)| {

@@ -196,7 +196,7 @@ pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     }
     // A relayer that starts while one of its chains is unreachable gives up that chain, or exits.
     let away = facts.joined.iter().find(|joined| !joined.known || !joined.moves)?;
-    let what = if away.known { "makes no blocks" } else { "has no known head" };
+    let what = if away.known { "makes no blocks" } else { "has no known head, or is in another shard" };
     Blocked::because(format!("network {}, which the target needs, {what}", away.network))
 }
 

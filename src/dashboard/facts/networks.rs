@@ -2,8 +2,11 @@
 
 use jiff::Timestamp;
 
-use super::{Look, State};
-use crate::api::Network;
+use super::{Action, Look, Matter, State, Subject};
+use crate::{api::Network, core::policy::validate_network};
+
+/// A leader reports a new head or a stall well within this time (milliseconds).
+const REPORTED_WITHIN: u64 = 120_000;
 
 /// A network in one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +29,7 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
     let name = network.metadata.name.clone().unwrap_or_default();
     let mut looks =
         [Look::Unhealthy, Look::Suspect, Look::Unknown, Look::Repairing, Look::Healthy].map(|look| (look, 0));
-    for policy in state.policies.iter().filter(|policy| policy.spec.network == name) {
+    for policy in state.policies.iter().filter(|policy| policy.spec.network == name && !state.is_canary(policy)) {
         let Some(counts) = policy.status.as_ref().map(|status| status.counts) else { continue };
         // A target that is being repaired is unhealthy, or healthy since a moment ago.
         let ill = size(counts.acting).min(size(counts.unhealthy));
@@ -53,7 +56,11 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
         risen_at: match live {
             Some(live) => live.risen_at,
             // The status is written once a minute: of a chain that makes blocks it says nothing newer.
-            None => head.filter(|_| stalled).and_then(|head| head.risen_at).map(|time| time.0),
+            None => head
+                .filter(|_| stalled)
+                .and_then(|head| head.risen_at)
+                .map(|time| time.0)
+                .or_else(|| outdated_since(state, network)),
         },
         references: (
             status.references.iter().filter(|of| of.height.is_some()).count(),
@@ -66,6 +73,28 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
         stalled,
         name,
     }
+}
+
+/// The last block in the status, if a leader would have reported a newer one or a stall by now.
+pub fn outdated_since(state: &State, network: &Network) -> Option<Timestamp> {
+    let status = network.status.as_ref()?;
+    status.conditions.iter().find(|of| of.type_ == "ChainStalled" && of.status == "False")?;
+    // With fewer votes, one stuck node holds the head back without a stall.
+    let risen_at = status.reference_head.as_ref().filter(|head| head.of >= 3)?.risen_at.as_ref()?.0;
+    let age = u64::try_from(state.now.as_millisecond() - risen_at.as_millisecond()).ok()?;
+    (age.checked_sub(REPORTED_WITHIN)? > validate_network(network).ok()?.stalled_after).then_some(risen_at)
+}
+
+pub fn outdated(state: &State, network: &Network) -> Option<Matter> {
+    Some(Matter {
+        since: Some(outdated_since(state, network)?),
+        look: Look::Unknown,
+        word: "Outdated".into(),
+        subject: Subject::Network,
+        network: network.metadata.name.clone()?,
+        evidence: "its status is no longer updated, so the health of its targets may have changed".into(),
+        action: Action::None("check that the operator, or the shard of this network, has a leader".into()),
+    })
 }
 
 /// A count of a status, which is never negative.

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::{
     NetworkRow, State, format,
-    networks::{row, size},
+    networks::{outdated, row, size},
 };
 use crate::{
     api::{
@@ -150,7 +150,9 @@ impl Overview {
         };
         let mut networks = BTreeSet::new();
         for policy in state.policies.iter().filter(|policy| filter.accepts(policy)) {
-            overview.targets += policy.status.as_ref().map_or(0, |status| size(status.counts.targets));
+            if !state.is_canary(policy) {
+                overview.targets += policy.status.as_ref().map_or(0, |status| size(status.counts.targets));
+            }
             overview.add_policy(state, policy, filter);
             networks.insert(policy.spec.network.as_str());
         }
@@ -174,6 +176,7 @@ impl Overview {
                 };
                 overview.add_condition(Subject::Network, &name, condition, then);
             }
+            overview.matters.extend(outdated(state, network));
             overview.networks.push(row(state, network));
         }
         for group in &state.groups {

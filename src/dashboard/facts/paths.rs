@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{Look, RelayerValues, State, overview::names};
+use super::{Look, RelayerValues, State, networks::outdated_since, overview::names};
 use crate::api::{NodeHealthPolicy, policy::Role};
 
 #[derive(Clone, Debug, Serialize)]
@@ -51,8 +51,11 @@ impl PathState {
 
 /// Those with this network, or all for an empty name; the worst first.
 pub fn paths(state: &State, network: &str) -> Vec<Path> {
-    let joining =
-        state.policies.iter().filter(|policy| !policy.spec.joins.is_empty()).map(|policy| path(state, policy));
+    let joining = state
+        .policies
+        .iter()
+        .filter(|policy| !policy.spec.joins.is_empty() && !state.is_canary(policy))
+        .map(|policy| path(state, policy));
     let mut paths: Vec<_> =
         joining.filter(|path| network.is_empty() || path.networks.iter().any(|end| end.name == network)).collect();
     paths.sort_by_key(|path| path.state);
@@ -61,8 +64,13 @@ pub fn paths(state: &State, network: &str) -> Vec<Path> {
 
 fn path(state: &State, policy: &NodeHealthPolicy) -> Path {
     let halted = |name: &String| {
-        let status =
-            state.networks.iter().find(|network| network.metadata.name.as_ref() == Some(name))?.status.as_ref()?;
+        let status = state
+            .networks
+            .iter()
+            .find(|network| network.metadata.name.as_ref() == Some(name))
+            .filter(|network| outdated_since(state, network).is_none())?
+            .status
+            .as_ref()?;
         status
             .conditions
             .iter()

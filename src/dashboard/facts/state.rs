@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Filter;
-use crate::api::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation};
+use crate::api::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, policy::Mode};
 
 /// Where the pages get their data from. Every method must be quick.
 pub trait Source: Send + Sync + 'static {
@@ -37,6 +37,20 @@ pub struct State {
     pub banners: Vec<String>,
     /// What the visitor may not read.
     pub notes: Vec<String>,
+}
+
+impl State {
+    /// Whether it is a dry run on the pods of a policy that acts, which counts them already.
+    pub(super) fn is_canary(&self, policy: &NodeHealthPolicy) -> bool {
+        policy.spec.mode == Mode::DryRun
+            && self.policies.iter().any(|other| {
+                matches!(other.spec.mode, Mode::Enforce | Mode::Approve)
+                    && other.metadata.namespace == policy.metadata.namespace
+                    && other.spec.network == policy.spec.network
+                    && other.spec.joins == policy.spec.joins
+                    && other.spec.selector == policy.spec.selector
+            })
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -138,7 +138,7 @@ pub(super) fn newest(row: &NetworkRow, now: &State) -> Markup {
         @match row.risen_at {
             Some(at) if row.stalled => { span.bad { (ago(at, now.now)) } }
             Some(at) => { (ago(at, now.now)) }
-            None if row.height.is_some() => { "in the last minute" }
+            None if row.height.is_some() && !row.stalled => { "in the last minute" }
             None => { span.soft { "unknown" } }
         }
     }
