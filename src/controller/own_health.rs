@@ -22,6 +22,13 @@ pub fn works(ctx: &Context) -> Result<(), String> {
     Ok(())
 }
 
+/// Waits up to ten seconds for the first reads, so that a normal start neither logs an error nor skips a heartbeat.
+pub async fn started(ctx: &Context) {
+    for _ in (0..100).take_while(|_| works(ctx).is_err()) {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
 /// Keeps the readiness of the caches and `/heartbeat` current.
 pub async fn follow(ctx: Arc<Context>, gate: Gate, heartbeat: Gate, stop: CancellationToken) {
     loop {

@@ -278,11 +278,10 @@ fn start(
     let config = ctx.config.heartbeat.clone().unwrap_or(Heartbeat { every: UNHEARD, sinks: Vec::new() });
     let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.shards.qualified(&ctx.installation.name));
     let ctx = Arc::clone(ctx);
-    let sees = move || {
-        let ctx = Arc::clone(&ctx);
-        async move { own_health::works(&ctx) }
-    };
-    essential.spawn(named("heartbeat", heartbeat(notifier, config, sender, sees)));
+    essential.spawn(named("heartbeat", async move {
+        own_health::started(&ctx).await;
+        heartbeat(notifier, config, sender, || std::future::ready(own_health::works(&ctx))).await;
+    }));
 }
 
 /// The address of the API server, if its URL has an IP address: probes must not reach it.
