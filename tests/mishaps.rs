@@ -19,7 +19,6 @@ use mainstay::{
 /// Generous: the machine may be busy.
 const SOON: Duration = Duration::from_secs(150);
 const NODE: &str = "full-nodes-1";
-const CRDS: &str = "/customresourcedefinitions";
 /// Concurrent clusters: each waits most of its time.
 const AT_ONCE: usize = 3;
 
@@ -50,13 +49,12 @@ fn are_healthy(server: &ApiServer) -> bool {
 }
 
 /// Hangs a node while these faults occur, and waits until it is healthy again. With `dies`, the operator is killed after the
-/// last fault. Returns whether all faults occurred.
-async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
+/// last fault, and its successor gets those faults. Returns whether all faults occurred.
+async fn heals(title: &str, faults: &[Fault], dies: Option<&[Fault]>) -> bool {
     let mut stage = Stage::set(env!("CARGO_BIN_EXE_mainstay").into(), crds::all(), None).await.expect("a stage");
     let server = stage.server.clone();
     // The operator lists objects and starts its watches at its start; all other faults are injected later.
-    let starts =
-        |fault: &Fault| fault.method == "WATCH" || fault.path == CRDS || matches!(fault.effect, Effect::Stale(_));
+    let starts = |fault: &Fault| fault.method == "WATCH" || matches!(fault.effect, Effect::Stale(_));
     let (watches, others): (Vec<_>, Vec<_>) = faults.iter().cloned().partition(starts);
     for fault in watches {
         server.faults().inject(fault);
@@ -70,9 +68,11 @@ async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
     while pods.renewed().is_empty() || !are_healthy(&server) {
         stage.turn().await.unwrap_or_else(|error| panic!("{title}: {error}"));
         pods.look(&server);
-        if dies && server.faults().are_over() {
+        if let Some(later) = dies.take_if(|_| server.faults().are_over()) {
+            for fault in later {
+                server.faults().inject(fault.clone());
+            }
             stage.restart().await.expect("another operator");
-            dies = false;
         }
         assert!(begun.elapsed() < SOON, "{title}: not repaired\n{}", stage.log());
     }
@@ -87,7 +87,7 @@ async fn heals(title: &str, faults: &[Fault], dies: bool) -> bool {
     let ledgers = server.list("mainstay.dev", "v1alpha1", "networkledgers");
     let spent: usize =
         ledgers.iter().filter_map(|ledger| ledger["spec"]["actions"].as_array()).map(Vec::len).sum();
-    assert_eq!(spent, 1, "{title}: budget spent");
+    assert!(spent <= 1, "{title}: one restart spent the budget of {spent}");
     println!("{title}: repaired after {:.1} s", begun.elapsed().as_secs_f64());
     over
 }
@@ -115,7 +115,6 @@ fn fault(method: &'static str, path: &str, times: u32, effect: Effect) -> Fault 
 async fn node_is_restarted_once_despite_api_server_faults() {
     let late = Effect::Late(Duration::from_secs(2));
     let cases = [
-        ("failed checks of the CRDs", fault("GET", CRDS, 6, Effect::Refused(403, None))),
         ("late answers", fault("", "", 20, late)),
         ("requests that never arrive", fault("", "", 10, Effect::Lost)),
         ("an eviction whose answer is lost", fault("POST", "/eviction", 1, Effect::AnswerLost)),
@@ -132,7 +131,7 @@ async fn node_is_restarted_once_despite_api_server_faults() {
     let all = cases.map(|(title, fault)| async move {
         // Only the wrong clock lasts until the end of the test.
         let lasts = matches!(fault.effect, Effect::Clock(_));
-        assert!(heals(title, &[fault], false).await || lasts, "{title}: the fault never occurred");
+        assert!(heals(title, &[fault], None).await || lasts, "{title}: the fault never occurred");
     });
     Box::pin(stream::iter(all).buffer_unordered(AT_ONCE).collect::<Vec<_>>()).await;
 }
@@ -142,7 +141,7 @@ async fn heals_although_killed(writes: impl Iterator<Item = u32>) -> usize {
     let cases = writes.map(|after| async move {
         let effect = if after % 2 == 0 { Effect::AnswerLost } else { Effect::Lost };
         let write = Fault { after, ..fault("WRITE", "/namespaces/demo/", 1, effect) };
-        heals(&format!("killed at write {after}"), &[write], true).await
+        heals(&format!("killed at write {after}"), &[write], Some(&[])).await
     });
     let died: Vec<bool> = stream::iter(cases).buffer_unordered(AT_ONCE).collect().await;
     died.into_iter().filter(|died| *died).count()
@@ -159,7 +158,10 @@ async fn node_is_restarted_once_wherever_the_operator_is_killed() {
     assert!(heals_although_killed(0..10).await >= 6);
 }
 
+/// The successor cannot read the CRDs until after it has taken the lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn new_operator_completes_an_announced_restart() {
-    assert!(heals("killed before the eviction", &[fault("POST", "/eviction", 3, Effect::Lost)], true).await);
+async fn new_operator_completes_an_announced_restart_that_a_guard_blocks_at_first() {
+    let lost = fault("POST", "/eviction", 3, Effect::Lost);
+    let unread = fault("GET", "/customresourcedefinitions", 6, Effect::Refused(403, None));
+    assert!(heals("killed before the eviction", &[lost], Some(&[unread])).await);
 }

@@ -6,17 +6,18 @@ use std::{
 };
 
 use futures::{
-    StreamExt,
+    StreamExt, TryStreamExt,
     future::{join_all, ready},
 };
 use jiff::Timestamp;
 use kube::{
     Api,
-    api::{ListParams, WatchEvent, WatchParams},
+    api::ListParams,
+    runtime::{WatchStreamExt, watcher},
 };
 use mainstay::api::{NetworkLedger, NodeRemediation, Phase};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::fleet::{AT_ONCE, BUDGET, Fleet, MACHINES, NETWORKS, PODS, POLICIES, Replica, peak, until};
 use crate::apiserver::ApiServer;
@@ -111,10 +112,12 @@ async fn soak() {
 /// next leader cannot know whether the eviction was sent.
 async fn announced(fleet: &Fleet, restarts: usize) {
     let journal = Api::<NodeRemediation>::all(fleet.client.clone());
-    let changes = journal.watch(&WatchParams::default(), "0").await.unwrap();
-    let acting = changes
-        .filter(|event| ready(matches!(event, Ok(WatchEvent::Modified(entry)) if entry.phase() == Phase::Acting)));
-    assert_eq!(acting.take(restarts).count().await, restarts, "too few restarts began");
+    let acting = watcher(journal, watcher::Config::default().timeout(20))
+        .default_backoff()
+        .applied_objects()
+        .inspect_err(|error| println!("watch of the journal: {error}"))
+        .filter(|entry| ready(entry.as_ref().is_ok_and(|entry| entry.phase() == Phase::Acting)));
+    timeout(ROUND, acting.take(restarts).count()).await.expect("too few restarts began");
 }
 
 async fn spent_budget(fleet: &Fleet) -> usize {
