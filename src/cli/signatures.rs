@@ -10,7 +10,7 @@ use crate::{
     telemetry::{
         Client, Endpoint, Expected, Source, SystemClock,
         address::Reach,
-        cometbft::{CometBft, Commit, commit_at, validators},
+        cometbft::{CometBft, commit_at, validators},
     },
 };
 
@@ -43,14 +43,15 @@ async fn record(url: &str, blocks: u64) -> Result<String, CliError> {
         .map_err(|why| format!("failed to read the height of {url}: {why}"))?;
     // Newest first, as far back as the node has them. The commit of the head is not final yet.
     let heights = stream::iter((head.saturating_sub(blocks).max(1)..head).rev());
-    let mut commits = heights.map(async |height| (height, commit(&client, url, height).await)).buffered(4);
+    let mut commits =
+        heights.map(async |height| (height, retried(|| commit_at(&client, url, height)).await)).buffered(4);
     let (mut times, mut columns, mut active) =
         (Vec::new(), BTreeMap::<String, Vec<Option<bool>>>::new(), (None, Vec::new()));
     while let Some((height, commit)) = commits.next().await {
         if let Some(commit) = commit.as_ref().filter(|commit| active.0.as_ref() != Some(&commit.validators_hash)) {
             active = (
                 Some(commit.validators_hash.clone()),
-                validators(&client, url, Some(height)).await.unwrap_or_default(),
+                retried(|| validators(&client, url, Some(height))).await.unwrap_or_default(),
             );
         }
         let Some(commit) = commit.filter(|_| !active.1.is_empty()) else {
@@ -85,12 +86,12 @@ async fn record(url: &str, blocks: u64) -> Result<String, CliError> {
 }
 
 /// Public nodes limit the rate of requests.
-async fn commit(client: &Client, url: &str, height: u64) -> Option<Commit> {
+async fn retried<T>(read: impl AsyncFn() -> Option<T>) -> Option<T> {
     for pause in [1, 4] {
-        if let Some(commit) = commit_at(client, url, height).await {
-            return Some(commit);
+        if let Some(answer) = read().await {
+            return Some(answer);
         }
         tokio::time::sleep(Duration::from_secs(pause)).await;
     }
-    commit_at(client, url, height).await
+    read().await
 }

@@ -6,10 +6,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, running::Running};
 use crate::{
-    api::{Governance, Witnesses},
+    api::{Governance, NodeHealthPolicy, Witnesses},
     core::{
-        governance::ChainGovernance,
-        policy::{NetworkPlan, validate_network},
+        governance::{ChainGovernance, Slashing},
+        policy::{NetworkPlan, Policy, validate, validate_network},
     },
     telemetry::cometbft::governance,
     witness::{self, Board, CHAIN, Claim, Tally},
@@ -36,6 +36,15 @@ impl External {
         let chain = self.witnessed.as_ref()?.tallies.iter().find(|tally| tally.subject == CHAIN)?;
         (chain.majority() == Some(Claim::Down)).then(|| chain.to_string())
     }
+}
+
+/// A valid policy as it applies under these parameters.
+pub fn adapted(object: &NodeHealthPolicy, network: &NetworkPlan, slashing: Option<Slashing>) -> Option<Policy> {
+    let mut policy = validate(object, network).ok()?;
+    if let (Some(slashing), Some(true)) = (slashing, object.spec.adapt_to_slashing) {
+        slashing.adapt(&mut policy, network.block_time);
+    }
+    Some(policy)
 }
 
 pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     core::{
         fleet::{TargetKey, Touched, Wanted},
-        policy::{self, NetworkPlan, Policy, Reference, validate, validate_network},
+        policy::{self, NetworkPlan, Policy, Reference, validate_network},
         signal::{Mono, Poll, Signal},
     },
     server,
@@ -20,7 +20,8 @@ use crate::{
 };
 
 use super::{
-    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, run::named, running::Running,
+    compared_heights::ComparedHeights, context::Context, external::adapted, queries::Queries, readiness,
+    run::named, running::Running,
 };
 
 /// Longest interval between syncs of the fleet state with the caches.
@@ -145,14 +146,8 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .iter()
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
-            let mut valid = validate(policy, network).ok()?;
-            let slashing = || ctx.known.external().get(&network.name)?.governance.as_ref()?.slashing;
-            if policy.spec.adapt_to_slashing == Some(true)
-                && let Some(slashing) = slashing()
-            {
-                slashing.adapt(&mut valid, network.block_time);
-            }
-            Some(valid)
+            let slashing = ctx.known.external().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
+            adapted(policy, network, slashing)
         })
         .collect();
     let now = ctx.clock.mono();

@@ -10,6 +10,7 @@ use crate::{
         Governance,
         policy::{Role, Severity},
     },
+    controller::{context::Context, external::adapted},
     core::{
         fleet::{Fleet, Key, NetworkSnapshot},
         governance::{ChainGovernance, Proposal, Slashing},
@@ -26,7 +27,7 @@ const NOTICE: u64 = 48 * 3_600_000;
 pub(super) fn conditions(
     wanted: &Governance,
     read: &ChainGovernance,
-    (fleet, network): (&Fleet, &NetworkSnapshot),
+    (ctx, network): (&Context, &NetworkSnapshot),
     known: &[Condition],
     now: Now,
 ) -> Vec<NewCondition> {
@@ -39,21 +40,21 @@ pub(super) fn conditions(
                 .then(|| proposal(of, left, network.plan.block_time))
         }))
     };
-    let slashing = read.slashing.map(|slashing| meaning(slashing, fleet, network)).or_else(|| kept("Slashing"));
+    let slashing = read.slashing.map(|slashing| meaning(slashing, ctx, network)).or_else(|| kept("Slashing"));
     // The status is the only memory that outlasts a leader.
     let before =
         message_of(known, "Slashing").and_then(|message| message.split_once(':')?.0.parse::<Slashing>().ok());
-    let changed = match (before, read.slashing, &slashing) {
-        (Some(before), Some(current), Some(meaning)) if before != current => {
-            Some(format!("from {before} to {meaning}"))
-        }
+    let former = match (before, read.slashing) {
+        (Some(before), Some(current)) if before != current => Some(format!("from {before}")),
         _ => {
             let recent =
                 |of: &&Condition| now.wall.0.abs_diff(of.last_transition_time.0.as_millisecond()) < NOTICE;
-            known.iter().filter(recent).find(|of| of.type_ == "SlashingChanged").map(|of| of.message.clone())
+            let reported = known.iter().filter(recent).find(|of| of.type_ == "SlashingChanged");
+            reported.and_then(|of| Some(of.message.split_once(" to ")?.0.to_owned()))
         }
     };
-    let upgrade = upgrade(wanted, fleet, network, now);
+    let changed = former.zip(slashing.as_ref()).map(|(former, meaning)| format!("{former} to {meaning}"));
+    let upgrade = upgrade(wanted, &ctx.fleet(), network, now);
     let [planned, unprepared] =
         [false, true].map(|late| upgrade.clone().filter(|(_, of)| *of == late).map(|(message, _)| message));
     present([
@@ -88,10 +89,14 @@ fn countdown(left: u64) -> String {
 }
 
 /// The parameters, and whether each policy for validators is fast enough for them.
-fn meaning(slashing: Slashing, fleet: &Fleet, network: &NetworkSnapshot) -> String {
-    let (downtime, policies) = (slashing.downtime(network.plan.block_time), fleet.evaluated());
+fn meaning(slashing: Slashing, ctx: &Context, network: &NetworkSnapshot) -> String {
+    let (downtime, policies) = (slashing.downtime(network.plan.block_time), ctx.fleet().evaluated());
     let validators =
         policies.iter().filter(|policy| policy.network == network.plan.name && policy.role == Role::Validator);
+    // The fleet adapts only at its next sync, after the notice of a change is sent.
+    let validators = validators.filter_map(|policy| {
+        adapted(&*ctx.stores.policies.get(&policy.id.namespace, &policy.id.name)?, &network.plan, Some(slashing))
+    });
     let policies = listed(validators.map(|policy| {
         let critical = policy.rules.iter().filter(|rule| rule.severity == Severity::Critical);
         let hold = critical
@@ -102,7 +107,7 @@ fn meaning(slashing: Slashing, fleet: &Fleet, network: &NetworkSnapshot) -> Stri
         let result = if hold + repair < downtime { "in time" } else { "too slow: shorten `for` and `within`" };
         format!(
             "policy {} takes up to {} to detect and {} to repair, which is {result}",
-            Key::of(policy),
+            Key::of(&policy),
             span(hold),
             span(repair)
         )

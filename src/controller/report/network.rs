@@ -109,7 +109,7 @@ fn external(
     let read = ctx.known.external().get(&snapshot.plan.name).cloned().unwrap_or_default();
     let witnessed = object.spec.witnesses.as_ref().map(|_| witnesses::conditions(read.witnessed.as_ref(), known));
     let governed = object.spec.governance.as_ref().map(|wanted| {
-        governance::conditions(wanted, &read.governance.unwrap_or_default(), (&ctx.fleet(), snapshot), known, now)
+        governance::conditions(wanted, &read.governance.unwrap_or_default(), (ctx, snapshot), known, now)
     });
     witnessed.into_iter().chain(governed).flatten().collect()
 }

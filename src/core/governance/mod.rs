@@ -20,7 +20,7 @@ pub struct Proposal {
     pub id: u64,
     pub title: String,
     pub ends: jiff::Timestamp,
-    /// Each of our voters, with its vote if it has one.
+    /// Each of our voters that could be read, with its vote if it has one.
     pub votes: Vec<(String, Option<String>)>,
     /// The parameters that it would set.
     pub slashing: Option<Slashing>,
@@ -29,12 +29,36 @@ pub struct Proposal {
 impl ChainGovernance {
     /// With earlier values for what could not be read.
     #[must_use]
-    pub fn or(self, before: Option<Self>) -> Self {
+    pub fn or(mut self, before: Option<Self>) -> Self {
         let before = before.unwrap_or_default();
+        for Proposal { id, votes, .. } in self.proposals.iter_mut().flatten() {
+            for known in before.proposals.iter().flatten().filter(|of| of.id == *id).flat_map(|of| &of.votes) {
+                if votes.iter().all(|(voter, _)| *voter != known.0) {
+                    votes.push(known.clone());
+                }
+            }
+        }
         Self {
             proposals: self.proposals.or(before.proposals),
             slashing: self.slashing.or(before.slashing),
             errors: self.errors,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_vote_keeps_its_last_value() {
+        let read = |votes: &[(&str, Option<&str>)]| {
+            let votes = votes.iter().map(|(voter, vote)| ((*voter).into(), vote.map(Into::into))).collect();
+            let proposal =
+                Proposal { id: 1, title: String::new(), ends: jiff::Timestamp::MAX, votes, slashing: None };
+            ChainGovernance { proposals: Some(vec![proposal]), ..ChainGovernance::default() }
+        };
+        let merged = read(&[("a", Some("yes"))]).or(Some(read(&[("a", None), ("b", None)])));
+        assert_eq!(merged, read(&[("a", Some("yes")), ("b", None)]));
     }
 }

@@ -40,8 +40,8 @@ struct Open {
     messages: Vec<Value>,
 }
 
-/// Proposals come from the first reference that has them. Parameters need most of the references, because policies may adapt
-/// to them.
+/// Proposals come from the first reference that has them with all votes. Parameters need most of the references, because
+/// policies may adapt to them.
 pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String]) -> ChainGovernance {
     let urls = network.references.iter().filter_map(|reference| reference.rest.clone());
     let endpoints: Vec<_> = urls.map(|url| Endpoint::new(client.clone(), Ok(url), WITHIN)).collect();
@@ -52,18 +52,22 @@ pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String
     let slashing = params.iter().flatten().copied().find(|one| 2 * agreeing(*one) > endpoints.len());
     let mut open = Err(AskError::unsupported());
     for endpoint in &endpoints {
-        open = async { proposals(&verified(endpoint, network).await?, voters).await }.await;
-        if open.is_ok() {
+        let read = async { proposals(&verified(endpoint, network).await?, voters).await }.await;
+        if read.is_ok() || open.is_err() {
+            open = read;
+        }
+        if open.as_ref().is_ok_and(|(_, gaps)| gaps.is_empty()) {
             break;
         }
     }
-    let errors = [
-        slashing
-            .is_none()
-            .then(|| "no majority of the references reports the same slashing parameters".to_owned()),
-        open.as_ref().err().map(|error| format!("failed to read proposals and votes: {}", error.unknown())),
-    ];
-    ChainGovernance { proposals: open.ok(), slashing, errors: errors.into_iter().flatten().collect() }
+    let (proposals, mut errors) = match open {
+        Ok((proposals, gaps)) => (Some(proposals), gaps),
+        Err(error) => (None, vec![format!("failed to read proposals and votes: {}", error.unknown())]),
+    };
+    if slashing.is_none() {
+        errors.insert(0, "no majority of the references reports the same slashing parameters".to_owned());
+    }
+    ChainGovernance { proposals, slashing, errors }
 }
 
 async fn verified<'a>(endpoint: &'a Endpoint, network: &NetworkPlan) -> Result<Session<'a>, AskError> {
@@ -72,14 +76,24 @@ async fn verified<'a>(endpoint: &'a Endpoint, network: &NetworkPlan) -> Result<S
     Ok(session)
 }
 
-async fn proposals(session: &Session<'_>, voters: &[String]) -> Result<Vec<Proposal>, AskError> {
+/// The open proposals, and what is missing in them.
+async fn proposals(session: &Session<'_>, voters: &[String]) -> Result<(Vec<Proposal>, Vec<String>), AskError> {
     // Status 2 is the voting period.
-    let page: Page = session.get(&format!("{PROPOSALS}?proposal_status=2&pagination.limit={MOST}")).await?;
-    let mut proposals = Vec::new();
+    let page: Page = session.get(&format!("{PROPOSALS}?proposal_status=2&pagination.limit={}", MOST + 1)).await?;
+    let (mut proposals, mut gaps) = (Vec::new(), Vec::new());
+    if page.proposals.len() > MOST {
+        gaps.push(format!("more than {MOST} proposals are open, and only the first {MOST} are read"));
+    }
     for Open { id: Decimal(id), title, voting_end_time, messages } in page.proposals.into_iter().take(MOST) {
         let mut cast = Vec::new();
         for voter in voters {
-            cast.push((excerpt(voter.as_bytes()), vote(session, id, voter).await?));
+            let name = excerpt(voter.as_bytes());
+            match vote(session, id, voter).await {
+                Ok(vote) => cast.push((name, vote)),
+                Err(error) => {
+                    gaps.push(format!("failed to read the vote of {name} on proposal {id}: {}", error.unknown()));
+                }
+            }
         }
         let update =
             messages.iter().find(|message| message["@type"] == "/cosmos.slashing.v1beta1.MsgUpdateParams");
@@ -93,19 +107,19 @@ async fn proposals(session: &Session<'_>, voters: &[String]) -> Result<Vec<Propo
         });
     }
     proposals.sort_by_key(|proposal| proposal.ends);
-    Ok(proposals)
+    Ok((proposals, gaps))
 }
 
 async fn vote(session: &Session<'_>, id: u64, voter: &str) -> Result<Option<String>, AskError> {
-    let answer: Value =
-        document(&session.fetch(&format!("{PROPOSALS}/{id}/votes/{}", encoded(voter))).await?.body)?;
+    let response = session.fetch(&format!("{PROPOSALS}/{id}/votes/{}", encoded(voter))).await?;
+    let answer: Value = document(&response.body).unwrap_or_default();
     let Some(options) = answer["vote"]["options"].as_array() else {
         // A missing vote is an error too; only the text distinguishes it.
-        let why = answer["message"].as_str().unwrap_or_default();
+        let why = answer["message"].as_str().unwrap_or("no vote in the response");
         return if why.contains("not found for proposal") {
             Ok(None)
         } else {
-            Err(AskError::invalid(&format!("{voter}: {why}")))
+            Err(AskError::invalid(&format!("HTTP {}: {why}", response.status)))
         };
     };
     let options: Vec<_> =
