@@ -192,7 +192,9 @@ measure-load: api-server ## Measures the operator's load with a thousand pods, o
 	MAINSTAY_PROGRAM=$(TARGET)/release/mainstay KUBEBUILDER_ASSETS=$(CACHE)/assets \
 		$(CARGO) test --quiet --test control_plane -- --ignored --nocapture a_thousand_pods
 
-AT_SCALE = ulimit -n 16384; KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --release --test control_plane -- --ignored --nocapture
+# With the chart's settings of the allocator.
+TUNABLES = $(shell grep -o 'glibc\.malloc.*' charts/mainstay/templates/_helpers.tpl)
+AT_SCALE = ulimit -n 16384; GLIBC_TUNABLES=$(TUNABLES) KUBEBUILDER_ASSETS=$(CACHE)/assets $(CARGO) test --quiet --release --test control_plane -- --ignored --nocapture
 
 bench-scale: api-server bench-planning ## Measures 1,000, 3,000 and 10,000 pods on the real API server, beside Prometheus.
 	$(AT_SCALE) scale::growth

@@ -88,3 +88,17 @@ fn stop_command_finds_every_installation() {
         assert_eq!(map["metadata"]["labels"]["app.kubernetes.io/component"], "stop", "{profile}");
     }
 }
+
+/// Server-side apply refuses two variables of one name.
+#[test]
+#[ignore = "needs helm: make chart"]
+fn own_settings_of_the_allocator_replace_those_of_the_chart() {
+    let settings = |extra| {
+        let all = manifests(&json!({"extraEnv": extra}));
+        let env = pod(&all, "Deployment")["containers"][0]["env"].as_array().unwrap().clone();
+        env.into_iter().filter(|variable| variable["name"] == "GLIBC_TUNABLES").collect::<Vec<_>>()
+    };
+    let own = json!({"name": "GLIBC_TUNABLES", "value": ""});
+    assert_eq!(settings(json!([own])), [own]);
+    assert!(settings(json!([]))[0]["value"].as_str().unwrap().contains("arena_max=1"));
+}

@@ -115,6 +115,11 @@ env:
 # Without a limit, Kubernetes writes the memory of the node.
 - name: MAINSTAY_MEMORY_LIMIT
   valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
+{{- if not (contains `"name":"GLIBC_TUNABLES"` (toJson .Values.extraEnv)) }}
+# Tasks move between threads, so that with a heap for each thread every heap would grow to the peak.
+- name: GLIBC_TUNABLES
+  value: glibc.malloc.arena_max=1:glibc.malloc.mmap_threshold=131072
+{{- end }}
 {{- with .Values.extraEnv }}
 {{ toYaml . }}
 {{- end }}
