@@ -22,19 +22,19 @@ pub struct DecisionContext<'a> {
     hours: Hours,
     own: OwnFacts,
     now: Now,
-    census: Census,
+    census: Census<'a>,
 }
 
 /// The targets of a policy, counted once for all decisions.
 #[derive(Debug, Default)]
-struct Census {
+struct Census<'a> {
     all: FleetFacts,
     healthy: u32,
     /// Healthy, without a concurrency lock and not terminating.
     free: u32,
     /// Per node and per zone, the numbers of unhealthy and healthy targets.
-    nodes: BTreeMap<String, (u32, u32)>,
-    zones: BTreeMap<String, (u32, u32)>,
+    nodes: BTreeMap<&'a str, (u32, u32)>,
+    zones: BTreeMap<&'a str, (u32, u32)>,
     seated: BTreeSet<String>,
 }
 
@@ -77,8 +77,11 @@ impl<'a> DecisionContext<'a> {
     /// Records a lock that is about to be taken, so that later decisions see it. A page takes none.
     pub fn seat(&mut self, expected: Option<LedgerSeat>) {
         let Some(seat) = expected else { return };
+        for target in self.snapshot.targets.iter().filter(|target| target.facts.slot == seat.slot) {
+            self.census.free -= u32::from(self.census.is_free(target));
+        }
+        self.census.seated.insert(seat.slot.clone());
         self.ledger.seats.push(seat);
-        self.census = Census::of(self.snapshot, &self.ledger);
     }
 
     /// The ledger, including the locks that are about to be taken.
@@ -87,8 +90,8 @@ impl<'a> DecisionContext<'a> {
     }
 }
 
-impl Census {
-    fn of(snapshot: &PolicySnapshot, ledger: &NetworkLedgerSpec) -> Self {
+impl<'a> Census<'a> {
+    fn of(snapshot: &'a PolicySnapshot, ledger: &NetworkLedgerSpec) -> Self {
         let seated = ledger.seats.iter().map(|seat| seat.slot.clone()).collect();
         let mut census = Self { seated, ..Self::default() };
         census.all.new_targets = snapshot.new_targets;
@@ -116,12 +119,12 @@ impl Census {
         census
     }
 
-    fn node(&mut self, target: &TargetSnapshot) -> &mut (u32, u32) {
-        self.nodes.entry(target.node.clone()).or_default()
+    fn node(&mut self, target: &'a TargetSnapshot) -> &mut (u32, u32) {
+        self.nodes.entry(&target.node).or_default()
     }
 
-    fn zone(&mut self, target: &TargetSnapshot) -> &mut (u32, u32) {
-        self.zones.entry(target.zone.clone()).or_default()
+    fn zone(&mut self, target: &'a TargetSnapshot) -> &mut (u32, u32) {
+        self.zones.entry(&target.zone).or_default()
     }
 
     fn is_free(&self, target: &TargetSnapshot) -> bool {
@@ -131,9 +134,9 @@ impl Census {
     }
 
     fn others(&self, subject: &TargetSnapshot) -> FleetFacts {
-        let (unhealthy_here, well_here) = self.nodes.get(&subject.node).copied().unwrap_or_default();
+        let (unhealthy_here, well_here) = self.nodes.get(subject.node.as_str()).copied().unwrap_or_default();
         // A pod whose zone is not known is in none.
-        let zone = self.zones.get(&subject.zone).filter(|_| !subject.zone.is_empty());
+        let zone = self.zones.get(subject.zone.as_str()).filter(|_| !subject.zone.is_empty());
         let (unhealthy_in_zone, well_in_zone) = zone.copied().unwrap_or_default();
         FleetFacts {
             healthy_others: self.free - u32::from(self.is_free(subject)),

@@ -99,10 +99,12 @@ impl Fleet {
     pub fn snapshot(&self, key: &Key, now: Mono, server: Server) -> Option<PolicySnapshot> {
         let entry = self.policies.get(key)?;
         let network = self.networks.get(&entry.policy.network)?;
-        let mut targets: Vec<_> = entry
-            .targets
-            .values()
-            .map(|target| TargetSnapshot {
+        // Sorted first, because snapshots are too large to move around.
+        let mut sorted: Vec<_> = entry.targets.values().map(|target| (target.pod.name.as_str(), target)).collect();
+        sorted.sort_by_key(|(name, _)| *name);
+        let targets = sorted
+            .into_iter()
+            .map(|(_, target)| TargetSnapshot {
                 facts: target_facts(entry, target, &network.chain, now),
                 live: cached(&target.pod, server),
                 chain: chain_facts(&self.networks, &entry.policy, &target.voter, now),
@@ -112,7 +114,6 @@ impl Fleet {
                 zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
             })
             .collect();
-        targets.sort_by(|a, b| a.facts.pod.cmp(&b.facts.pod));
         Some(PolicySnapshot {
             policy: Arc::clone(&entry.policy),
             network: Arc::clone(&network.plan),
@@ -265,7 +266,7 @@ fn cached(pod: &PodView, server: Server) -> Live {
             resource_version: pod.resource_version.clone(),
             terminating: pod.terminating,
             ignored: pod.ignored,
-            controlled: pod.slot().is_some(),
+            controlled: pod.owner.is_some(),
             protected: false,
             host_network: pod.host_network,
             crash_loop: pod.waiting_reason == "CrashLoopBackOff",
