@@ -161,7 +161,7 @@ async fn node_is_restarted_once_wherever_the_operator_is_killed() {
 /// The successor cannot read the CRDs until after it has taken the lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_operator_completes_an_announced_restart_that_a_guard_blocks_at_first() {
-    let lost = fault("POST", "/eviction", 3, Effect::Lost);
+    let announcement = fault("WRITE", "/noderemediations/", 1, Effect::Late(Duration::from_secs(30)));
     let unread = fault("GET", "/customresourcedefinitions", 6, Effect::Refused(403, None));
-    assert!(heals("killed before the eviction", &[lost], Some(&[unread])).await);
+    assert!(heals("killed before the eviction", &[announcement], Some(&[unread])).await);
 }
