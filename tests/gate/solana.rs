@@ -35,7 +35,7 @@ async fn admin_rpc_answers_are_parsed_as_specified() {
         fs::write(site.tower(), Pair::of(9).tower(&[1])).unwrap();
         let refused = admin.set_identity(&site.options.keypair, true).await.unwrap_err();
         assert!(refused.to_string().contains("signature"), "{refused}");
-        fs::write(site.tower(), staked().tower(&[1])).unwrap();
+        replace_tower(&site, &[1]);
         let taken = admin.set_identity(&site.options.keypair, true).await.unwrap();
         assert_eq!((&taken.identity, &taken.born), (&staked().name(), &seen.born));
         let back = admin.set_identity(&site.options.unstaked, false).await.unwrap();
@@ -157,7 +157,7 @@ async fn unsealed_term_requires_the_last_member_or_a_verified_tower() {
 #[tokio::test]
 async fn older_tower_never_replaces_a_newer_one() {
     let (site, records) = Site::at_work();
-    fs::write(site.tower(), staked().tower(&[5, 6])).unwrap();
+    replace_tower(&site, &[5, 6]);
     site.with(&records, async || moments(8).await).await;
     assert!(!site.was_given(), "not with the older tower of an operator");
     assert_eq!(votes(&site.tower()).unwrap(), [5, 6]);
@@ -168,7 +168,7 @@ async fn older_tower_never_replaces_a_newer_one() {
         site.gets_it().await;
         site.vote(&[6, 7]);
         moments(2).await;
-        fs::write(site.tower(), staked().tower(&[5])).unwrap();
+        replace_tower(&site, &[5]);
         at(&site.validator).identity = unstaked().name();
         let calls = at(&site.validator).calls.len();
         moments(8).await;
@@ -386,4 +386,11 @@ fn invalid_key_pairs_are_refused() {
     assert!(matches!(Supervisor::new(&site.options), Err(SolanaError::SameKey { .. })));
     fs::write(&site.options.keypair, "[]").unwrap();
     assert!(matches!(Supervisor::new(&site.options), Err(SolanaError::NoPair { .. })));
+}
+
+/// By a rename, because the validator may read it at any time.
+fn replace_tower(site: &Site, slots: &[u64]) {
+    let draft = site.tower().with_extension("draft");
+    fs::write(&draft, staked().tower(slots)).unwrap();
+    fs::rename(draft, site.tower()).unwrap();
 }
