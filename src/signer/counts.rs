@@ -73,7 +73,7 @@ impl Counts {
         all.register("refusals", "Refused requests for a signature, by reason", self.refusals.clone());
         all.register("holding", "Whether this process may sign", self.holding.clone());
         all.register("epoch", "Number of the last known signing term", self.epoch.clone());
-        all.register("window_left", "Reserved heights above the last request", self.window_left.clone());
+        all.register("window_left", "Reserved heights that are left to sign", self.window_left.clone());
         all.register("latched", "Whether signing is blocked until an operator acts", self.locked_out.clone());
         all.register("rpc_errors", "Failed reads of the node's chain", self.rpc_errors.clone());
         all.register("api_errors", "Failed requests to the API server", self.api_errors.clone());

@@ -33,7 +33,7 @@ const JUMP: u64 = 50;
 /// How many of this process's own precommits are remembered, to recognize those of another signer.
 const REMEMBERED: usize = 1000;
 /// How often requests for heights beyond the chain are logged (milliseconds).
-const TELL: u64 = 60_000;
+const WARN_EVERY: u64 = 60_000;
 
 #[derive(Debug)]
 pub struct DurableGuard<M> {
@@ -116,7 +116,7 @@ impl<M: Medium> DurableGuard<M> {
             first: None,
             wanted: Arc::default(),
         };
-        guard.show();
+        guard.update_gauges();
         Ok(guard)
     }
 
@@ -172,10 +172,10 @@ impl<M: Medium> DurableGuard<M> {
     /// Takes a record that was read, and the identity's `window`. Returns what to write, with the version that was read.
     pub fn seen(&mut self, record: failover::Record, window: u64) -> Option<failover::Record> {
         (self.limits.window, self.limits.jump) = (window, window.saturating_mul(JUMP));
-        if self.gate.hold().is_none() {
+        if self.is_idle() {
             self.begun = Sight { height: record.ceiling, at: self.ticks() };
         }
-        self.look_around();
+        self.update_reach();
         let (term, adopted, floor) = (record.term, record.adopted, record.floor);
         let put = self.take(&Event::Seen { record, asked: self.sought() });
         self.give_up(term.epoch, adopted, floor);
@@ -197,7 +197,7 @@ impl<M: Medium> DurableGuard<M> {
     }
 
     /// Updates the highest height that the chain can have reached.
-    fn look_around(&mut self) {
+    fn update_reach(&mut self) {
         self.limits.reach = reach(self.head, self.begun, &self.limits, self.ticks());
     }
 
@@ -276,7 +276,7 @@ impl<M: Medium> DurableGuard<M> {
                 Act::Page(why) => messages::locked_out(why),
             }
         }
-        self.show();
+        self.update_gauges();
         put
     }
 
@@ -297,26 +297,25 @@ impl<M: Medium> DurableGuard<M> {
             step: messages::step(asked.place.step),
         };
         let content = Content { what: signed.content(), when: asked.time.in_nanos() };
-        self.look_around();
+        self.update_reach();
         let (next, answer) = decide(&self.gate, &signing::Request::Sign(Ask { at, content }), &self.limits);
         let there = answer != Answer::Refuse(Refusal::Jump) || self.is_there(at.height);
         if there {
             self.asked = at.height;
         } else {
-            self.tell_far(at.height);
+            self.warn_far(at.height);
         }
+        self.update_gauges();
         let answer = if answer == Answer::Sign && self.waits() { Answer::Refuse(Refusal::Unread) } else { answer };
         match answer {
             Answer::Sign => {
                 self.gate = next;
                 self.keep(asked.sign_bytes.to_vec());
-                let line = self.line(asked, at, content);
-                if let Err(error) = self.signature_log.add(&line) {
+                if let Err(error) = self.signature_log.add(&self.line(asked, at, content)) {
                     (self.die)(&error);
                 }
                 self.remember(asked);
                 self.counts.signed(at.step);
-                self.show();
                 SigningDecision::Sign
             }
             Answer::Repeat => SigningDecision::SignAgain(self.store.kept().sign_bytes.clone()),
@@ -333,10 +332,10 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    /// Logs that the node requests a height beyond the chain, at most once in [`TELL`].
-    fn tell_far(&mut self, height: Height) {
+    /// Logs that the node requests a height beyond the chain, at most once in [`WARN_EVERY`].
+    fn warn_far(&mut self, height: Height) {
         let now = self.ticks();
-        if self.reported.is_none_or(|reported| now.saturating_sub(reported) >= TELL) {
+        if self.reported.is_none_or(|reported| now.saturating_sub(reported) >= WARN_EVERY) {
             self.reported = Some(now);
             messages::far(height, self.head.map(|head| head.height), self.limits.reach);
         }
@@ -369,9 +368,10 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    fn show(&self) {
+    fn update_gauges(&self) {
         let hold = self.gate.hold();
-        let left = hold.map_or(0, |hold| hold.ceiling.0.saturating_sub(self.asked.0.max(hold.start.0)));
+        let left =
+            hold.map_or(0, |it| it.ceiling.0.saturating_sub(self.gate.signed_at_most(&it).max(self.asked).0));
         let epoch = self.gate.disk.known.map_or(0, |known| known.epoch.0);
         self.counts.stand(hold.is_some(), epoch, left, self.gate.disk.locked_out.is_some());
     }

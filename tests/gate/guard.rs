@@ -226,3 +226,21 @@ fn rolled_back_disk_costs_heights_but_no_double_signature() {
     assert_eq!(again.prevote(122, 2), SigningDecision::Sign);
     assert!(lock(&again.guard).gate().hold().is_some());
 }
+
+#[test]
+fn window_left_is_right_after_refused_requests() {
+    let record = Memory::adopted(100);
+    record.offer("a");
+    let mut a = Process::new("a", 1);
+    a.refuses(101, "another member");
+    a.look(&record).unwrap();
+    assert_eq!(a.prevote(103, 1), SigningDecision::Sign);
+    for old in [101, 50] {
+        assert!(matches!(a.prevote(old, 1), SigningDecision::Refuse(_)));
+        a.look(&record).unwrap();
+        assert_eq!((record.record().ceiling, a.counts.window_left.get()), (Height(121), 18), "{old}");
+    }
+    // Without the API server, no read of the record updates the metric.
+    a.refuses(122, "above the reserved");
+    assert_eq!(a.counts.window_left.get(), 0);
+}

@@ -64,7 +64,7 @@ fn metrics_count_signatures_refusals_and_reserved_heights() {
     for (name, expected) in [("epoch", 1), ("holding", 1), ("latched", 0), ("connections_total", 1)] {
         assert_eq!(page[name], expected, "{name}");
     }
-    // The ceiling is raised in the background. `window_left` counts from the last requested height.
+    // The ceiling is raised in the background. `window_left` counts from the highest signed height.
     let left = || (numbers(&site.page())["window_left"], i64::try_from(server.record().ceiling.0).unwrap() - 103);
     while left().0 != left().1 {
         assert!(begun.elapsed() < Duration::from_secs(30), "{:?}", left());
