@@ -22,6 +22,7 @@ mod readiness;
 mod replicas;
 mod restart;
 mod rotate;
+pub mod schema;
 mod scope;
 mod services;
 pub mod signer_node;

@@ -36,6 +36,11 @@ fn only_cluster_names_the_kinds_of_kubernetes() {
 }
 
 #[test]
+fn only_cluster_reads_from_the_api_server() {
+    hold(&rules::reads(&SOURCE));
+}
+
+#[test]
 fn only_cluster_writes_to_the_api_server() {
     hold(&rules::writes(&SOURCE));
 }

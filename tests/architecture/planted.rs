@@ -73,6 +73,14 @@ fn every_kind_of_write_is_found() {
 }
 
 #[test]
+fn a_live_read_outside_of_cluster_is_found() {
+    for text in ["use kube::{Api, Client};", "fn a() { kube::api::Api::all(client).get(name); }"] {
+        assert_eq!(rules::reads(&source(&[("controller/mod.rs", text)])).len(), 1, "{text}");
+        assert_eq!(rules::reads(&source(&[("cluster/clients.rs", text)])), [""; 0]);
+    }
+}
+
+#[test]
 fn a_kind_of_kubernetes_is_found_in_a_group() {
     for text in [
         "use k8s_openapi::api::{batch::v1::CronJob, core::v1::Pod};",

@@ -224,15 +224,29 @@ pub fn kinds(source: &Source) -> Vec<String> {
     broken
 }
 
+/// The lease is the election's own, commands act with the caller's credentials, and a signer writes its own record,
+/// behind a policy that lets it do nothing else.
+fn may_call_the_api(file: &File) -> bool {
+    file.path == "signer/registry.rs" || ["apiserver", "cluster", "leader", "cli"].contains(&file.top())
+}
+
+pub fn reads(source: &Source) -> Vec<String> {
+    let mut broken = Vec::new();
+    for file in source.files.iter().filter(|file| !may_call_the_api(file)) {
+        for one in file.uses.iter().filter(|one| !one.in_test) {
+            if one.path.first().is_some_and(|first| first == "kube") && one.path.contains(&"Api".into()) {
+                broken.push(format!("{}:{}: `kube::Api` outside of cluster/", file.path, one.line));
+            }
+        }
+    }
+    broken
+}
+
 pub fn writes(source: &Source) -> Vec<String> {
     let mut broken = Vec::new();
     for file in &source.files {
-        // The lease is the election's own, commands act with the caller's credentials, and a signer writes its own record,
-        // behind a policy that lets it do nothing else.
-        let own =
-            file.path == "signer/registry.rs" || ["apiserver", "cluster", "leader", "cli"].contains(&file.top());
         let reaches = file.uses.iter().any(|one| one.path.first().is_some_and(|first| first == "kube"));
-        if own || !reaches {
+        if may_call_the_api(file) || !reaches {
             continue;
         }
         for call in file.calls.iter().filter(|call| !call.in_test) {
