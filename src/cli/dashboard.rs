@@ -6,9 +6,9 @@ use tokio::net::TcpListener;
 
 use super::{
     api_server,
+    cluster_reader::ClusterReader,
     status::StatusError,
     terminal::{CliError, block_on, print},
-    visitor::Visitor,
 };
 use crate::{
     dashboard::{router, serve},
@@ -42,12 +42,12 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port));
         let listener = listener.await.map_err(|error| DashboardError::Listen(args.port, error))?;
         let port = listener.local_addr().map_or(args.port, |address| address.port());
-        let visitor = Arc::new(Visitor::new(cluster.client, args.namespace.clone()));
+        let reader = Arc::new(ClusterReader::new(cluster.client, args.namespace.clone()));
         // A page whose address was not printed cannot be opened.
         print(&format!("http://127.0.0.1:{port}  (Ctrl-C ends it)\n"))
             .map_err(|error| DashboardError::Listen(port, std::io::Error::other(error)))?;
         tokio::select! {
-            ended = serve(listener, router(visitor, true)) => ended.map_err(ServeError::Serve)?,
+            ended = serve(listener, router(reader, true)) => ended.map_err(ServeError::Serve)?,
             _ = tokio::signal::ctrl_c() => {}
         }
         Ok::<_, DashboardError>(())

@@ -19,10 +19,10 @@ pub struct Args {
     /// Exit after the scenario: with code 0 if it ended as expected, else 2
     #[arg(long)]
     once: bool,
-    /// Let the full nodes be of the chain that the policy and the Network in this file describe
+    /// Simulate full nodes of the chain that the policy and the Network in this file describe
     #[arg(long, value_name = "FILE")]
     node: Option<String>,
-    /// Run the scenario `disk` or `jail` so many times in simulated time, and count timely and false alerts
+    /// Run the scenario `disk` or `jail` this many times in simulated time, and count timely and false alerts
     #[arg(long, conflicts_with = "node", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     runs: Option<u32>,
 }

@@ -5,6 +5,7 @@ mod api_server;
 mod approve;
 mod canary;
 pub mod check;
+mod cluster_reader;
 mod copy_key;
 pub mod crds;
 mod dashboard;
@@ -32,7 +33,6 @@ mod spec;
 mod status;
 pub mod stop;
 mod terminal;
-mod visitor;
 mod witness;
 
 use std::process::ExitCode;

@@ -66,7 +66,7 @@ pub struct AdoptArgs {
     /// The highest signing term that any signer, log or operator knows of; required if there is a record (`kubectl get sid`)
     #[arg(long = "term", alias = "epoch", value_name = "TERM")]
     epoch: Option<i64>,
-    /// The pod that signs by the record, if you confirm that it has stopped for good: the floor then follows from its state
+    /// The active signer's pod, if you confirm that it has stopped for good: the floor then follows from its state
     /// and not from its reserved heights
     #[arg(long, value_name = "UID")]
     pub(super) pod: Option<String>,

@@ -41,7 +41,7 @@ pub struct Args {
     /// namespaces: one that needs more than its share does not end the monitoring of the others
     #[arg(long, value_name = "BYTES", env = "MAINSTAY_MEMORY_LIMIT")]
     memory_limit: Option<u64>,
-    /// Keep what forecasts and anomaly detection have learned in so many `ConfigMap`s, `NAME-learned-0` and following
+    /// Keep what forecasts and anomaly detection have learned in this many `ConfigMap`s, `NAME-learned-0` and following
     #[arg(long, value_name = "COUNT", default_value_t = 0, env = "MAINSTAY_LEARNED_CONFIG_MAPS")]
     learned_config_maps: u8,
     /// Serve the dashboard at this address, such as :8081. It has no login: put one in front of it

@@ -59,7 +59,7 @@ pub struct Args {
     /// For a COMMAND: where it reads the key, on a volume of medium Memory; wiped after the command has ended
     #[arg(long, value_name = "FILE", requires = "command", requires = "key_from")]
     key_to: Option<PathBuf>,
-    /// For a COMMAND: how long it may take to stop (seconds); it receives SIGTERM so long before its permission to sign
+    /// For a COMMAND: how long it may take to stop (seconds); it receives SIGTERM this long before its permission to sign
     /// expires
     #[arg(long, value_name = "SECONDS", requires = "command", default_value_t = STOP / 1_000, value_parser = clap::value_parser!(u64).range(1..=300))]
     grace: u64,

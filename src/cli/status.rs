@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use super::{
     api_server,
+    cluster_reader::ClusterReader,
     terminal::{CliError, block_on, print},
-    visitor::Visitor,
 };
 use crate::dashboard::{Filter, Overview, text};
 
@@ -34,7 +34,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let filter = Filter { network: args.network.clone().unwrap_or_default(), ..Filter::default() };
     let state = block_on(async {
         let cluster = api_server::connect(None).await.map_err(StatusError)?;
-        Ok::<_, StatusError>(Visitor::new(cluster.client, args.namespace.clone()).read().await)
+        Ok::<_, StatusError>(ClusterReader::new(cluster.client, args.namespace.clone()).read().await)
     })??;
     let overview = Overview::of(&state, &filter);
     if let Some(name) = args.network.as_ref().filter(|_| overview.networks.is_empty()) {

@@ -22,11 +22,11 @@ use crate::{
 mod heartbeat;
 mod http;
 mod outbox;
+mod pacing;
 mod receipt;
 mod replicas;
 mod services;
 mod sink;
-mod terms;
 mod wire;
 
 pub use crate::config::Severity;
@@ -121,8 +121,8 @@ impl Notifier {
             let selection = Selection { namespaces: namespaces.clone(), min_severity: *min_severity };
             selections.insert(name.clone(), selection);
             let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref())?;
-            let (kind, terms) = (terms::kind(sink), terms::terms(named));
-            open.insert(name.clone(), sink::OutboxHandle::open(name, kind, terms, client, &metrics));
+            let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
+            open.insert(name.clone(), sink::OutboxHandle::open(name, kind, pacing, client, &metrics));
         }
         let (standing, ended) = (Arc::default(), Arc::default());
         Ok(Self { sinks: Arc::new(open), selections: Arc::new(selections), standing, ended, metrics })

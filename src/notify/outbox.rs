@@ -21,7 +21,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
 /// Delivery rules of a kind of sink.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Terms {
+pub(super) struct Pacing {
     /// Interval between deliveries of an active alert.
     pub(super) repeat: Duration,
     /// After so long without another delivery, the receiver may consider an alert resolved.
@@ -104,7 +104,7 @@ struct Item {
 #[derive(Debug)]
 pub(super) struct Outbox {
     name: String,
-    terms: Terms,
+    pacing: Pacing,
     items: BTreeMap<String, Item>,
     quiet_until: Option<Instant>,
     revisions: u64,
@@ -136,8 +136,8 @@ impl Item {
 }
 
 impl Outbox {
-    pub(super) fn new(name: &str, terms: Terms) -> Self {
-        Self { name: name.to_owned(), terms, items: BTreeMap::new(), quiet_until: None, revisions: 0 }
+    pub(super) fn new(name: &str, pacing: Pacing) -> Self {
+        Self { name: name.to_owned(), pacing, items: BTreeMap::new(), quiet_until: None, revisions: 0 }
     }
 
     /// Adds a message. `patience` is how long to try to deliver it. Returns false if the outbox is full.
@@ -256,9 +256,9 @@ impl Outbox {
         let mut due: Vec<_> = self.items.values_mut().filter(|item| item.next <= now).collect();
         due.sort_by_key(|item| item.next);
         let alone = due.first().is_some_and(|first| first.alone);
-        let most = if alone { 1 } else { self.terms.batch };
+        let most = if alone { 1 } else { self.pacing.batch };
         let batch = due.into_iter().filter(|item| item.alone == alone).take(most);
-        let expires_after = self.terms.expires_after;
+        let expires_after = self.pacing.expires_after;
         batch
             .map(|item| {
                 if item.receiver == Receiver::Unaware {
@@ -306,7 +306,7 @@ impl Outbox {
             Outcome::Later { not_before: Some(quiet), .. } => (*quiet).min(GIVE_UP_AFTER),
             _ => Duration::ZERO,
         };
-        self.quiet_until = self.quiet_until.max(Some(now + wanted.max(self.terms.spacing)));
+        self.quiet_until = self.quiet_until.max(Some(now + wanted.max(self.pacing.spacing)));
         for post in posts {
             let key = &post.notice.dedupe_key;
             // A notice that changed meanwhile is due again anyway.
@@ -324,12 +324,12 @@ impl Outbox {
                     }
                     (item.tries, item.alone) = (0, false);
                     item.answer();
-                    item.next = now + self.terms.repeat;
+                    item.next = now + self.pacing.repeat;
                     match &mut item.life {
                         Life::Message { .. } => false,
                         Life::ActiveAlert => true,
                         Life::Ended { accepted, .. } => {
-                            item.next <= *accepted.get_or_insert(now) + self.terms.repeat_end_for
+                            item.next <= *accepted.get_or_insert(now) + self.pacing.repeat_end_for
                         }
                     }
                 }

@@ -15,7 +15,7 @@ use tokio::{
 
 use super::{
     Notice, Receipt, count,
-    outbox::{Counted, Outbox, Outcome, PendingNotice, Terms},
+    outbox::{Counted, Outbox, Outcome, Pacing, PendingNotice},
 };
 use crate::server::{Metrics, NoticeResult};
 
@@ -47,11 +47,11 @@ impl OutboxHandle {
     pub(super) fn open(
         name: &str,
         kind: &'static str,
-        terms: Terms,
+        pacing: Pacing,
         door: impl SinkClient,
         metrics: &Metrics,
     ) -> Self {
-        let shared = Arc::new(Shared { outbox: Mutex::new(Outbox::new(name, terms)), changed: Notify::new() });
+        let shared = Arc::new(Shared { outbox: Mutex::new(Outbox::new(name, pacing)), changed: Notify::new() });
         // Begin at 0, so that the first failure is an increase.
         for result in ["delivered", "gave_up", "queue_full"] {
             drop(metrics.notices.get_or_create(&NoticeResult { sink_kind: kind, result }));

@@ -4,7 +4,7 @@
 use crate::core::failover::Term;
 
 /// How long the first signature waits for the node's commits (milliseconds). Votes are refused until then.
-pub const COMMITS_WITHIN: u64 = 2_000;
+const COMMITS_WITHIN: u64 = 2_000;
 
 /// The result of reading the node's chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

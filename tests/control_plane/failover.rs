@@ -56,7 +56,7 @@ async fn the_place_changes_hands_as_it_is_ordered() {
     group.signs("a", 3).await;
     assert_eq!(group.answer(&orders[0]).await.0, "Done");
     let (outcome, why) = group.answer(&orders[1]).await;
-    assert!(outcome == "Done" || why.contains("comes late"), "{outcome}: {why}");
+    assert!(outcome == "Done" || why.contains("is outdated"), "{outcome}: {why}");
 
     // A failover to the active signer itself begins another term.
     group.ordered(&[&SWITCH[..], &["--to", "a"]].concat()).await;
@@ -78,7 +78,7 @@ async fn the_place_changes_hands_as_it_is_ordered() {
     group.ordered(&of("4", head)).await;
     let adopted = group.until("adoption", |of| (of.term.epoch.0 == 6).then(|| of.clone())).await;
     assert_eq!((adopted.adopted.0, adopted.floor.0), (5, head + 21));
-    group.refused(&of("3", head + 1_000), "comes late").await;
+    group.refused(&of("3", head + 1_000), "is outdated").await;
     group.chain.has_no_conflict();
     let outcomes = group.outcomes().await;
     assert!(outcomes.iter().all(|outcome| outcome == "Done" || outcome == "Refused"), "{outcomes:?}");
@@ -88,7 +88,7 @@ async fn the_place_changes_hands_as_it_is_ordered() {
 async fn orders_that_change_nothing(group: &Group, second: &Record) {
     let late = group.switch(1, Some("a")).await;
     let (outcome, why) = group.answer(&late).await;
-    assert!(outcome == "Refused" && why.contains("comes late"), "{outcome}: {why}");
+    assert!(outcome == "Refused" && why.contains("is outdated"), "{outcome}: {why}");
     group.refused(&[&SWITCH[..], &["--to", "c"]].concat(), "no member c").await;
     let pod = format!("/api/v1/namespaces/{NAMESPACE}/pods/val-a-0/status");
     group.patch(&pod, &json!({"status": {"phase": "Pending"}})).await;
@@ -247,7 +247,7 @@ async fn a_key_that_the_chain_needs_goes_on_after_the_state_of_a_pod_that_is_gon
     let (third, height) = group.signs("b", 3).await;
     assert_eq!((third.floor, third.adopted.0), (Height(last), 2));
     assert!(Height(height) > third.floor && Height(height) <= blocked.ceiling, "{height}");
-    group.refused(&adopt(&uid), "comes late").await;
+    group.refused(&adopt(&uid), "is outdated").await;
     group.says("Blocked", "False Nothing").await;
     group.chain.has_no_conflict();
 }

@@ -13,7 +13,7 @@ use crate::{
     foresight::{float, median},
 };
 
-/// A breach so long after the last step on a replica is a new incident (seconds).
+/// A breach this long after the last step on a replica is a new incident (seconds).
 const APART: i64 = 3_600;
 
 #[derive(Debug, Serialize)]

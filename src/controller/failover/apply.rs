@@ -67,7 +67,7 @@ pub async fn answer(ctx: &Context, order: &SigningOrder, status: &SigningOrderSt
     answer_order(&ctx.clients.actuator, order, status).await.map(drop)
 }
 
-/// Leads the Service of the signer to one pod, or to none. The label is taken from all others first: two nodes never ask the
+/// Points the Service of the signer at one pod, or at none. The label is taken from all others first: two nodes never ask the
 /// signer at once because of Mainstay.
 async fn lead(of: &Controller, group: &FailoverGroup, seen: &Observation, to: Option<&str>) -> Result<(), Failed> {
     let namespace = own_name(group).0;
@@ -95,7 +95,7 @@ async fn label(of: &Controller, namespace: &str, pod: &LabelledPod, signs: bool)
     }
 }
 
-/// Removes the finalizer from pods that prove nothing any more. The record is the one that was just read.
+/// Removes the finalizer from pods that are no longer needed as proof of termination, by the record that was just read.
 pub async fn release_pods(
     of: &Controller,
     group: &FailoverGroup,

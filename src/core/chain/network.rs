@@ -264,7 +264,7 @@ impl Chain {
         self.head
     }
 
-    /// Whether a node at this height is at a block that took the whole network long. Only on `CometBFT` does the next block
+    /// Whether a node at this height is at a block that was slow for the whole network. Only on `CometBFT` does the next block
     /// wait for the execution of the last, and a node there reports a block before it has executed it.
     pub fn is_heavy(&self, height: u64) -> bool {
         self.family == Family::CometBFT && self.paused_at.is_some_and(|paused| paused.abs_diff(height) <= 1)

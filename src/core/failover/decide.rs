@@ -274,9 +274,10 @@ fn revoke(seen: &Observed, record: &Record, holder: &Holder, blocked: Option<Mis
             let needed = status::needed(&seen.namespace, &seen.group, record).unwrap_or_default();
             wait(State::Blocked(why), format!("{needed}{missing}"))
         }
-        None => {
-            wait(State::Sealing, format!("waiting for {} to say what it signed last{missing}", holder.pod.member))
-        }
+        None => wait(
+            State::Sealing,
+            format!("waiting for {} to record its last signed height{missing}", holder.pod.member),
+        ),
     }
 }
 
@@ -335,7 +336,7 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     }
     let next = step(record, Event::Offered { pod, activation: seen.activation, hand_over });
     if next == *record {
-        return wait(State::LastEpoch, "the last signing term is over: no number is left for another");
+        return wait(State::LastEpoch, "the counter of signing terms is at its maximum: no new term can begin");
     }
     Next::Write(next)
 }

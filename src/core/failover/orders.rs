@@ -151,12 +151,14 @@ fn adopt(record: &Record, order: &Order, floor: Height) -> Reply {
     }
     if floor < bound {
         let way = match record.phase {
-            Phase::Active(_) => "write a floor that is no lower, or end the term first with `mainstay failover`",
-            Phase::Revoking { .. } => {
-                "write a floor that is no lower; or, if the signer's pod has stopped for good, name it with --pod, and \
-                 give its state with --state"
+            Phase::Active(_) => {
+                "pass a newer --state or a higher --head, or end the term first with `mainstay failover`"
             }
-            Phase::Fenced(_) => "write a floor that is no lower",
+            Phase::Revoking { .. } => {
+                "pass a newer --state or a higher --head; or, if the signer's pod has stopped for good, name it with \
+                 --pod, and give its state with --state"
+            }
+            Phase::Fenced(_) => "pass a newer --state or a higher --head",
         };
         return Reply::Refused(format!("{stands}, so the floor {} is too low: {way}", floor.0));
     }
@@ -175,7 +177,7 @@ fn adopt_after(record: &Record, order: &Order, uid: &str, floor: Height) -> Repl
             let (uid, activation) = (uid.to_owned(), order.activation);
             Reply::Take(Event::AdoptedAfter { epoch: order.epoch, uid, floor, activation })
         }
-        (None, None) => refused("too late, its whole window counts as signed"),
+        (None, None) => refused("the term has ended, and all its reserved heights count as signed"),
         (None, Some(holder)) if holder.pod.uid == uid => refused(
             "a process of that pod could still claim the term: `mainstay failover` first, then read its state and adopt",
         ),
@@ -184,7 +186,7 @@ fn adopt_after(record: &Record, order: &Order, uid: &str, floor: Height) -> Repl
 }
 
 fn late(of: Epoch, now: Epoch) -> Reply {
-    Reply::Refused(format!("the order comes late: it is for term {}, and the current one is {}", of.0, now.0))
+    Reply::Refused(format!("the order is outdated: it is for term {}, and the current one is {}", of.0, now.0))
 }
 
 fn unborn(of: Epoch, now: Epoch) -> Reply {

@@ -161,7 +161,7 @@ impl Request {
         let Event::Wanted { .. } = event else { return Ok(None) };
         if self.spec.by == MAINSTAY && self.age > FRESH {
             return Err(format!(
-                "the order comes late: it was given {} s ago, and is based on what was observed then",
+                "the order is outdated: it was given {} s ago, and is based on what was observed then",
                 self.age / 1000
             ));
         }
@@ -252,7 +252,7 @@ mod tests {
         let (taken, answer) = given(MAINSTAY, FRESH);
         assert_eq!((taken, answer.outcome, answer.member), (true, Some(OrderOutcome::Accepted), Some("b".into())));
         let (taken, answer) = given(MAINSTAY, FRESH + 1);
-        assert!(!taken && answer.reason.contains("comes late"), "{answer:?}");
+        assert!(!taken && answer.reason.contains("is outdated"), "{answer:?}");
         assert!(given("ann", 10 * FRESH).0);
     }
 

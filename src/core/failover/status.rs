@@ -51,7 +51,7 @@ pub enum State {
     Activating,
     /// The owner's job has not activated the chosen member.
     NotActivated,
-    /// The former signer is given time to say what it signed last.
+    /// The former signer is given time to record its last signed height.
     Sealing,
     /// The failover needs an operator.
     Blocked(Missing),
@@ -272,7 +272,7 @@ pub fn needed(namespace: &str, group: &str, record: &Record) -> Option<String> {
         ),
         Missing::ChainNeedsUs => format!(
             "the chain cannot pass height {} without this key, or that is unknown: start the remote signer of {member} \
-             again, so that it says what it signed last. If its pod has stopped for good, read that from its state: {}. \
+             again, so that it records its last signed height. If its pod has stopped for good, read that from its state: {}. \
              Without its state, and only if the chain continues without this key: {release}",
             record.bound().0,
             command("adopt", " --state FOLDER")

@@ -1,13 +1,13 @@
 //! PURE. Evaluates the health of targets, with evidence; one file per kind of rule.
 //!
-//! The input of a rule is a [`course::AgingSample`]: a sample and how time alone changes it. At every instant it is one of four
+//! The input of a rule is a [`over_time::AgingSample`]: a sample and how time alone changes it. At every instant it is one of four
 //! [`hold::RuleMatch`]s to the rule; [`hold::Hold`] tracks for how long, and decides when the rule fires and clears. The result
 //! does not depend on how often health is evaluated: each evaluation replays the time since the last one event by event, so
 //! that every `for` ends and every sample goes stale exactly when due.
 
 mod absent;
-mod course;
 mod hold;
+mod over_time;
 mod rule;
 mod stalled;
 mod state;

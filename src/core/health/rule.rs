@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::{
     absent,
-    course::{AgingSample, AgingValue},
     hold::{EvidenceChange, Hold, Phase, RuleMatch},
+    over_time::{AgingSample, AgingValue},
     stalled::Mark,
     state::Finding,
     threshold,

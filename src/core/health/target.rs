@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::{Finding, HealthState, Verdict, course::AgingSample, hold::Phase, rule::RuleState};
+use super::{Finding, HealthState, Verdict, hold::Phase, over_time::AgingSample, rule::RuleState};
 use crate::api::policy::Severity;
 use crate::core::chain::NetworkView;
 use crate::core::policy::{Condition, Limit, Policy, Rule};

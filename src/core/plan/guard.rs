@@ -75,7 +75,7 @@ guards! {
     CrashLoop Alerts { Restart => guard_checks::crash_loop }
     /// A restart cannot repair the cause.
     Cause Alerts { Restart => guard_checks::cause, Failover => failover::cause }
-    /// The `CronJob` is missing, runs by itself, or may not be run.
+    /// The `CronJob` is missing, is not suspended, or may not be run.
     CronJob Alerts { Job => job::runnable }
     /// Outside of the times in which the policy acts.
     Window Waits { Restart Job Failover => guard_checks::window }
@@ -101,7 +101,7 @@ guards! {
     StaleCache Waits { Reroute Rejoin Restart Job Failover => guard_checks::stale_cache }
     /// The pod has started a short time ago.
     WarmUp Waits { Restart Job Failover => guard_checks::warm_up }
-    /// The node stands at a block that took the whole network long.
+    /// The node stands at a block that was slow for the whole network.
     HeavyBlock Alerts { Restart Job => super::progress::heavy_block }
     /// The node is catching up and makes progress.
     Progress Waits { Restart Job => super::progress::progress }

@@ -11,8 +11,8 @@ use crate::{
     },
 };
 
+pub use super::concurrency_locks::{doubtful, expected, rotation_refused, seat_refused};
 pub use super::incident::{Tries, begin_incident, in_this_incident, rerouted_enough};
-pub use super::seats::{doubtful, expected, rotation_refused, seat_refused};
 pub use super::settle::settled;
 use super::{
     Guard, Step,

@@ -4,6 +4,7 @@
 mod approval;
 mod budget;
 mod claims;
+mod concurrency_locks;
 mod decision;
 mod escalation;
 mod facts;
@@ -19,7 +20,6 @@ mod progress;
 pub mod record;
 mod room;
 mod rotation;
-mod seats;
 mod settle;
 mod sync;
 #[cfg(test)]

@@ -48,5 +48,5 @@ pub(super) fn heavy_block(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.target.pace != Some(Pace::HeavyBlock) || facts.now.mono >= end {
         return None;
     }
-    Blocked::until(end, "the node may still execute a block that took the whole network long: check its log")
+    Blocked::until(end, "the node may still execute a block that was slow for the whole network: check its log")
 }

@@ -35,7 +35,7 @@ pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
         Place::Out => return Blocked::because("the pod is already out of rotation"),
         Place::Nowhere => {
             return Blocked::because(
-                "the pod takes part in no rotation: its label mainstay.dev/in-rotation is not set to true",
+                "re-routing is not enabled for the pod: its label mainstay.dev/in-rotation is not set to true",
             );
         }
     }

@@ -333,4 +333,4 @@ impl Policy {
 pub const POD_STALE_AFTER: u64 = 90_000;
 
 /// A recovered target must have been healthy for at least this long (milliseconds): one good sample is not enough.
-pub const MIN_CLEAR: u64 = 5_000;
+const MIN_CLEAR: u64 = 5_000;

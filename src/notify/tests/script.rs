@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use crate::{
     notify::{
         Notifier, State,
-        outbox::{Outcome, PendingNotice, Terms},
+        outbox::{Outcome, Pacing, PendingNotice},
         sink::{OutboxHandle, SinkClient},
     },
     server::Metrics,
@@ -64,7 +64,7 @@ impl Script {
 
 pub fn notifier<const N: usize>(doors: [(&str, &Script); N]) -> Notifier {
     let metrics = Metrics::default();
-    let terms = Terms {
+    let pacing = Pacing {
         repeat: Duration::from_secs(60),
         expires_after: Duration::from_secs(240),
         repeat_end_for: Duration::from_secs(300),
@@ -72,7 +72,7 @@ pub fn notifier<const N: usize>(doors: [(&str, &Script); N]) -> Notifier {
         spacing: Duration::ZERO,
     };
     let open = |(name, door): (&str, &Script)| {
-        (name.to_owned(), OutboxHandle::open(name, "webhook", terms, door.clone(), &metrics))
+        (name.to_owned(), OutboxHandle::open(name, "webhook", pacing, door.clone(), &metrics))
     };
     let sinks: BTreeMap<_, _> = doors.into_iter().map(open).collect();
     let (selections, standing, ended) = (Arc::default(), Arc::default(), Arc::default());

@@ -162,7 +162,7 @@ pub fn once<T>(slot: &mut Option<T>, field: Field<'_>, value: T) -> Result<(), M
     }
 }
 
-pub fn put_varint(out: &mut Vec<u8>, mut value: u64) {
+fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         #[allow(clippy::cast_possible_truncation)]
         out.push(value as u8 | 0x80);

@@ -55,7 +55,7 @@ fn record_of_a_later_version_cannot_be_adopted() {
 #[test]
 fn adoption_counts_once_and_never_late() {
     let record = active();
-    refused(Some(&record), Kind::Adopt(Height(500)), 3, "comes late");
+    refused(Some(&record), Kind::Adopt(Height(500)), 3, "is outdated");
     refused(Some(&record), Kind::Adopt(Height(119)), 4, "up to height 120");
     let order = order(Kind::Adopt(Height(120)), 4);
     let Reply::Take(event) = fate(Some(&record), &order) else { panic!("not taken") };
@@ -70,7 +70,7 @@ fn adoption_counts_once_and_never_late() {
 fn failover_order_is_valid_for_the_current_term_only() {
     let record = active();
     refused(Some(&record), Kind::Switch(None), 5, "no signing term 5 yet");
-    refused(Some(&record), Kind::Switch(None), 3, "comes late");
+    refused(Some(&record), Kind::Switch(None), 3, "is outdated");
     let Reply::Take(event) = fate(Some(&record), &order(Kind::Switch(None), 4)) else { panic!("not taken") };
     let revoking = step(&record, event);
     assert_eq!(fate(Some(&revoking), &order(Kind::Switch(None), 4)), Reply::Wait);
@@ -132,11 +132,11 @@ fn confirmation_about_a_pod_is_valid_for_that_pod_and_term() {
     let revoking = step(&active, Event::Wanted { epoch: Epoch(4) });
     refused(Some(&revoking), after("u2", 105), 4, "a (pod u1) signed up to");
     refused(Some(&revoking), after("u1", 99), 4, "lowest possible floor is 100");
-    refused(Some(&revoking), after("u1", 105), 3, "comes late");
+    refused(Some(&revoking), after("u1", 105), 3, "is outdated");
     refused(Some(&revoking), after("u1", 105), 5, "no signing term 5 yet");
     refused(Some(&active), after("u1", 105), 4, "`mainstay failover` first");
     let released = step(&revoking, Event::Released { epoch: Epoch(4), uid: "u1".into() });
-    refused(Some(&released), after("u1", 105), 4, "too late");
+    refused(Some(&released), after("u1", 105), 4, "the term has ended");
     refused(None, after("u1", 105), 4, "no record");
     // `step` checks it, too.
     for (record, epoch, uid) in

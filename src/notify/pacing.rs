@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::outbox::Terms;
+use super::outbox::Pacing;
 use crate::config::{NamedSink, Sink};
 
 /// As Prometheus does: it repeats a firing alert each minute and lets it expire after four intervals (Prometheus 3.14,
 /// `rules/alerting.go`, `resolvedRetention` and `ResendDelay`). The end is repeated for five minutes, for replicas that were
 /// unreachable (Alertmanager 0.34, `docs/alerts_api.md`).
-const ALERTMANAGER: Terms = Terms {
+const ALERTMANAGER: Pacing = Pacing {
     repeat: Duration::from_secs(60),
     expires_after: Duration::from_secs(240),
     repeat_end_for: Duration::from_secs(300),
@@ -17,7 +17,7 @@ const ALERTMANAGER: Terms = Terms {
 };
 /// A webhook often notifies people directly, so an alert is repeated only as often as Alertmanager's default
 /// `repeat_interval`.
-const WEBHOOK: Terms = Terms {
+const WEBHOOK: Pacing = Pacing {
     repeat: Duration::from_secs(4 * 3600),
     expires_after: Duration::from_secs(12 * 3600),
     repeat_end_for: Duration::ZERO,
@@ -25,13 +25,13 @@ const WEBHOOK: Terms = Terms {
     spacing: Duration::ZERO,
 };
 /// Slack allows one message a second in a channel.
-const SLACK: Terms = Terms { batch: 10, spacing: Duration::from_secs(1), ..WEBHOOK };
+const SLACK: Pacing = Pacing { batch: 10, spacing: Duration::from_secs(1), ..WEBHOOK };
 /// Discord allows 30 messages a minute in a channel.
-const DISCORD: Terms = Terms { batch: 5, spacing: Duration::from_secs(2), ..WEBHOOK };
+const DISCORD: Pacing = Pacing { batch: 5, spacing: Duration::from_secs(2), ..WEBHOOK };
 /// Telegram allows a bot 20 messages a minute in a group.
-const TELEGRAM: Terms = Terms { batch: 5, spacing: Duration::from_secs(3), ..WEBHOOK };
+const TELEGRAM: Pacing = Pacing { batch: 5, spacing: Duration::from_secs(3), ..WEBHOOK };
 /// `PagerDuty` publishes no number, only 429 with the request to wait.
-const PAGERDUTY: Terms = Terms { spacing: Duration::from_millis(500), ..WEBHOOK };
+const PAGERDUTY: Pacing = Pacing { spacing: Duration::from_millis(500), ..WEBHOOK };
 
 /// The kind of a sink, as a metric label.
 pub(super) const fn kind(sink: &Sink) -> &'static str {
@@ -45,8 +45,8 @@ pub(super) const fn kind(sink: &Sink) -> &'static str {
     }
 }
 
-pub(super) fn terms(sink: &NamedSink) -> Terms {
-    let terms = match sink.sink {
+pub(super) fn pacing(sink: &NamedSink) -> Pacing {
+    let pacing = match sink.sink {
         Sink::Webhook(_) | Sink::SecretWebhook(..) => WEBHOOK,
         Sink::Alertmanager { .. } => ALERTMANAGER,
         Sink::Slack(_) => SLACK,
@@ -54,5 +54,5 @@ pub(super) fn terms(sink: &NamedSink) -> Terms {
         Sink::Telegram(_) => TELEGRAM,
         Sink::PagerDuty { .. } => PAGERDUTY,
     };
-    Terms { repeat: sink.reminders.unwrap_or(terms.repeat), ..terms }
+    Pacing { repeat: sink.reminders.unwrap_or(pacing.repeat), ..pacing }
 }

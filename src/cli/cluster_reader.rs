@@ -29,7 +29,7 @@ const PORT: u16 = 8080;
 /// The namespace and the name of a pod.
 type Operator = (String, String);
 
-pub struct Visitor {
+pub struct ClusterReader {
     client: Client,
     /// `None`: all namespaces.
     namespace: Option<String>,
@@ -60,7 +60,7 @@ impl Lists {
     }
 }
 
-impl Visitor {
+impl ClusterReader {
     pub fn new(client: Client, namespace: Option<String>) -> Self {
         Self { client, namespace, state: Mutex::default(), operators: Mutex::default() }
     }
@@ -161,7 +161,7 @@ impl Visitor {
     }
 }
 
-impl Source for Visitor {
+impl Source for ClusterReader {
     fn state(&self) -> BoxFuture<'_, Arc<State>> {
         Box::pin(async move {
             let mut known = self.state.lock().await;
