@@ -61,6 +61,9 @@ async fn record(url: &str, blocks: u64) -> Result<String, CliError> {
             ));
             break;
         };
+        if commit.time == jiff::Timestamp::UNIX_EPOCH {
+            return Err(format!("{url} returned block {height} without its time: use another node").into());
+        }
         for (address, _) in active.1.iter().filter(|(address, _)| hex(address).is_some()) {
             let column = columns.entry(address.clone()).or_default();
             column.resize(times.len(), None);

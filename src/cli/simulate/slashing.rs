@@ -20,11 +20,13 @@ use crate::{
 pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<String, CliError> {
     let signatures = read(files)?;
     let blocks: BTreeSet<_> = signatures.values().flatten().map(|(at, _)| *at).collect();
+    let blocks = Vec::from_iter(blocks);
     let (Some(from), Some(to)) = (blocks.first(), blocks.last()) else {
         return Err(format!("the recording has no signal {SIGNED}: make one with `mainstay signatures`").into());
     };
     let time = |at: i64| format!("{:.0}", Timestamp::from_millisecond(at).unwrap_or_default());
     let (jailings, from, to) = (slashing.replay(&signatures), time(*from), time(*to));
+    let gaps: Vec<_> = gaps(&blocks).map(|gap| gap.map(time)).collect();
     let (blocks, validators, allowed) = (blocks.len(), signatures.len(), slashing.allowed());
     if as_json {
         let jailed = jailings.iter().map(|of| {
@@ -32,7 +34,8 @@ pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<Str
             "missed": of.missed, "missedWithMany": of.shared, "ownFault": of.own_fault})
         });
         let page = json!({"slashing": slashing.to_string(), "allowedMisses": allowed, "from": from, "to": to,
-            "blocks": blocks, "validators": validators, "jailed": jailed.collect::<Vec<_>>()});
+            "blocks": blocks, "validators": validators,
+            "gaps": gaps.iter().map(|[from, to]| json!({"from": from, "to": to})).collect::<Vec<_>>(), "jailed": jailed.collect::<Vec<_>>()});
         return Ok(format!("{page:#}\n"));
     }
     let mut page = format!(
@@ -52,7 +55,23 @@ pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<Str
         page +=
             "The recording is shorter than the window, and earlier blocks count as signed: more may be jailed.\n";
     }
+    if let Some([from, to]) = gaps.first() {
+        let _ = writeln!(
+            page,
+            "Gaps in the recording: {}, the first from {from} to {to}. Unless the chain was halted, blocks are missing\n\
+             and a jailing across a gap may be wrong: replay each part separately.",
+            gaps.len()
+        );
+    }
     Ok(page)
+}
+
+/// Pauses of more than twenty times the usual time between blocks. A recording has no heights that could show more.
+fn gaps(blocks: &[i64]) -> impl Iterator<Item = [i64; 2]> {
+    let mut intervals: Vec<_> = blocks.windows(2).map(|pair| pair[1] - pair[0]).collect();
+    intervals.sort_unstable();
+    let usual = intervals.get(intervals.len() / 2).copied().unwrap_or_default();
+    blocks.windows(2).map(|pair| [pair[0], pair[1]]).filter(move |[from, to]| (to - from) / 20 > usual)
 }
 
 fn read(files: &[String]) -> Result<Signatures, CliError> {
@@ -77,4 +96,22 @@ fn read(files: &[String]) -> Result<Signatures, CliError> {
         signatures.insert(validator.to_owned(), duties);
     }
     Ok(signatures)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gap_in_the_recording_is_named() {
+        let page = |last: &str| {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let rows = ["00:00", "00:06", "00:12", last].map(|time| format!("2026-01-01T00:{time}Z,0\n"));
+            std::fs::write(&file, format!("time,v\n{}", rows.concat())).unwrap();
+            replay(Slashing { window: 4, min_signed: 500_000 }, &[file.path().display().to_string()], false)
+                .unwrap()
+        };
+        assert!(page("30:00").contains("the first from 2026-01-01T00:00:12Z to 2026-01-01T00:30:00Z"));
+        assert!(!page("00:40").contains("Gaps"));
+    }
 }
