@@ -85,7 +85,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
-    let (journal, mut sources) = sources::journal(args, now)?;
+    let sources::Journal { entries: journal, source, unmatched } = sources::journal(args, now)?;
+    let mut sources = vec![source];
     let mut incidents = incidents::group(&journal);
     if let Some(name) = &args.incident {
         let found = incidents.iter().find(|incident| incident.steps.iter().any(|step| step.remediation == *name));
@@ -120,6 +121,7 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
         sources.push(source);
     }
     let mut gaps = incidents::gaps(&journal, period);
+    gaps.extend(unmatched);
     if availability.is_empty() {
         gaps.push("No telemetry was given, so uptime and the times without observation are unknown.".into());
     }

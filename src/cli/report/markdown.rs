@@ -15,7 +15,8 @@ pub fn report(report: &Report) -> String {
     let mut page = format!(
         "# Operations report: {}, {}\n\nFrom {} to {}; all times are UTC. Mainstay monitors these blockchain nodes and\n\
          repairs them. An incident is a fault of one node that led to a step: taking it out of service (reroute), a restart,\n\
-         a repair job, moving its signing to a standby (failover), or an alert to a person (page).\n\n## Summary\n\n\
+         a repair job, moving its signing to a standby (failover), or an alert to a person (page). A node's head is\n\
+         its latest block; a guard is a safety check that can block a step; rules named preset/… are built in.\n\n## Summary\n\n\
          | figure | value | source |\n|---|---:|---|\n",
         escaped(&report.scope),
         from.strftime("%B %Y"),

@@ -28,7 +28,14 @@ pub struct Source {
     pub description: String,
 }
 
-pub fn journal(args: &Args, now: Timestamp) -> Result<(Vec<NodeRemediation>, Vec<Source>), CliError> {
+pub struct Journal {
+    pub entries: Vec<NodeRemediation>,
+    pub source: Source,
+    /// Set if the filters match none of its steps: a misspelt name would look like a month without incidents.
+    pub unmatched: Option<String>,
+}
+
+pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let (mut entries, mut origins) = (Vec::new(), Vec::new());
     for file in &args.journals {
         let read = exported(&terminal::read(file)?);
@@ -55,10 +62,11 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<(Vec<NodeRemediation>, Vec
         args.network.iter().all(|name| *name == entry.spec.network)
             && (args.namespace.is_none() || args.namespace == entry.metadata.namespace)
     });
-    if entries.is_empty() && !scopes.is_empty() {
+    let unmatched = (entries.is_empty() && !scopes.is_empty()).then(|| {
         let scopes = Vec::from_iter(scopes).join(", ");
         terminal::warn(&format!("no step matches --network and --namespace: the journal has only {scopes}"));
-    }
+        "The journal has steps, but only of other networks or namespaces: check the names in the title.".into()
+    });
     // Of the copies in several exports, the most advanced one stays.
     entries.sort_by_key(|entry| entry.status.as_ref().map(|status| status.timeline.len()));
     let unique: BTreeMap<_, _> = entries
@@ -70,7 +78,11 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<(Vec<NodeRemediation>, Vec
         unique.len(),
         origins.join(", ")
     );
-    Ok((unique.into_values().collect(), vec![Source { id: JOURNAL.into(), description }]))
+    Ok(Journal {
+        entries: unique.into_values().collect(),
+        source: Source { id: JOURNAL.into(), description },
+        unmatched,
+    })
 }
 
 fn exported(text: &str) -> Result<Vec<NodeRemediation>, CliError> {
