@@ -160,3 +160,15 @@ fn canaries_add_no_targets() {
     let overview = Overview::of(&state, &Filter::default());
     assert_eq!((overview.targets, overview.networks[0].targets[0].1), (5, 5));
 }
+
+#[test]
+fn canary_lists_only_pods_that_its_original_does_not() {
+    let mut state = fleet(1, 2, "x");
+    state.policies.truncate(2);
+    let original = Arc::make_mut(&mut state.policies[0]);
+    original.spec.mode = crate::api::policy::Mode::Enforce;
+    original.status.as_mut().unwrap().targets[0].pod = "pod-1-0".into();
+    let overview = Overview::of(&state, &Filter::default());
+    let pods = overview.matters.iter().map(|matter| matter.name().to_owned());
+    assert_eq!(pods.filter(|name| name.starts_with("pod")).collect::<Vec<_>>(), ["pod-0-1", "pod-1-0", "pod-1-1"]);
+}

@@ -227,7 +227,10 @@ impl Overview {
         let (namespace, name) = names(&policy.metadata);
         let network = &policy.spec.network;
         let Some(status) = &policy.status else { return };
-        for target in &status.targets {
+        let original = state.original_of(policy).and_then(|original| original.status.as_ref());
+        let listed = original.map_or(&[][..], |original| &original.targets);
+        let is_new = |pod: &str, health: &str| !listed.iter().any(|of| of.pod == pod && of.verdict == health);
+        for target in status.targets.iter().filter(|target| is_new(&target.pod, &target.verdict)) {
             let warning = target.verdict == "Healthy";
             let look = if warning { Look::Suspect } else { Look::of(&target.verdict) };
             self.matters.push(Matter {
@@ -246,7 +249,7 @@ impl Overview {
         }
         self.add_steps(state, policy);
         let unwell = size(status.counts.targets) - size(status.counts.healthy).min(size(status.counts.targets));
-        if unwell > status.targets.len() && filter.q.is_empty() {
+        if original.is_none() && unwell > status.targets.len() && filter.q.is_empty() {
             self.more += unwell - status.targets.len();
         }
         for condition in status.conditions.iter().filter(|of| of.status == "True") {

@@ -42,14 +42,21 @@ pub struct State {
 impl State {
     /// Whether it is a dry run on the pods of a policy that acts, which counts them already.
     pub(super) fn is_canary(&self, policy: &NodeHealthPolicy) -> bool {
-        policy.spec.mode == Mode::DryRun
-            && self.policies.iter().any(|other| {
-                matches!(other.spec.mode, Mode::Enforce | Mode::Approve)
-                    && other.metadata.namespace == policy.metadata.namespace
-                    && other.spec.network == policy.spec.network
-                    && other.spec.joins == policy.spec.joins
-                    && other.spec.selector == policy.spec.selector
-            })
+        self.original_of(policy).is_some()
+    }
+
+    /// The acting policy beside which this one runs as a canary.
+    pub(super) fn original_of(&self, policy: &NodeHealthPolicy) -> Option<&NodeHealthPolicy> {
+        if policy.spec.mode != Mode::DryRun {
+            return None;
+        }
+        self.policies.iter().map(AsRef::as_ref).find(|other: &&NodeHealthPolicy| {
+            matches!(other.spec.mode, Mode::Enforce | Mode::Approve)
+                && other.metadata.namespace == policy.metadata.namespace
+                && other.spec.network == policy.spec.network
+                && other.spec.joins == policy.spec.joins
+                && other.spec.selector == policy.spec.selector
+        })
     }
 }
 
