@@ -36,6 +36,8 @@ pub(super) enum Condition {
 pub(super) struct Chain {
     /// When the chain halted.
     pub halted: Option<u64>,
+    /// When only Ethereum halted. The relayer gets no events while it does.
+    pub ethereum_halted: Option<u64>,
 }
 
 /// The height at the start.
@@ -64,7 +66,8 @@ impl Software {
 
 impl Chain {
     pub fn height(self, software: Software, now: u64) -> u64 {
-        BEGIN + self.halted.unwrap_or(now).min(now) / software.block_time()
+        let ethereum = self.ethereum_halted.filter(|_| matches!(software, Software::Geth | Software::Hermes));
+        BEGIN + ethereum.or(self.halted).unwrap_or(now).min(now) / software.block_time()
     }
 }
 
@@ -105,6 +108,13 @@ mod tests {
         assert_eq!(Condition::Stuck(1_002).head(chain, software, 10_000), (1_002, false));
         assert_eq!(Condition::CatchesUp(980, 9_000).head(chain, software, 10_000), (990, true));
         assert_eq!(Condition::CatchesUp(980, 9_000).head(chain, software, 20_000), (1_010, false));
-        assert_eq!(Chain { halted: Some(4_000) }.height(software, 10_000), 1_002);
+        assert_eq!(Chain { halted: Some(4_000), ..chain }.height(software, 10_000), 1_002);
+    }
+
+    #[test]
+    fn halt_of_ethereum_stops_the_relayer_and_not_cosmos() {
+        let chain = Chain { ethereum_halted: Some(4_000), ..Chain::default() };
+        let heights = [Software::Geth, Software::Hermes, Software::Signer].map(|of| chain.height(of, 10_000));
+        assert_eq!(heights, [1_002, 1_004, 1_010]);
     }
 }

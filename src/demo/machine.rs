@@ -130,7 +130,13 @@ impl Machines {
     /// Halts or resumes the chains.
     pub(super) fn halt(&self, halted: bool) {
         let now = self.now();
-        self.state().chain.halted = halted.then_some(now);
+        let chain = &mut self.state().chain;
+        (chain.halted, chain.ethereum_halted) = (halted.then_some(now), chain.ethereum_halted.filter(|_| halted));
+    }
+
+    pub(super) fn halt_ethereum(&self) {
+        let now = self.now();
+        self.state().chain.ethereum_halted = Some(now);
     }
 
     /// Disconnects the machine of a node from everything except the peers of its chain. Returns whether the node exists.

@@ -37,6 +37,7 @@ enum Fault {
     Stuck,
     Behind,
     Halt,
+    EthereumHalt,
     Lost,
     RunsOut,
 }
@@ -113,8 +114,8 @@ pub(super) const SCENARIOS: [Scenario; 12] = [
         name: "relayer",
         says: "the network ethereum halts, and the relayer between it and cosmos gets no more events",
         end: End::ChainBlamed,
-        nodes: &["geth-", "hermes"],
-        fault: Fault::Stuck,
+        nodes: &[],
+        fault: Fault::EthereumHalt,
     },
     Scenario {
         name: "disk",
@@ -139,8 +140,10 @@ impl Scenario {
 
     /// Triggers the failure. A permanent failure is triggered again for each new pod.
     pub fn begin(&self, machines: &Machines) {
-        if self.fault == Fault::Halt {
-            machines.halt(true);
+        match self.fault {
+            Fault::Halt => machines.halt(true),
+            Fault::EthereumHalt => machines.halt_ethereum(),
+            _ => {}
         }
         for name in machines.names() {
             if self.nodes.iter().any(|start| name.starts_with(start)) {
@@ -167,7 +170,7 @@ impl Fault {
             Self::Stuck => Condition::Stuck(height),
             Self::Behind => Condition::CatchesUp(height.saturating_sub(FAR), now),
             Self::RunsOut => Condition::RunsOut(now),
-            Self::Halt | Self::Lost => Condition::Well,
+            Self::Halt | Self::EthereumHalt | Self::Lost => Condition::Well,
         })
     }
 }
