@@ -1,8 +1,12 @@
 //! Decodes an object of a list or a watch that may be invalid.
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
-use serde::{Deserialize, Deserializer, de::Error};
+use serde::{
+    Deserialize, Deserializer,
+    de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor},
+};
+use serde_json::{Map, Value};
 
 use kube::Resource;
 
@@ -48,16 +52,12 @@ impl<K> Clone for Guarded<K> {
 
 impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut raw = serde_json::Value::deserialize(deserializer)?;
-        // Unused, and often the largest part of an object.
-        if let Some(metadata) = raw.get_mut("metadata").and_then(|metadata| metadata.as_object_mut()) {
-            metadata.remove("managedFields");
-        }
+        let raw = WithoutManagedFields::Object.deserialize(deserializer)?;
         let metadata = raw.get("metadata").ok_or_else(|| Error::missing_field("metadata"))?;
         let metadata = Metadata::deserialize(metadata).map_err(Error::custom)?;
         let Metadata { name, namespace, uid, resource_version, generation } = metadata;
         let key = Key { namespace, name };
-        let shown = raw.pointer("/status/conditions").cloned();
+        let shown = is_ours::<K>().then(|| raw.pointer("/status/conditions").cloned()).flatten();
         let object = read(raw).map(Arc::new).map_err(|why| {
             let (key, uid, resource_version) = (key.clone(), uid.clone(), resource_version.clone());
             // For display only: unreadable conditions are written again.
@@ -68,15 +68,57 @@ impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
     }
 }
 
+/// Reads JSON and skips `metadata.managedFields`, which are unused and often the largest part of an object.
+#[derive(Clone, Copy)]
+enum WithoutManagedFields {
+    Object,
+    Metadata,
+}
+
+impl<'de> DeserializeSeed<'de> for WithoutManagedFields {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+        deserializer.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for WithoutManagedFields {
+    type Value = Value;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Value, A::Error> {
+        let mut kept = Map::new();
+        while let Some(key) = fields.next_key::<String>()? {
+            let value = match (self, key.as_str()) {
+                (Self::Metadata, "managedFields") => {
+                    fields.next_value::<IgnoredAny>()?;
+                    continue;
+                }
+                (Self::Object, "metadata") => fields.next_value_seed(Self::Metadata)?,
+                _ => fields.next_value()?,
+            };
+            kept.insert(key, value);
+        }
+        Ok(Value::Object(kept))
+    }
+}
+
+fn is_ours<K: Kind>() -> bool {
+    K::Served::group(&()) == GROUP
+}
+
 /// Decodes an object. One of Mainstay's own kinds with an unknown field in its spec is invalid: it was written for another
 /// version, and ignoring the field could mean ignoring a guard.
-pub fn read<K: Kind>(raw: serde_json::Value) -> Result<K, String> {
-    let mut unknown = Vec::new();
-    let mut note = |path: serde_ignored::Path<'_>| unknown.push(path.to_string());
+pub fn read<K: Kind>(raw: Value) -> Result<K, String> {
+    let (mut unknown, ours) = (Vec::new(), is_ours::<K>());
+    let mut note = |path: serde_ignored::Path<'_>| unknown.extend(ours.then(|| path.to_string()));
     let object = serde_path_to_error::deserialize(serde_ignored::Deserializer::new(raw, &mut note))
         .map_err(|error| format!("{}: {}", error.path(), error.inner()))?;
-    let ours = K::Served::group(&()) == GROUP;
-    match unknown.iter().find(|path| ours && path.starts_with("spec.")) {
+    match unknown.iter().find(|path| path.starts_with("spec.")) {
         Some(path) => Err(format!(
             "{path}: this version of Mainstay does not know the field: upgrade it, or remove the field"
         )),
