@@ -27,12 +27,20 @@ const MEASURED: u32 = 60;
 async fn growth() {
     let server = ApiServer::start().await;
     let fleet = Fleet::start(&server).await;
-    println!("| pods | CPU | memory | requests/s | cold start | of it listing | Prometheus CPU | memory |");
+    println!(
+        "| pods | CPU | memory | requests/s | five cold starts without listing (s) | Prometheus CPU | memory |"
+    );
     for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
         fleet.add(before..pods).await;
-        let listing = listing(&fleet).await;
+        let mut starts = Vec::new();
+        for _ in 0..5 {
+            let listing = listing(&fleet).await;
+            let replica = Replica::start(&server, "a");
+            let cold = until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
+            starts.push(cold - listing);
+        }
+        starts.sort_by(f64::total_cmp);
         let replica = Replica::start(&server, "a");
-        let cold = until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
         let folder = tempfile::tempdir().unwrap();
         let prometheus = prometheus(folder.path(), pods, fleet.port);
         until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
@@ -46,7 +54,7 @@ async fn growth() {
         let [ours, theirs] = [0, 1].map(|of| {
             format!("{:.1} % | {} MB", (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED), peak(pids[of]))
         });
-        println!("| {pods} | {ours} | {requests:.1} | {cold:.2} s | {listing:.2} s | {theirs} |");
+        println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {theirs} |");
         assert!(peak(pids[0]) < 200 && requests < f64::from(pods) / 200.0);
     }
 }
