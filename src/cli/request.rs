@@ -153,7 +153,7 @@ fn request(
 ) -> Result<NodeRemediation, RequestError> {
     let action = action(policy, step, about)
         .ok_or_else(|| RequestError::NotInEscalation(policy.id.name.clone(), step.name()))?;
-    let slot = pod.slot().ok_or_else(|| RequestError::Bare(pod.name.clone()))?;
+    let slot = pod.slot().ok_or_else(|| RequestError::Bare(pod.name.clone()))?.into_owned();
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),

@@ -14,7 +14,7 @@ fn owned(kind: &str, owner: &str, labels: &Value) -> PodView {
 
 #[test]
 fn slot_is_stable_across_restarts() {
-    let slot = |kind, owner, labels: Value| owned(kind, owner, &labels).slot();
+    let slot = |kind, owner, labels: Value| owned(kind, owner, &labels).slot().map(String::from);
     assert_eq!(slot("StatefulSet", "val", json!({})).as_deref(), Some("pod-0"));
     let hash = json!({"pod-template-hash": "5d9c7f"});
     assert_eq!(slot("ReplicaSet", "rpc-5d9c7f", hash.clone()).as_deref(), Some("rpc"));

@@ -24,15 +24,17 @@ pub use blocks::{Comparison, Split};
 pub use network::Chain;
 pub use vote::Seen;
 
+use std::sync::Arc;
+
 use crate::core::signal::{Mono, Upgrade};
 
 /// An own node as a voter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Voter {
+    /// Uid of the pod. It comes first because it alone decides a comparison, and every poll looks a voter up.
+    pub target: Arc<str>,
     /// Uid of the policy among whose nodes it votes.
-    pub policy: String,
-    /// Uid of the pod.
-    pub target: String,
+    pub policy: Arc<str>,
 }
 
 /// The node that reported a block.

@@ -27,12 +27,10 @@ pub struct Chain {
     reference_stale_after: u64,
     /// Address and vote of each reference, by name.
     references: BTreeMap<String, (String, Vote)>,
-    own: BTreeMap<Voter, Vote>,
+    own: BTreeMap<Voter, OwnNode>,
     blocks: Blocks,
     /// History of the head with all votes.
     whole: Record,
-    /// Per own node, the history of the head without its vote.
-    others: BTreeMap<Voter, Record>,
     /// A counted vote was removed since the last refresh.
     left: bool,
     refreshed_at: Mono,
@@ -48,6 +46,13 @@ pub struct Chain {
     fork: u64,
     /// The last height after which the network needed unusually long for a block.
     paused_at: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct OwnNode {
+    vote: Vote,
+    /// History of the head without its vote; `None` until the first refresh.
+    others: Option<Record>,
 }
 
 /// A successful probe: evidence that Mainstay can reach nodes of this network.
@@ -76,7 +81,6 @@ impl Chain {
             own: BTreeMap::new(),
             blocks: Blocks::default(),
             whole: Record::default(),
-            others: BTreeMap::new(),
             left: false,
             refreshed_at: Mono(0),
             ballot: Ballot::default(),
@@ -136,11 +140,8 @@ impl Chain {
 
     /// Stores the result of polling an own node.
     pub fn own(&mut self, voter: &Voter, seen: &Seen<'_>) {
-        let vote = match self.own.get_mut(voter) {
-            Some(vote) => vote,
-            None => self.own.entry(voter.clone()).or_insert_with(|| Vote::none(seen.stale_after)),
-        };
-        vote.take(seen, self.block_time);
+        let new = || OwnNode { vote: Vote::none(seen.stale_after), others: None };
+        self.own.entry(voter.clone()).or_insert_with(new).vote.take(seen, self.block_time);
         if !seen.reported.blocks.is_empty() || seen.reported.state.is_some() {
             self.blocks.take(&Who::Own(voter.clone()), seen.reported);
         }
@@ -149,9 +150,8 @@ impl Chain {
     /// Removes all own nodes except these.
     pub fn retain(&mut self, voters: &BTreeSet<Voter>) {
         let gone = |voter: &Voter| !voters.contains(voter);
-        self.left |= self.own.iter().any(|(voter, vote)| vote.counted.is_some() && gone(voter));
+        self.left |= self.own.iter().any(|(voter, own)| own.vote.counted.is_some() && gone(voter));
         self.own.retain(|voter, _| !gone(voter));
-        self.others.retain(|voter, _| !gone(voter));
         self.blocks.retain(|who| match who {
             Who::Reference(_) => true,
             Who::Own(voter) => !gone(voter),
@@ -176,14 +176,10 @@ impl Chain {
             let height = quorum.map(|quorum| quorum.height);
             record.note(height, height.is_some() && highest >= height, look);
         };
-        for (voter, vote) in &self.own {
-            let quorum = ballot.count(vote.counted.map(|head| (voter.policy.as_str(), head)));
-            let record = match self.others.get_mut(voter) {
-                Some(record) => record,
-                // Without a vote of its own so far, its history is that of all votes.
-                None => self.others.entry(voter.clone()).or_insert_with(|| self.whole.clone()),
-            };
-            note(record, quorum);
+        for (voter, OwnNode { vote, others }) in &mut self.own {
+            let quorum = ballot.count(vote.counted.map(|head| (&*voter.policy, head)));
+            // Without a vote of its own so far, its history is that of all votes.
+            note(others.get_or_insert_with(|| self.whole.clone()), quorum);
         }
         let quorum = ballot.count(None);
         if now.since(self.whole.stands_since()) >= self.block_time.saturating_mul(10).max(60_000) {
@@ -193,7 +189,7 @@ impl Chain {
         self.fork = self.votes().filter(|vote| vote.counted.is_some()).map(|vote| vote.fork).max().unwrap_or(0);
 
         self.references.values_mut().for_each(|(_, vote)| vote.settle());
-        self.own.values_mut().for_each(Vote::settle);
+        self.own.values_mut().for_each(|own| own.vote.settle());
 
         self.ballot = ballot;
         self.witnesses = self.witnesses();
@@ -202,10 +198,10 @@ impl Chain {
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.stalled = self.stalled_since(now).is_some();
-        self.upgrade = planned(self.references.values().map(|(_, vote)| vote), &self.own, now);
+        self.upgrade = planned(self.references.values().map(|(_, vote)| vote), self.own_votes(), now);
         self.split = self.blocks.split(|who| match who {
             Who::Reference(name) => name.clone(),
-            Who::Own(voter) => voter.target.clone(),
+            Who::Own(voter) => voter.target.to_string(),
         });
         self.ask(now);
         before != (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some())
@@ -229,7 +225,7 @@ impl Chain {
     /// Selects the heights at which the voters are compared next.
     fn ask(&mut self, now: Mono) {
         let Some(head) = self.head else { return };
-        let finalized = lower_median(self.votes().filter_map(|vote| vote.finalized(now)).collect());
+        let finalized = lower_median(&mut self.votes().filter_map(|vote| vote.finalized(now)).collect::<Vec<_>>());
         let (last, lowest) = match self.family {
             // Consensus clients report their finalized checkpoints without a request.
             Family::EthereumConsensus | Family::Other => return,
@@ -253,8 +249,8 @@ impl Chain {
         }
         let enough =
             self.references.values().filter(|(_, vote)| vote.counted.is_some()).count() >= ENOUGH_REFERENCES;
-        for vote in self.own.values_mut() {
-            regrouped |= vote.recount(now) && !enough;
+        for own in self.own.values_mut() {
+            regrouped |= own.vote.recount(now) && !enough;
         }
         regrouped
     }
@@ -286,19 +282,23 @@ impl Chain {
     }
 
     fn votes(&self) -> impl Iterator<Item = &Vote> {
-        self.references.values().map(|(_, vote)| vote).chain(self.own.values())
+        self.references.values().map(|(_, vote)| vote).chain(self.own.values().map(|own| &own.vote))
+    }
+
+    fn own_votes(&self) -> impl Iterator<Item = (&Voter, &Vote)> {
+        self.own.iter().map(|(voter, own)| (voter, &own.vote))
     }
 
     /// The fresh votes, as determined by `regroup`.
     fn count(&self) -> Ballot {
         let references = self.references.values().filter_map(|(_, vote)| vote.counted).collect();
-        let own = self.own.iter().filter_map(|(voter, vote)| Some((voter.policy.as_str(), vote.counted?)));
+        let own = self.own_votes().filter_map(|(voter, vote)| Some((&*voter.policy, vote.counted?)));
         Ballot::new(references, own)
     }
 
     fn witnesses(&self) -> [Option<Witness>; 2] {
         let references = self.references.values().map(|(_, vote)| (None, vote));
-        let own = self.own.iter().map(|(voter, vote)| (Some(voter), vote));
+        let own = self.own_votes().map(|(voter, vote)| (Some(voter), vote));
         let reported =
             references.chain(own).filter_map(|(who, vote)| vote.witness().map(|reported| (who, reported)));
         let (mut first, mut second) = (None, None);
@@ -318,22 +318,29 @@ impl Chain {
     /// A target's view of the others, as of the last refresh: the head without its own vote, and when another probe last
     /// succeeded.
     pub fn view(&self, subject: &Voter, now: Mono) -> NetworkView {
-        let own = self.own.get(subject);
+        let who = Who::Own(subject.clone());
+        let (block, state) = (self.blocks.block(&who), self.blocks.state(&who));
+        NetworkView { block, state, ..self.view_without_blocks(subject, now) }
+    }
+
+    /// The view without the comparisons of blocks, which take most of its time and serve only health rules.
+    pub fn view_without_blocks(&self, subject: &Voter, now: Mono) -> NetworkView {
+        let node = self.own.get(subject);
+        let own = node.map(|own| &own.vote);
         let its = own.and_then(|vote| vote.counted);
-        let quorum = self.ballot.count(its.map(|head| (subject.policy.as_str(), head)));
-        let record = self.others.get(subject).unwrap_or(&self.whole);
+        let quorum = self.ballot.count(its.map(|head| (&*subject.policy, head)));
+        let record = node.and_then(|own| own.others.as_ref()).unwrap_or(&self.whole);
         let witness = self.witnesses.iter().flatten().find(|witness| witness.who.as_ref() != Some(subject));
         let mut reference = quorum.map(|quorum| quorum.with(record));
         if let (Some(reference), Some(its), Some(vote)) = (&mut reference, its, own) {
             reference.height = self.plausible(reference.height, its, vote);
         }
-        let who = Who::Own(subject.clone());
         NetworkView {
             reference,
             witness_at: witness.map(|witness| witness.at),
             witness_within: witness.map_or(0, |witness| witness.within),
-            block: self.blocks.block(&who),
-            state: self.blocks.state(&who),
+            block: None,
+            state: None,
             upgrade: own
                 .and_then(|vote| vote.upgrade(now))
                 .and_then(Clone::clone)

@@ -21,7 +21,7 @@ pub(super) struct Quorum {
 }
 
 /// The lower median: sorted from high to low, the one at index n/2.
-pub(super) fn lower_median(mut heads: Vec<u64>) -> Option<u64> {
+pub(super) fn lower_median(heads: &mut [u64]) -> Option<u64> {
     heads.sort_unstable_by(|a, b| b.cmp(a));
     heads.get(heads.len() / 2).copied()
 }
@@ -56,10 +56,10 @@ impl Ballot {
             Some((its, head)) if its == *policy => lower_median_without(heads, head),
             _ => heads.get(heads.len() / 2).copied(),
         });
-        let votes: Vec<u64> = self.references.iter().copied().chain(own).collect();
+        let mut votes: Vec<u64> = self.references.iter().copied().chain(own).collect();
         let count = |votes: usize| u32::try_from(votes).unwrap_or(u32::MAX);
         let of = count(votes.len());
-        let height = lower_median(votes.clone())?;
+        let height = lower_median(&mut votes)?;
         let agree = count(votes.iter().filter(|vote| **vote >= height).count());
         Some(Quorum { height, agree, of })
     }
@@ -104,7 +104,7 @@ mod tests {
                 let sorted = &all[..size];
                 let mut rest = sorted.to_vec();
                 rest.remove(gone);
-                assert_eq!(lower_median_without(sorted, sorted[gone]), lower_median(rest));
+                assert_eq!(lower_median_without(sorted, sorted[gone]), lower_median(&mut rest));
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Counts who has which hash at each height.
 
-use std::{cmp::Ordering, collections::BTreeMap};
+use std::{cmp::Ordering, collections::BTreeMap, sync::Arc};
 
 use super::{Comparison, Who, quorum::ENOUGH_REFERENCES};
 use crate::core::signal::Hash;
@@ -18,7 +18,7 @@ pub(super) struct Tally(pub BTreeMap<u64, BTreeMap<Hash, Side>>);
 pub(super) struct Side {
     references: u32,
     /// Own nodes per policy, with the votes that they have together.
-    own: BTreeMap<String, (u32, u32)>,
+    own: BTreeMap<Arc<str>, (u32, u32)>,
 }
 
 impl Side {
@@ -81,7 +81,7 @@ impl Tally {
         let Some(sides) = self.0.get_mut(&height) else { return };
         let references: u32 = sides.values().map(|side| side.references).sum();
         let excluded = references as usize >= ENOUGH_REFERENCES;
-        let mut all = BTreeMap::<String, u32>::new();
+        let mut all = BTreeMap::<Arc<str>, u32>::new();
         if sides.len() > 1 {
             for (policy, (nodes, _)) in sides.values().flat_map(|side| &side.own) {
                 *all.entry(policy.clone()).or_default() += nodes;

@@ -11,7 +11,7 @@ type Plan<'a> = Option<(u64, &'a str)>;
 /// As for the head, a policy has one vote, and none beside enough references.
 pub(super) fn planned<'a>(
     references: impl Iterator<Item = &'a Vote>,
-    own: &'a BTreeMap<Voter, Vote>,
+    own: impl Iterator<Item = (&'a Voter, &'a Vote)>,
     now: Mono,
 ) -> Option<Upgrade> {
     let mut plans = BTreeMap::<Plan<'_>, usize>::new();
@@ -20,8 +20,8 @@ pub(super) fn planned<'a>(
     }
     if plans.values().sum::<usize>() < ENOUGH_REFERENCES {
         let mut policies = BTreeMap::<&str, BTreeMap<Plan<'_>, usize>>::new();
-        for (voter, plan) in own.iter().filter_map(|(voter, vote)| Some((voter, plan(vote, now)?))) {
-            *policies.entry(voter.policy.as_str()).or_default().entry(plan).or_default() += 1;
+        for (voter, plan) in own.filter_map(|(voter, vote)| Some((voter, plan(vote, now)?))) {
+            *policies.entry(&voter.policy).or_default().entry(plan).or_default() += 1;
         }
         for plan in policies.into_values().filter_map(most) {
             *plans.entry(plan).or_default() += 1;

@@ -4,13 +4,14 @@
 //! keeps one; only the leader acts on it.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet, HashMap},
     fmt,
     sync::Arc,
 };
 
 use crate::core::{
-    chain::{Chain, Seen, Voter},
+    chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
     policy::{NetworkPlan, Policy},
     signal::{Mono, Poll},
@@ -83,7 +84,7 @@ pub struct Fleet {
     /// Valid policies that are not evaluated.
     excluded: BTreeMap<Key, Excluded>,
     /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
-    selecting: BTreeMap<String, Vec<Key>>,
+    selecting: HashMap<String, Vec<Key>>,
     memory: Memory,
 }
 
@@ -103,8 +104,14 @@ struct PolicyEntry {
     targets: BTreeMap<String, Box<TargetEntry>>,
     /// The number of its targets over time.
     sizes: Sizes,
-    /// The last uninterrupted period of health per slot, across pods.
-    health: BTreeMap<String, Health>,
+    history: SlotHistory,
+}
+
+/// What is remembered of a policy's slots, across their pods.
+#[derive(Debug, Default)]
+struct SlotHistory {
+    /// The last uninterrupted period of health per slot. Read with every poll, and never in order.
+    health: HashMap<String, Health>,
     /// The changes of health per slot, without those that were always healthy.
     changes: BTreeMap<String, HealthChanges>,
 }
@@ -178,7 +185,7 @@ impl Fleet {
                 target.first_head.get_or_insert(height);
             }
             let network = self.networks.get_mut(&entry.policy.network);
-            if let Some(network) = network.filter(|_| target.voter.policy == entry.policy.id.uid) {
+            if let Some(network) = network.filter(|_| *target.voter.policy == entry.policy.id.uid) {
                 // The head of a node that is catching up is not the network's.
                 let vote = Seen { head: poll.reference_head(), ..seen };
                 network.chain.own(&target.voter, &vote);
@@ -215,13 +222,11 @@ impl Fleet {
                 touched.networks.insert(name.clone());
             }
         }
-        let targets: Vec<_> = self
-            .policies
-            .iter()
-            .flat_map(|(key, entry)| entry.targets.keys().map(|uid| (key.clone(), uid.clone())))
-            .collect();
-        for (key, uid) in targets {
-            self.evaluate(&key, &uid, now, &mut touched);
+        for (key, PolicyEntry { policy, targets, history, .. }) in &mut self.policies {
+            for target in targets.values_mut() {
+                let view = view(&self.networks, policy, &target.voter, now);
+                target.evaluate(key, &view, history, now, &mut touched);
+            }
         }
         touched
     }
@@ -230,32 +235,42 @@ impl Fleet {
         let Some(entry) = self.policies.get_mut(key) else { return };
         let Some(target) = entry.targets.get_mut(uid) else { return };
         let view = view(&self.networks, &entry.policy, &target.voter, now);
-        let before = target.state.verdict().kind;
-        if target.state.evaluate(&view, now) {
+        target.evaluate(key, &view, &mut entry.history, now, touched);
+    }
+}
+
+impl TargetEntry {
+    fn evaluate(
+        &mut self,
+        key: &Key,
+        view: &NetworkView,
+        history: &mut SlotHistory,
+        now: Mono,
+        touched: &mut Touched,
+    ) {
+        let before = self.state.verdict().kind;
+        if self.state.evaluate(view, now) {
             touched.policies.insert(key.clone());
         }
-        let after = target.state.verdict().kind;
+        let (after, slot) = (self.state.verdict().kind, slot_of(&self.pod));
         if before != after {
             touched.turned.push(after);
-            let slot = slot_of(&target.pod);
-            if (before, after) != (HealthState::Unknown, HealthState::Healthy) || entry.changes.contains_key(&slot)
+            if (before, after) != (HealthState::Unknown, HealthState::Healthy)
+                || history.changes.contains_key(&*slot)
             {
-                entry.changes.entry(slot).or_default().note(after, now);
+                history.changes.entry(slot.to_string()).or_default().note(after, now);
             }
         }
-        if let Some(since) = target.state.healthy_since() {
-            let slot = slot_of(&target.pod);
-            let health = entry.health.entry(slot).or_insert(Health { since, until: now });
+        let Some(since) = self.state.healthy_since() else { return };
+        match history.health.get_mut(&*slot) {
             // The period continues with the next pod of the slot if there was no gap in between.
-            if health.until < since {
-                health.since = since;
-            }
-            health.until = now;
+            Some(health) if health.until >= since => health.until = now,
+            _ => drop(history.health.insert(slot.into_owned(), Health { since, until: now })),
         }
     }
 }
 
 /// A pod without a controller has no slot and is identified by its name.
-fn slot_of(pod: &PodView) -> String {
-    pod.slot().unwrap_or_else(|| pod.name.clone())
+fn slot_of(pod: &PodView) -> Cow<'_, str> {
+    pod.slot().unwrap_or(Cow::Borrowed(&pod.name))
 }

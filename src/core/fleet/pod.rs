@@ -1,6 +1,6 @@
 //! Pods as read from the API server.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use super::Gate;
 use crate::{
@@ -75,15 +75,15 @@ pub struct Owner {
 impl PodView {
     /// The replica that the pod is, across restarts: the pod's own name in a `StatefulSet`; the name of its Deployment;
     /// otherwise kind and name of its workload, such as `daemonset-geth`. `None` without a controller.
-    pub fn slot(&self) -> Option<String> {
+    pub fn slot(&self) -> Option<Cow<'_, str>> {
         let owner = self.owner.as_ref()?;
         Some(match owner.kind.as_str() {
-            "StatefulSet" => self.name.clone(),
+            "StatefulSet" => self.name.as_str().into(),
             "ReplicaSet" => match self.labels.get(TEMPLATE_HASH).and_then(|hash| deployment(&owner.name, hash)) {
-                Some(deployment) => deployment.to_owned(),
-                None => format!("replicaset-{}", owner.name),
+                Some(deployment) => deployment.into(),
+                None => format!("replicaset-{}", owner.name).into(),
             },
-            kind => format!("{}-{}", kind.to_lowercase(), owner.name),
+            kind => format!("{}-{}", kind.to_lowercase(), owner.name).into(),
         })
     }
 

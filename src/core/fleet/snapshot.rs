@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of, view};
+use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
 use crate::api::RemediationRef;
 use crate::core::{
     chain::{Chain, ReferenceHead, Split, Voter},
@@ -107,7 +107,7 @@ impl Fleet {
             .map(|(_, target)| TargetSnapshot {
                 facts: target_facts(entry, target, &network.chain, now),
                 live: cached(&target.pod, server),
-                chain: chain_facts(&self.networks, &entry.policy, &target.voter, now),
+                chain: chain_facts(network, &entry.policy, &target.voter, now),
                 joined: joined(&self.networks, &entry.policy, target, now),
                 node: target.pod.node.clone().unwrap_or_default(),
                 claimed_by: target.rivals.acting.clone(),
@@ -175,22 +175,15 @@ impl Fleet {
     }
 }
 
-fn chain_facts(
-    networks: &BTreeMap<String, NetworkEntry>,
-    policy: &Policy,
-    voter: &Voter,
-    now: Mono,
-) -> ChainFacts {
-    let view = view(networks, policy, voter, now);
-    let network = networks.get(&policy.network);
-    let block_time = network.map_or(0, |network| network.plan.block_time);
+fn chain_facts(network: &NetworkEntry, policy: &Policy, voter: &Voter, now: Mono) -> ChainFacts {
+    let view = network.chain.view_without_blocks(voter, now);
     let every = policy.sources.iter().map(|source| source.every).max().unwrap_or(0);
     let head = view.reference.map_or(0, |head| head.height);
-    let near = |upgrade: &Upgrade| network.is_some_and(|network| is_near(upgrade, head, &network.plan));
+    let near = |upgrade: &Upgrade| is_near(upgrade, head, &network.plan);
     ChainFacts {
         known: view.reference.is_some(),
         risen_at: view.reference.map_or(Mono(0), |head| head.risen_at),
-        patience: (5 * block_time).max(3 * every).max(5_000),
+        patience: (5 * network.plan.block_time).max(3 * every).max(5_000),
         upgrade: view.upgrade.filter(near).map(|upgrade| (upgrade.name, upgrade.height)),
         split: view.split,
         witnessed_halt: None,
@@ -228,8 +221,8 @@ fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
 
 fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: Mono) -> TargetFacts {
     let policy = &entry.policy;
-    let slot = slot_of(&target.pod);
-    let health = entry.health.get(&slot).copied();
+    let slot = slot_of(&target.pod).into_owned();
+    let health = entry.history.health.get(&slot).copied();
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
     let values = &target.state.latest_values;
     let heavy = values.read(Signal::Head, now).whole().is_some_and(|head| chain.is_heavy(head));

@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{
-    Fleet, NetworkEntry, OtherPolicies, PodView, PolicyEntry, Selected, Sizes, TargetEntry, Wanted,
+    Fleet, NetworkEntry, OtherPolicies, PodView, PolicyEntry, Selected, Sizes, SlotHistory, TargetEntry, Wanted,
     claims::Claims, probes, slot_of, votes::voters,
 };
 use crate::core::{
@@ -90,8 +90,7 @@ impl Fleet {
                             since: now,
                             targets: BTreeMap::new(),
                             sizes: Sizes::default(),
-                            health: BTreeMap::new(),
-                            changes: BTreeMap::new(),
+                            history: SlotHistory::default(),
                         },
                     );
                 }
@@ -107,29 +106,28 @@ impl Fleet {
             entry.targets.retain(|uid, _| uids.contains(uid.as_str()));
             entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
             let slots: BTreeSet<_> = mine.iter().map(|pod| slot_of(pod)).collect();
-            entry.health.retain(|slot, _| slots.contains(slot));
+            entry.history.health.retain(|slot, _| slots.contains(slot.as_str()));
             // Its copies share the rules.
             let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
             for pod in mine {
                 let policy = &entry.policy;
                 let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
-                let voter = Voter {
-                    policy: (*shared.unwrap_or(&policy.id.uid.as_str())).to_owned(),
-                    target: pod.uid.clone(),
-                };
+                let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
                 let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
                     Box::new(TargetEntry {
                         pod: Arc::clone(pod),
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
-                        voter: voter.clone(),
+                        voter: Voter { target: pod.uid.as_str().into(), policy: Arc::clone(&votes_for) },
                         rivals: OtherPolicies::default(),
                         remembers: false,
                     })
                 });
                 target.pod = Arc::clone(pod);
-                target.voter = voter;
+                if target.voter.policy != votes_for {
+                    target.voter.policy = votes_for;
+                }
                 target.rivals = claims.rivals(&pod.uid, key, policy);
                 target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
                 if pod.host_network {

@@ -57,7 +57,7 @@ impl Watched<'_> {
     }
 
     pub fn slot(&self) -> String {
-        slot_of(self.pod)
+        slot_of(self.pod).into_owned()
     }
 
     pub fn read(&self, signal: Signal) -> Reading {
@@ -112,7 +112,7 @@ impl Fleet {
                     pod,
                     observed_since: entry.since,
                     state,
-                    changes: entry.changes.get(&slot_of(pod)),
+                    changes: entry.history.changes.get(&*slot_of(pod)),
                     voter,
                     networks: &self.networks,
                     view: OnceCell::new(),
@@ -133,7 +133,7 @@ impl Fleet {
     /// Drops the changes of replicas that have been healthy for long, which most are.
     pub(super) fn forget_changes(&mut self, now: Mono) {
         for entry in self.policies.values_mut() {
-            entry.changes.retain(|_, changes| !changes.is_over(now));
+            entry.history.changes.retain(|_, changes| !changes.is_over(now));
         }
     }
 }
