@@ -1,14 +1,13 @@
 //! Decodes an object of a list or a watch that may be invalid.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
-use serde::{
-    Deserialize, Deserializer,
-    de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor},
+use kube::{
+    Resource,
+    api::{ListMeta, ObjectList},
 };
-use serde_json::{Map, Value};
-
-use kube::Resource;
+use serde::{Deserialize, Deserializer, de::Error};
+use serde_json::Value;
 
 use super::{Invalid, Key, Kind};
 use crate::api::GROUP;
@@ -29,7 +28,7 @@ pub(super) struct Head {
     pub version: String,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Metadata {
     name: String,
@@ -43,6 +42,12 @@ struct Metadata {
     generation: i64,
 }
 
+impl From<Metadata> for Head {
+    fn from(Metadata { name, namespace, uid, resource_version, .. }: Metadata) -> Self {
+        Self { key: Key { namespace, name }, uid, version: resource_version }
+    }
+}
+
 // By hand, because the derive would require `K: Clone`.
 impl<K> Clone for Guarded<K> {
     fn clone(&self) -> Self {
@@ -52,59 +57,57 @@ impl<K> Clone for Guarded<K> {
 
 impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let raw = WithoutManagedFields::Object.deserialize(deserializer)?;
+        let mut raw = Value::deserialize(deserializer)?;
+        // Unused, and often the largest part of an object.
+        if let Some(metadata) = raw.get_mut("metadata").and_then(Value::as_object_mut) {
+            metadata.remove("managedFields");
+        }
         let metadata = raw.get("metadata").ok_or_else(|| Error::missing_field("metadata"))?;
         let metadata = Metadata::deserialize(metadata).map_err(Error::custom)?;
-        let Metadata { name, namespace, uid, resource_version, generation } = metadata;
-        let key = Key { namespace, name };
+        let (generation, head) = (metadata.generation, Head::from(metadata));
         let shown = is_ours::<K>().then(|| raw.pointer("/status/conditions").cloned()).flatten();
         let object = read(raw).map(Arc::new).map_err(|why| {
-            let (key, uid, resource_version) = (key.clone(), uid.clone(), resource_version.clone());
+            let Head { key, uid, version: resource_version } = head.clone();
             // For display only: unreadable conditions are written again.
             let conditions = shown.and_then(|shown| serde_json::from_value(shown).ok()).unwrap_or_default();
             Arc::new(Invalid { key, uid, resource_version, generation, why, conditions })
         });
-        Ok(Self { head: Head { key, uid, version: resource_version }, object })
+        Ok(Self { head, object })
     }
 }
 
-/// Reads JSON and skips `metadata.managedFields`, which are unused and often the largest part of an object.
-#[derive(Clone, Copy)]
-enum WithoutManagedFields {
-    Object,
-    Metadata,
+/// One page of a list, with its objects identified but not yet decoded.
+pub(super) struct Page {
+    pub metadata: ListMeta,
+    heads: Vec<Head>,
+    text: String,
 }
 
-impl<'de> DeserializeSeed<'de> for WithoutManagedFields {
-    type Value = Value;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for WithoutManagedFields {
-    type Value = Value;
-
-    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Value, A::Error> {
-        let mut kept = Map::new();
-        while let Some(key) = fields.next_key::<String>()? {
-            let value = match (self, key.as_str()) {
-                (Self::Metadata, "managedFields") => {
-                    fields.next_value::<IgnoredAny>()?;
-                    continue;
-                }
-                (Self::Object, "metadata") => fields.next_value_seed(Self::Metadata)?,
-                _ => fields.next_value()?,
-            };
-            kept.insert(key, value);
+impl Page {
+    pub fn new(text: String) -> serde_json::Result<Self> {
+        #[derive(Clone, Deserialize)]
+        struct Identified {
+            metadata: Metadata,
         }
-        Ok(Value::Object(kept))
+        let ObjectList::<Identified> { metadata, items, .. } = serde_json::from_str(&text)?;
+        Ok(Self { metadata, heads: items.into_iter().map(|item| item.metadata.into()).collect(), text })
     }
+
+    pub fn decode<K: Kind>(self) -> serde_json::Result<Vec<Guarded<K>>> {
+        // Pods are many, and most of their JSON is skipped. A tree of it is built only to find an invalid one.
+        if !is_ours::<K>()
+            && let Ok(Items::<K> { items }) = serde_json::from_str(&self.text)
+        {
+            let objects = self.heads.into_iter().zip(items);
+            return Ok(objects.map(|(head, object)| Guarded { head, object: Ok(Arc::new(object)) }).collect());
+        }
+        Ok(serde_json::from_str::<ObjectList<Guarded<K>>>(&self.text)?.items)
+    }
+}
+
+#[derive(Deserialize)]
+struct Items<K> {
+    items: Vec<K>,
 }
 
 fn is_ours<K: Kind>() -> bool {
@@ -123,5 +126,54 @@ pub fn read<K: Kind>(raw: Value) -> Result<K, String> {
             "{path}: this version of Mainstay does not know the field: upgrade it, or remove the field"
         )),
         None => Ok(object),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{api::Network, core::fleet::PodView};
+
+    fn decoded<K: Kind>(items: &Value) -> Vec<Guarded<K>> {
+        Page::new(json!({"metadata": {}, "items": items}).to_string()).unwrap().decode().unwrap()
+    }
+
+    fn pod(name: &str, spec: &Value) -> Value {
+        json!({"metadata": {"name": name, "namespace": "n", "uid": name, "resourceVersion": "7"}, "spec": spec})
+    }
+
+    #[test]
+    fn listed_pod_equals_the_watched_one() {
+        let pods = json!([pod("a", &json!({"nodeName": "one"})), pod("b", &Value::Null)]);
+        let watched = Vec::<Guarded<PodView>>::deserialize(&pods).unwrap();
+        let parts = |pod: Guarded<PodView>| (pod.head.key, pod.head.uid, pod.head.version, pod.object.unwrap());
+        let [listed, watched] =
+            [decoded(&pods), watched].map(|pods| pods.into_iter().map(parts).collect::<Vec<_>>());
+        assert_eq!((listed.len(), listed), (2, watched));
+    }
+
+    #[test]
+    fn invalid_pod_leaves_the_rest_of_its_page_readable() {
+        let pods = decoded::<PodView>(&json!([pod("a", &json!({"nodeName": 5})), pod("b", &json!({}))]));
+        assert!(pods[0].object.as_ref().unwrap_err().why.starts_with("spec.nodeName"));
+        assert_eq!(pods[1].object.as_ref().unwrap().name, "b");
+        assert!(decoded::<PodView>(&Value::Null).is_empty());
+    }
+
+    #[test]
+    fn own_kind_is_listed_without_managed_fields_and_refuses_unknown_ones() {
+        let network = |spec: Value| json!({"metadata": {"name": "hub", "managedFields": [{}]}, "spec": spec});
+        let networks = decoded::<Network>(&json!([
+            network(
+                json!({"family": "CometBFT", "chainId": "hub-1", "blockTime": "6s", "allowedNamespaces": ["n"]})
+            ),
+            network(
+                json!({"family": "CometBFT", "chainId": "hub-1", "blockTime": "6s", "allowedNamespaces": ["n"], "later": 1})
+            ),
+        ]));
+        assert_eq!(networks[0].object.as_ref().unwrap().metadata.managed_fields, None);
+        assert!(networks[1].object.as_ref().unwrap_err().why.starts_with("spec.later"));
     }
 }

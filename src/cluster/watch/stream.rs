@@ -1,6 +1,7 @@
 //! One stream: lists and watches in a loop.
 
 use std::{
+    fmt::Display,
     hash::{BuildHasher, RandomState},
     time::Duration,
 };
@@ -8,11 +9,16 @@ use std::{
 use futures::{StreamExt, pin_mut};
 use kube::{
     Resource,
-    api::{ListParams, ObjectList, WatchEvent, WatchParams},
+    api::{ListMeta, ListParams, WatchEvent, WatchParams},
     core::{Request, Status},
 };
 
-use super::{Key, Kind, Store, StreamEvent, WatchEnv, WatchState, guarded::Guarded, kind, table::is_newer};
+use super::{
+    Key, Kind, Store, StreamEvent, WatchEnv, WatchState,
+    guarded::{Guarded, Page},
+    kind,
+    table::is_newer,
+};
 use crate::{
     cluster::clients::{CallError, Pulse, deadline},
     core::signal::Mono,
@@ -124,18 +130,20 @@ impl<K: Kind> Stream<K> {
     async fn list(&self) -> Result<String, Interruption> {
         let asked = (self.env.clock)();
         let mut all = Vec::new();
-        let mut params = ListParams::default().limit(PAGE);
+        let mut page = self.page(None).await?;
         let version = loop {
-            let request = self.request.list(&params).map_err(|error| Interruption::again(error.to_string()))?;
-            // Not `Client::request`, which would log a whole list if it cannot parse it.
-            let page = deadline(PAGE_DEADLINE, self.env.client.request_text(request)).await;
-            let page = page.map_err(|error| Interruption::of("list", &error))?;
-            let page: ObjectList<Guarded<K>> = serde_json::from_str(&page)
-                .map_err(|error| Interruption::again(format!("failed to read a list: {error}")))?;
-            all.extend(page.items.into_iter().map(|listed| self.store.share(listed)));
-            match page.metadata.continue_.filter(|token| !token.is_empty()) {
-                Some(token) => params = params.continue_token(&token),
-                None => break page.metadata.resource_version.unwrap_or_default(),
+            let ListMeta { continue_, resource_version, .. } = page.metadata.clone();
+            // On another thread, so that the API server prepares the next page meanwhile.
+            let decoding = tokio::task::spawn_blocking(|| page.decode::<K>());
+            let next = match continue_.filter(|token| !token.is_empty()) {
+                Some(token) => Some(self.page(Some(token)).await?),
+                None => None,
+            };
+            let objects = decoding.await.map_err(Interruption::unreadable)?.map_err(Interruption::unreadable)?;
+            all.extend(objects.into_iter().map(|listed| self.store.share(listed)));
+            match next {
+                Some(next) => page = next,
+                None => break resource_version.unwrap_or_default(),
             }
         };
         if version.is_empty() {
@@ -149,6 +157,14 @@ impl<K: Kind> Stream<K> {
         // The list shows a state from after the request, so the request's time is a safe age.
         self.pulse.beat(asked);
         Ok(version)
+    }
+
+    async fn page(&self, continue_token: Option<String>) -> Result<Page, Interruption> {
+        let params = ListParams { continue_token, ..ListParams::default().limit(PAGE) };
+        let request = self.request.list(&params).map_err(|error| Interruption::again(error.to_string()))?;
+        // Not `Client::request`, which would log a whole list if it cannot parse it.
+        let text = deadline(PAGE_DEADLINE, self.env.client.request_text(request)).await;
+        Page::new(text.map_err(|error| Interruption::of("list", &error))?).map_err(Interruption::unreadable)
     }
 
     async fn watch(&self, from: String) -> Result<String, Interruption> {
@@ -237,6 +253,10 @@ fn pause_after(failures: u32, chance: u64) -> u64 {
 impl Interruption {
     fn again(why: String) -> Self {
         Self { why, retry_after: 0, resume: None }
+    }
+
+    fn unreadable(error: impl Display) -> Self {
+        Self::again(format!("failed to read a list: {error}"))
     }
 
     fn of(what: &str, error: &CallError) -> Self {
