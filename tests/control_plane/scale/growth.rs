@@ -21,6 +21,10 @@ use crate::{
 
 /// Seconds: the longest period of the operator's requests.
 const MEASURED: u32 = 60;
+/// Seconds, for the median of five starts.
+const COLD_START: f64 = 1.5;
+/// By how much a cost per pod may exceed that of the previous size: measurements on shared cores vary.
+const LINEAR: f64 = 1.25;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "measures for seven minutes: make bench-scale"]
@@ -30,6 +34,7 @@ async fn growth() {
     println!(
         "| pods | CPU | memory | requests/s | five cold starts without listing (s) | Prometheus CPU | memory |"
     );
+    let mut per_pod = [f64::INFINITY; 4];
     for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
         fleet.add(before..pods).await;
         let mut starts = Vec::new();
@@ -51,11 +56,17 @@ async fn growth() {
             assert_eq!(replica.metric("mainstay_targets{verdict=\"Healthy\"").await, pods);
         }
         let requests = mainstay::foresight::float(server.audit().lines().count() - requests) / f64::from(MEASURED);
-        let [ours, theirs] = [0, 1].map(|of| {
-            format!("{:.1} % | {} MB", (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED), peak(pids[of]))
-        });
+        let cpu = [0, 1].map(|of| (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED));
+        let memory = pids.map(|pid| f64::from(u32::try_from(peak(pid)).unwrap()));
+        let [ours, theirs] = [0, 1].map(|of| format!("{:.1} % | {} MB", cpu[of], memory[of]));
         println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {theirs} |");
-        assert!(peak(pids[0]) < 200 && requests < f64::from(pods) / 200.0);
+        assert!(memory[0] < 200.0 && requests < f64::from(pods) / 200.0 && starts[2] < COLD_START);
+        let costs = [("CPU", cpu[0]), ("memory", memory[0]), ("requests", requests), ("cold start", starts[2])];
+        for ((what, cost), previous) in costs.into_iter().zip(&mut per_pod) {
+            let cost = cost / f64::from(pods);
+            assert!(cost <= *previous * LINEAR, "{what} grows faster than linearly from {before} to {pods} pods");
+            *previous = cost;
+        }
     }
 }
 
