@@ -13,14 +13,6 @@ pub struct Series<'a> {
     pub(super) value: &'a str,
     pub(super) time: Option<&'a str>,
     format: Format,
-    exemplar: Option<Exemplar<'a>>,
-}
-
-/// The exemplar of a sample.
-#[derive(Clone, Copy, Debug)]
-pub struct Exemplar<'a> {
-    pub labels: Labels<'a>,
-    value: &'a str,
 }
 
 impl<'a> Series<'a> {
@@ -51,16 +43,6 @@ impl<'a> Series<'a> {
             }
         }
     }
-
-    pub const fn exemplar(&self) -> Option<Exemplar<'a>> {
-        self.exemplar
-    }
-}
-
-impl Exemplar<'_> {
-    pub fn value(&self) -> f64 {
-        scan::number(self.value).unwrap_or(f64::NAN)
-    }
 }
 
 /// The series of a line that the fast parser accepted.
@@ -74,7 +56,6 @@ pub(super) fn shaped(text: &str, at: usize, shape: Shape, format: Format) -> Ser
         value: &text[value..number],
         time: (number < end).then(|| &text[number + 1..end]),
         format,
-        exemplar: None,
     }
 }
 
@@ -107,7 +88,7 @@ pub(super) fn series(line: &str, format: Format) -> Result<Option<Series<'_>>, &
         return Err("missing metric name");
     }
     let (value, at) = value(line, at, lenient)?;
-    let mut series = Series { name, labels, value, time: None, format, exemplar: None };
+    let mut series = Series { name, labels, value, time: None, format };
     let mut rest = at;
     if lenient {
         rest = scan::blanks(bytes, rest);
@@ -131,9 +112,7 @@ pub(super) fn series(line: &str, format: Format) -> Result<Option<Series<'_>>, &
             rest = end;
         }
         if line[rest..].starts_with(" # {") {
-            let (exemplar, end) = exemplar(line, rest + 3)?;
-            series.exemplar = Some(exemplar);
-            rest = end;
+            rest = exemplar(line, rest + 3)?;
         }
     }
     if rest < bytes.len() {
@@ -192,12 +171,11 @@ fn value(line: &str, at: usize, lenient: bool) -> Result<(&str, usize), &'static
     if scan::is_number(value) { Ok((value, end)) } else { Err("the value is not a number") }
 }
 
-/// The exemplar whose braces open at `at`, and the position after it.
-fn exemplar(line: &str, at: usize) -> Result<(Exemplar<'_>, usize), &'static str> {
+/// Checks the exemplar whose braces open at `at`, and returns the position after it.
+fn exemplar(line: &str, at: usize) -> Result<usize, &'static str> {
     let bytes = line.as_bytes();
     let end = braces(bytes, at, false, false)?;
-    let labels = Labels(&line[at + 1..end - 1]);
-    let (value, mut rest) = value(line, end, false)?;
+    let (_, mut rest) = value(line, end, false)?;
     if bytes.get(rest) == Some(&b' ') {
         let end = scan::word(bytes, rest + 1);
         if scan::number(&line[rest + 1..end]).is_none_or(|time| !time.is_finite()) {
@@ -205,7 +183,7 @@ fn exemplar(line: &str, at: usize) -> Result<(Exemplar<'_>, usize), &'static str
         }
         rest = end;
     }
-    Ok((Exemplar { labels, value }, rest))
+    Ok(rest)
 }
 
 /// Checks `NAME text` of a HELP, TYPE or UNIT comment.

@@ -12,7 +12,7 @@ mod line;
 mod scan;
 
 pub use labels::{Label, Labels};
-pub use line::{Exemplar, Series};
+pub use line::Series;
 
 use crate::core::signal::text::excerpt;
 
