@@ -150,9 +150,6 @@ impl Overview {
         };
         let mut networks = BTreeSet::new();
         for policy in state.policies.iter().filter(|policy| filter.accepts(policy)) {
-            if !state.is_canary(policy) {
-                overview.targets += policy.status.as_ref().map_or(0, |status| size(status.counts.targets));
-            }
             overview.add_policy(state, policy, filter);
             networks.insert(policy.spec.network.as_str());
         }
@@ -227,7 +224,11 @@ impl Overview {
         let (namespace, name) = names(&policy.metadata);
         let network = &policy.spec.network;
         let Some(status) = &policy.status else { return };
-        let original = state.original_of(policy).and_then(|original| original.status.as_ref());
+        let original = state.original_of(policy);
+        if original.is_none() {
+            self.targets += size(status.counts.targets);
+        }
+        let original = original.and_then(|original| original.status.as_ref());
         let listed = original.map_or(&[][..], |original| &original.targets);
         let is_new = |pod: &str, health: &str| !listed.iter().any(|of| of.pod == pod && of.verdict == health);
         for target in status.targets.iter().filter(|target| is_new(&target.pod, &target.verdict)) {
