@@ -5,7 +5,7 @@
 
 use std::{
     borrow::Cow,
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     fmt,
     sync::Arc,
 };
@@ -84,7 +84,7 @@ pub struct Fleet {
     /// Valid policies that are not evaluated.
     excluded: BTreeMap<Key, Excluded>,
     /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
-    selecting: HashMap<String, Vec<Key>>,
+    selecting: BTreeMap<String, Vec<Key>>,
     memory: Memory,
 }
 
@@ -110,8 +110,8 @@ struct PolicyEntry {
 /// What is remembered of a policy's slots, across their pods.
 #[derive(Debug, Default)]
 struct SlotHistory {
-    /// The last uninterrupted period of health per slot. Read with every poll, and never in order.
-    health: HashMap<String, Health>,
+    /// The last uninterrupted period of health per slot. Slots are numbered at each sync, because every poll reads this.
+    health: Vec<Option<Health>>,
     /// The changes of health per slot, without those that were always healthy.
     changes: BTreeMap<String, HealthChanges>,
 }
@@ -119,6 +119,8 @@ struct SlotHistory {
 #[derive(Debug)]
 struct TargetEntry {
     pod: Arc<PodView>,
+    /// The position of its slot in [`SlotHistory::health`].
+    slot: usize,
     state: TargetState,
     first_seen: Mono,
     first_head: Option<u64>,
@@ -252,20 +254,21 @@ impl TargetEntry {
         if self.state.evaluate(view, now) {
             touched.policies.insert(key.clone());
         }
-        let (after, slot) = (self.state.verdict().kind, slot_of(&self.pod));
+        let after = self.state.verdict().kind;
         if before != after {
             touched.turned.push(after);
+            let slot = slot_of(&self.pod);
             if (before, after) != (HealthState::Unknown, HealthState::Healthy)
                 || history.changes.contains_key(&*slot)
             {
-                history.changes.entry(slot.to_string()).or_default().note(after, now);
+                history.changes.entry(slot.into_owned()).or_default().note(after, now);
             }
         }
-        let Some(since) = self.state.healthy_since() else { return };
-        match history.health.get_mut(&*slot) {
+        if let Some(since) = self.state.healthy_since() {
+            let health = &mut history.health[self.slot];
             // The period continues with the next pod of the slot if there was no gap in between.
-            Some(health) if health.until >= since => health.until = now,
-            _ => drop(history.health.insert(slot.into_owned(), Health { since, until: now })),
+            let since = health.filter(|health| health.until >= since).map_or(since, |health| health.since);
+            *health = Some(Health { since, until: now });
         }
     }
 }

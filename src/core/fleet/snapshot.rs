@@ -221,8 +221,7 @@ fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
 
 fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: Mono) -> TargetFacts {
     let policy = &entry.policy;
-    let slot = slot_of(&target.pod).into_owned();
-    let health = entry.history.health.get(&slot).copied();
+    let health = entry.history.health[target.slot];
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
     let values = &target.state.latest_values;
     let heavy = values.read(Signal::Head, now).whole().is_some_and(|head| chain.is_heavy(head));
@@ -245,7 +244,7 @@ fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: M
         stopped: None,
         contested: target.rivals.tied,
         rivals: target.rivals.ahead.clone(),
-        slot,
+        slot: slot_of(&target.pod).into_owned(),
     }
 }
 

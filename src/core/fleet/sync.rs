@@ -102,20 +102,20 @@ impl Fleet {
         let (claims, voters) = (Claims::of(selected), voters(selected));
         for Selected { key, pods: mine, .. } in selected {
             let Some(entry) = self.policies.get_mut(key) else { continue };
+            let slots = entry.number_slots(mine);
             let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
             entry.targets.retain(|uid, _| uids.contains(uid.as_str()));
             entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
-            let slots: BTreeSet<_> = mine.iter().map(|pod| slot_of(pod)).collect();
-            entry.history.health.retain(|slot, _| slots.contains(slot.as_str()));
             // Its copies share the rules.
             let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
-            for pod in mine {
+            for (pod, slot) in mine.iter().zip(slots) {
                 let policy = &entry.policy;
                 let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
                 let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
                 let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
                     Box::new(TargetEntry {
                         pod: Arc::clone(pod),
+                        slot,
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
@@ -124,7 +124,7 @@ impl Fleet {
                         remembers: false,
                     })
                 });
-                target.pod = Arc::clone(pod);
+                (target.pod, target.slot) = (Arc::clone(pod), slot);
                 if target.voter.policy != votes_for {
                     target.voter.policy = votes_for;
                 }
@@ -144,6 +144,26 @@ impl Fleet {
     }
 }
 
+impl PolicyEntry {
+    /// Returns the number of each pod's slot. Slots that still have a pod keep their last period of health.
+    fn number_slots(&mut self, pods: &[&Arc<PodView>]) -> Vec<usize> {
+        let former = std::mem::take(&mut self.history.health);
+        let former: BTreeMap<_, _> = self
+            .targets
+            .values()
+            .filter_map(|target| Some((slot_of(&target.pod), former[target.slot]?)))
+            .collect();
+        let (mut numbers, health) = (BTreeMap::new(), &mut self.history.health);
+        let numbered = pods.iter().map(|pod| {
+            *numbers.entry(slot_of(pod)).or_insert_with_key(|slot| {
+                health.push(former.get(slot).copied());
+                health.len() - 1
+            })
+        });
+        numbered.collect()
+    }
+}
+
 fn health_of(pod: &PodView) -> PodHealth {
     PodHealth {
         ready: pod.ready,
@@ -151,5 +171,51 @@ fn health_of(pod: &PodView) -> PodHealth {
         waiting_reason: pod.waiting_reason.clone(),
         last_exit: pod.last_exit.clone(),
         fatal: pod.fatal_exit,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        api::Family,
+        core::{
+            fleet::{
+                Key, TargetKey,
+                testing::{network, pod, policy},
+            },
+            signal::{Poll, Server, Signal, Value},
+        },
+    };
+
+    #[test]
+    fn period_of_health_stays_with_its_slot_while_pods_change() {
+        let key = Key { namespace: "n".into(), name: "p".into() };
+        let mut fleet = Fleet::default();
+        let sync = |fleet: &mut Fleet, pods: &[(&str, &str)], second: u64| {
+            let named = |(name, uid): &(&str, &str)| {
+                Arc::new(PodView { name: (*name).into(), ready: true, ..(*pod("n", uid, "x")).clone() })
+            };
+            let (pods, now): (Vec<_>, _) = (pods.iter().map(named).collect(), Mono(second * 1_000));
+            let policy = policy("p", Family::CometBFT, &json!({}));
+            fleet.sync(vec![network("net", "CometBFT", &["n"])], vec![policy], &pods, now, now);
+            let targets = fleet.snapshot(&key, now, Server(0)).unwrap().targets;
+            targets.iter().map(|target| target.facts.health_before > 0).collect::<Vec<_>>()
+        };
+        sync(&mut fleet, &[("b", "1"), ("c", "2")], 0);
+        for second in 1..=10 {
+            let now = Mono(second * 1_000);
+            let values =
+                [(Signal::Reachable, 1), (Signal::Head, second), (Signal::Syncing, 0), (Signal::Peers, 9)];
+            let values = values.map(|(signal, value)| (signal, Ok(Value::Whole(value)))).into();
+            let poll = Poll { asked_at: now, observed_at: now, values, ..Poll::default() };
+            for uid in ["1", "2"] {
+                fleet.file(&TargetKey { policy: key.clone(), uid: uid.into() }, "rpc", &poll, now);
+            }
+        }
+        assert_eq!(sync(&mut fleet, &[("a", "3"), ("b", "4")], 11), [false, true], "b has a new pod");
+        assert_eq!(sync(&mut fleet, &[("a", "3"), ("b", "4"), ("c", "5")], 12), [false, true, false]);
     }
 }
