@@ -134,6 +134,7 @@ impl Stage {
 
     /// Waits for the end of a scenario, and returns a description of it.
     async fn ends(&mut self, scenario: &Scenario) -> Result<String, DemoError> {
+        let mut blamed_at = None;
         loop {
             self.turn().await?;
             if scenario.lasts() && self.story.outcome.acted {
@@ -162,7 +163,10 @@ impl Stage {
                 }
                 End::Held => held.filter(|_| late).map(|held| format!("no pod was restarted: {held}")),
                 End::ChainBlamed => {
-                    self.halted_path().await.filter(|_| self.story.health().1 < self.story.health().2)
+                    let cause = self.halted_path().await.filter(|_| self.story.health().1 < self.story.health().2);
+                    // A wrong restart would come after the relayer has become unhealthy.
+                    let now = self.story.seconds();
+                    cause.filter(|_| now - *blamed_at.get_or_insert(now) > QUIET)
                 }
                 End::Quiet => late.then(|| "no pod was restarted, as expected".into()),
             };
