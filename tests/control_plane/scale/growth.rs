@@ -32,22 +32,25 @@ async fn growth() {
     let server = ApiServer::start().await;
     let fleet = Fleet::start(&server).await;
     println!(
-        "| pods | CPU | memory | requests/s | five cold starts without listing (s) | Prometheus CPU | memory |"
+        "| pods | CPU | memory | requests/s | five cold starts without listing (s) | with it | Prometheus CPU | memory |"
     );
     let mut per_pod = [f64::INFINITY; 4];
     for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
         fleet.add(before..pods).await;
-        let mut starts = Vec::new();
+        let (mut starts, mut whole) = (Vec::new(), Vec::new());
         for _ in 0..5 {
             let listing = listing(&fleet).await;
             let replica = Replica::start(&server, "a");
             let cold = until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
             starts.push(cold - listing);
+            whole.push(cold);
         }
         starts.sort_by(f64::total_cmp);
+        whole.sort_by(f64::total_cmp);
         let replica = Replica::start(&server, "a");
         let folder = tempfile::tempdir().unwrap();
-        let prometheus = prometheus(folder.path(), pods, fleet.port);
+        let [rival] = free_ports();
+        let prometheus = prometheus(folder.path(), pods, fleet.port, rival);
         until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
         let pids = [replica.process.pid(), prometheus.pid()];
         let (cpu, requests) = (pids.map(|pid| used(pid).0), server.audit().lines().count());
@@ -59,9 +62,10 @@ async fn growth() {
         let cpu = [0, 1].map(|of| (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED));
         let memory = pids.map(|pid| f64::from(u32::try_from(peak(pid)).unwrap()));
         let [ours, theirs] = [0, 1].map(|of| format!("{:.1} % | {} MB", cpu[of], memory[of]));
-        println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {theirs} |");
+        println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {:.2} | {theirs} |", whole[2]);
+        assert_eq!(scraped(rival).await, pods.to_string(), "targets that Prometheus scrapes");
         assert!(memory[0] < 200.0 && requests < f64::from(pods) / 200.0 && starts[2] < COLD_START);
-        let costs = [("CPU", cpu[0]), ("memory", memory[0]), ("requests", requests), ("cold start", starts[2])];
+        let costs = [("CPU", cpu[0]), ("memory", memory[0]), ("requests", requests), ("cold start", whole[2])];
         for ((what, cost), previous) in costs.into_iter().zip(&mut per_pod) {
             let cost = cost / f64::from(pods);
             assert!(cost <= *previous * LINEAR, "{what} grows faster than linearly from {before} to {pods} pods");
@@ -84,11 +88,17 @@ async fn listing(fleet: &Fleet) -> f64 {
     }
 }
 
-fn prometheus(folder: &Path, pods: u32, port: u16) -> Process {
+async fn scraped(prometheus: u16) -> String {
+    let answer = reqwest::get(format!("http://127.0.0.1:{prometheus}/api/v1/query?query=sum(up)")).await.unwrap();
+    let answer: serde_json::Value = answer.json().await.unwrap();
+    answer["data"]["result"][0]["value"][1].as_str().unwrap_or_default().to_owned()
+}
+
+fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
     let targets: Vec<_> = (0..pods).map(|pod| format!("{}:{port}", address(pod))).collect();
     let job = json!({"job_name": "nodes", "scrape_interval": "15s", "static_configs": [{"targets": targets}]});
     fs::write(folder.join("config.yaml"), json!({"scrape_configs": [job]}).to_string()).unwrap();
-    let ([port], at) = (free_ports(), folder.display());
+    let at = folder.display();
     spawn(
         folder,
         folder,
@@ -96,7 +106,7 @@ fn prometheus(folder: &Path, pods: u32, port: u16) -> Process {
         &[
             &format!("--config.file={at}/config.yaml"),
             &format!("--storage.tsdb.path={at}/data"),
-            &format!("--web.listen-address=127.0.0.1:{port}"),
+            &format!("--web.listen-address=127.0.0.1:{listen}"),
         ],
     )
 }
