@@ -15,7 +15,7 @@ use mainstay::{
     api::{Network, NetworkLedgerSpec, NodeHealthPolicy, RemediationRef},
     core::{
         fleet::{DecisionContext, Fleet, Key, PodView, TargetKey},
-        plan::{Decision, Hours, OwnFacts, ledger, propose},
+        plan::{Decision, Hours, OwnFacts, ledger},
         policy::{validate, validate_network},
         signal::{Mono, Now, Poll, Server, Signal, Value, Wall},
     },
@@ -57,7 +57,7 @@ fn main() -> ExitCode {
         (breaching, proposed) = (0, 0);
         for target in &snapshot.targets {
             breaching += usize::from(target.facts.verdict.firing().next().is_some());
-            if let Decision::Proposed(proposal) = propose(&round.facts(target, &target.live)) {
+            if let Decision::Proposed(proposal) = round.propose(target) {
                 proposed += 1;
                 let slot = &target.facts.slot;
                 let remediation =

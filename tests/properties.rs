@@ -323,7 +323,7 @@ fn seen(head: Result<u64, Unknown>, at: Mono) -> Seen<'static> {
 }
 
 fn voter(policy: usize) -> Voter {
-    Voter { policy: format!("p{policy}").into(), target: "x".into() }
+    Voter::new(format!("p{policy}"), "x")
 }
 
 proptest! {
@@ -374,7 +374,7 @@ proptest! {
                 chain.reference(&format!("r{index}"), &seen(Ok(*head), Mono(1)));
             }
             for (index, (policy, head)) in heads.iter().enumerate().filter(|(index, _)| Some(*index) != skip) {
-                let voter = Voter { policy: policy.to_string().into(), target: index.to_string().into() };
+                let voter = Voter::new(policy.to_string(), &index.to_string());
                 chain.own(&voter, &seen(Ok(*head), Mono(1)));
             }
             chain.refresh(Mono(1));
@@ -382,7 +382,7 @@ proptest! {
         };
         let whole = vote(None);
         for (index, (policy, _)) in heads.iter().enumerate() {
-            let subject = Voter { policy: policy.to_string().into(), target: index.to_string().into() };
+            let subject = Voter::new(policy.to_string(), &index.to_string());
             prop_assert_eq!(whole.view(&subject, Mono(1)).reference, vote(Some(index)).head());
         }
     }

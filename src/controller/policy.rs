@@ -8,8 +8,7 @@ use crate::{
     core::{
         fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
         plan::{
-            self, Blocked, Decision, Guard, Hours, Live, PeerView, Place, PodFacts, Proposal, Refusal, Step,
-            propose,
+            self, Blocked, Decision, Guard, Hours, Live, PeerView, PodFacts, Proposal, Refusal, Step, propose,
         },
         remediation::{
             REJECTED,
@@ -83,10 +82,7 @@ async fn decide(
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> Result<(NodeHealthPolicyStatus, u64), cluster::Failed> {
-    let out = |target: &TargetSnapshot| target.live.pod.place() == Place::Out;
-    let unwell =
-        snapshot.targets.iter().any(|target| target.facts.verdict.firing().next().is_some() || out(target));
-    let mut ledger = if unwell {
+    let mut ledger = if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
         ledgers::get(&ctx.clients.actuator, &snapshot.network.name).await?
     } else {
         NetworkLedgerSpec::default()
@@ -105,7 +101,7 @@ async fn decide(
     let mut again = TICK;
     for target in &snapshot.targets {
         let open = open.contains(target.facts.slot.as_str());
-        let mut decision = if open { Decision::Nothing } else { propose(&round.facts(target, &target.live)) };
+        let mut decision = if open { Decision::Nothing } else { round.propose(target) };
         if let Decision::Proposed(proposal) = &decision
             && let Some(refusal) = withdrawn(journal, target, proposal.step, now)
         {

@@ -302,7 +302,7 @@ mod tests {
     }
 
     fn own(policy: &str, target: u32) -> Who {
-        Who::Own(Voter { policy: policy.into(), target: target.to_string().into() })
+        Who::Own(Voter::new(policy, &target.to_string()))
     }
 
     #[test]

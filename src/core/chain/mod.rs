@@ -13,6 +13,7 @@
 mod blocks;
 mod network;
 mod quorum;
+mod reachability;
 mod record;
 mod tally;
 #[cfg(test)]
@@ -31,10 +32,19 @@ use crate::core::signal::{Mono, Upgrade};
 /// An own node as a voter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Voter {
-    /// Uid of the pod. It comes first because it alone decides a comparison, and every poll looks a voter up.
-    pub target: Arc<str>,
+    /// The first bytes of `target`. They decide most comparisons without reading a string: every poll looks a voter up.
+    prefix: u64,
+    /// Uid of the pod.
+    target: Arc<str>,
     /// Uid of the policy among whose nodes it votes.
     pub policy: Arc<str>,
+}
+
+impl Voter {
+    pub fn new(policy: impl Into<Arc<str>>, target: &str) -> Self {
+        let prefix = u64::from_be_bytes(std::array::from_fn(|at| target.as_bytes().get(at).copied().unwrap_or(0)));
+        Self { prefix, target: target.into(), policy: policy.into() }
+    }
 }
 
 /// The node that reported a block.

@@ -1,11 +1,15 @@
 //! One network: its votes, its head, and the view of it for each target.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use super::{
     NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     blocks::Blocks,
     quorum::{Ballot, ENOUGH_REFERENCES, Quorum, lower_median},
+    reachability::{Witness, longest},
     record::{Look, Record},
     upgrade::planned,
     vote::Vote,
@@ -53,15 +57,6 @@ struct OwnNode {
     vote: Vote,
     /// History of the head without its vote; `None` until the first refresh.
     others: Option<Record>,
-}
-
-/// A successful probe: evidence that Mainstay can reach nodes of this network.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Witness {
-    /// The own node that answered; `None`: a reference.
-    who: Option<Voter>,
-    at: Mono,
-    within: u64,
 }
 
 /// No reference is polled less often (milliseconds).
@@ -192,7 +187,7 @@ impl Chain {
         self.own.values_mut().for_each(|own| own.vote.settle());
 
         self.ballot = ballot;
-        self.witnesses = self.witnesses();
+        self.witnesses = longest(self.references.values().map(|(_, vote)| vote), self.own_votes());
 
         let before = (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some());
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
@@ -260,10 +255,12 @@ impl Chain {
         self.head
     }
 
-    /// Whether a node at this height is at a block that was slow for the whole network. Only on `CometBFT` does the next block
-    /// wait for the execution of the last, and a node there reports a block before it has executed it.
-    pub fn is_heavy(&self, height: u64) -> bool {
-        self.family == Family::CometBFT && self.paused_at.is_some_and(|paused| paused.abs_diff(height) <= 1)
+    /// The heights that a node reports at the last block that was slow for the whole network. Only on `CometBFT` does the
+    /// next block wait for the execution of the last, and a node there reports a block before it has executed it.
+    pub fn heavy_heights(&self) -> Option<RangeInclusive<u64>> {
+        self.paused_at
+            .filter(|_| self.family == Family::CometBFT)
+            .map(|at| at.saturating_sub(1)..=at.saturating_add(1))
     }
 
     /// Heights at which every voter should report its block.
@@ -294,25 +291,6 @@ impl Chain {
         let references = self.references.values().filter_map(|(_, vote)| vote.counted).collect();
         let own = self.own_votes().filter_map(|(voter, vote)| Some((&*voter.policy, vote.counted?)));
         Ballot::new(references, own)
-    }
-
-    fn witnesses(&self) -> [Option<Witness>; 2] {
-        let references = self.references.values().map(|(_, vote)| (None, vote));
-        let own = self.own_votes().map(|(voter, vote)| (Some(voter), vote));
-        let reported =
-            references.chain(own).filter_map(|(who, vote)| vote.witness().map(|reported| (who, reported)));
-        let (mut first, mut second) = (None, None);
-        let lasts = |(at, within): (Mono, u64)| (at.plus(within), at);
-        for (who, reported) in reported {
-            let beats =
-                |other: &Option<(_, (Mono, u64))>| other.is_none_or(|(_, other)| lasts(reported) > lasts(other));
-            if beats(&first) {
-                second = first.replace((who, reported));
-            } else if beats(&second) {
-                second = Some((who, reported));
-            }
-        }
-        [first, second].map(|best| best.map(|(who, (at, within))| Witness { who: who.cloned(), at, within }))
     }
 
     /// A target's view of the others, as of the last refresh: the head without its own vote, and when another probe last

@@ -40,7 +40,7 @@ fn plan(references: &[&str]) -> NetworkPlan {
 }
 
 fn voter(policy: &str, target: &str) -> Voter {
-    Voter { policy: policy.into(), target: target.into() }
+    Voter::new(policy, target)
 }
 
 struct Scene(Chain);

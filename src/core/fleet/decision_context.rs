@@ -7,7 +7,7 @@ use crate::{
     api::{LedgerSeat, NetworkLedgerSpec},
     core::{
         health::HealthState,
-        plan::{Facts, FleetFacts, Hours, Live, OwnFacts, PodFacts},
+        plan::{Decision, Facts, FleetFacts, Hours, Live, OwnFacts, PodFacts, propose},
         signal::Now,
     },
 };
@@ -54,6 +54,11 @@ impl<'a> DecisionContext<'a> {
 
     pub fn snapshot(&self) -> &'a PolicySnapshot {
         self.snapshot
+    }
+
+    /// Decides from the cache. Most targets are healthy, and their facts are not gathered.
+    pub fn propose(&self, target: &TargetSnapshot) -> Decision {
+        if target.may_need_a_step() { propose(&self.facts(target, &target.live)) } else { Decision::Nothing }
     }
 
     /// The input of the decision about one target.

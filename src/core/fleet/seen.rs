@@ -29,16 +29,16 @@ pub(super) fn seen(poll: &Poll, stale_after: u64) -> Seen<'_> {
 /// An earlier answer still counts after a missing one, as long as the target answers at all: a node in its first sync is
 /// often too busy to. A progress of 0 does not count: Erigon's stages all stand at 0 while it downloads its snapshots.
 pub(super) fn sync(seen: &LatestValues, within: u64, now: Mono) -> (bool, SyncFacts) {
-    let (heads, flags) = (|| seen.last_known(Signal::Head), || seen.last_known(Signal::Syncing));
+    let (heads, flags) = (seen.last_known(Signal::Head), || seen.last_known(Signal::Syncing));
     let heard = |known: LastKnown| now.since(known.until) <= within;
-    let answers = heads().any(heard);
+    let (answers, at_zero) = heads
+        .fold((false, true), |(answers, at_zero), head| (answers || heard(head), at_zero && head.micros == 0));
     let syncing = flags().any(|flag| flag.micros != 0 && (answers || heard(flag)));
     let moved = seen.last_known(SYNC_PROGRESS).filter(|number| number.micros != 0);
     let moved_at = moved.map(|number| number.since).max();
-    let no_block = answers && heads().all(|head| head.micros == 0);
     let progress = match moved_at {
         Some(moved_at) => SyncFacts::MovedAt(moved_at),
-        None if no_block && (syncing || flags().next().is_none()) => SyncFacts::Nothing,
+        None if answers && at_zero && (syncing || flags().next().is_none()) => SyncFacts::Nothing,
         None => SyncFacts::Head,
     };
     (syncing, progress)

@@ -8,8 +8,8 @@ use crate::core::{
     chain::{Chain, ReferenceHead, Split, Voter},
     health::HealthState,
     plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
-        Stop, TargetFacts, WorkloadFacts,
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, Place, PodFacts,
+        PodPresent, Stop, TargetFacts, WorkloadFacts,
         ledger::{Ask, Claim},
     },
     policy::{NetworkPlan, Policy},
@@ -63,6 +63,13 @@ pub struct NetworkSnapshot {
     pub upgrade: Option<(Upgrade, bool)>,
     /// The disagreement between voters about the chain.
     pub split: Option<Split>,
+}
+
+impl TargetSnapshot {
+    /// Whether a step may be due: it is unhealthy, or out of rotation.
+    pub fn may_need_a_step(&self) -> bool {
+        self.facts.verdict.firing().next().is_some() || self.live.pod.place() == Place::Out
+    }
 }
 
 impl PolicySnapshot {
@@ -224,7 +231,8 @@ fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: M
     let health = entry.history.health[target.slot];
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
     let values = &target.state.latest_values;
-    let heavy = values.read(Signal::Head, now).whole().is_some_and(|head| chain.is_heavy(head));
+    let head = || values.read(Signal::Head, now).whole();
+    let heavy = chain.heavy_heights().is_some_and(|heights| head().is_some_and(|head| heights.contains(&head)));
     TargetFacts {
         pace: if heavy { Some(Pace::HeavyBlock) } else { values.lag.growing_since().map(Pace::FallsBehind) },
         pod: target.pod.name.clone(),

@@ -119,7 +119,7 @@ impl Fleet {
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
-                        voter: Voter { target: pod.uid.as_str().into(), policy: Arc::clone(&votes_for) },
+                        voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,
                     })

@@ -164,7 +164,7 @@ mod tests {
     fn client_is_outdated_if_another_knows_a_later_fork() {
         let network = serde_json::json!({"metadata": {}, "spec": {"family": "EthereumExecution", "chainId": "1"}});
         let mut chain = Chain::new(&validate_network(&serde_json::from_value(network).unwrap()).unwrap());
-        let (voter, now) = (|target: &str| Voter { policy: "p".into(), target: target.into() }, Mono(0));
+        let (voter, now) = (|target: &str| Voter::new("p", target), Mono(0));
         let reported = &Reported { fork: 1_900, ..Reported::default() };
         let seen = Seen {
             head: Ok(7),

@@ -184,7 +184,8 @@ impl LatestValues {
     /// The newest observation of a signal, from the source that counts.
     pub fn latest(&self, signal: Signal) -> Option<Latest<'_>> {
         static DISAGREE: Result<Value, Unknown> = Err(Unknown::Disagree);
-        let of = || self.of(signal);
+        let records = self.of(signal);
+        let of = || records.clone();
         let owner = of().find(|record| record.offers()).or_else(|| of().next())?;
         let latest = owner.latest();
         // Each source has a port of its own, so they may differ in this signal.
@@ -223,7 +224,7 @@ impl LatestValues {
         self.of(signal).filter_map(|record| record.last)
     }
 
-    fn of(&self, signal: Signal) -> impl Iterator<Item = &Record> {
+    fn of(&self, signal: Signal) -> impl Iterator<Item = &Record> + Clone {
         let start = self.records.partition_point(|record| record.signal < signal);
         self.records[start..].iter().take_while(move |record| record.signal == signal)
     }
