@@ -72,6 +72,20 @@ impl Alertmanager<'_> {
         Some(answer.iter().filter(|alert| alert["labels"]["alertname"] == "MainstayPage").count())
     }
 
+    /// Replicas that have not found each other yet both notify.
+    async fn until_clustered(&self) {
+        let (url, begun) = (format!("http://127.0.0.1:{}/api/v2/status", self.web), Instant::now());
+        loop {
+            let status: Value = reqwest::get(&url).await.unwrap().json().await.unwrap();
+            let cluster = &status["cluster"];
+            if cluster["status"] == "ready" && cluster["peers"].as_array().is_some_and(|peers| peers.len() == 2) {
+                return;
+            }
+            assert!(begun.elapsed() < Duration::from_secs(60), "{} did not find its peer: {cluster}", self.name);
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+    }
+
     async fn until(&self, wanted: usize, within: Duration, server: &ApiServer) -> Duration {
         let begun = Instant::now();
         while self.alerts().await != Some(wanted) {
@@ -131,6 +145,9 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     let (_a, running) = (a.start(), b.start());
     a.until(0, Duration::from_secs(60), &server).await;
     b.until(0, Duration::from_secs(60), &server).await;
+    a.until_clustered().await;
+    b.until_clustered().await;
+    let statuses = || heard.lock().unwrap().iter().map(|body| body["status"].clone()).collect::<Vec<_>>();
 
     cluster.create("networks", &refusals::network()).await;
     create_signers(&cluster, "hub", &["oncall", "typo"]).await;
@@ -143,6 +160,9 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     set_ready(&cluster, "signer-1", false).await;
     a.until(1, Duration::from_secs(90), &server).await;
     b.until(1, Duration::from_secs(90), &server).await;
+    // Alertmanager 0.25 notifies twice if a replica is killed between its notification and the gossip about it.
+    tokio::time::sleep(PEERS_AGREE).await;
+    assert_eq!(statuses(), ["firing"]);
 
     drop(running);
     let _b = b.start();
@@ -155,6 +175,5 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     ended += b.until(0, Duration::from_secs(300), &server).await;
     println!("the alert ended on both {ended:?} after the recovery");
     tokio::time::sleep(PEERS_AGREE).await;
-    let statuses: Vec<_> = heard.lock().unwrap().iter().map(|body| body["status"].clone()).collect();
-    assert_eq!(statuses, ["firing", "resolved"]);
+    assert_eq!(statuses(), ["firing", "resolved"]);
 }
