@@ -56,13 +56,13 @@ fn main() -> ExitCode {
         let mut round = DecisionContext::new(&snapshot, "m/m", NetworkLedgerSpec::default(), hours, own, now);
         (breaching, proposed) = (0, 0);
         for target in &snapshot.targets {
-            breaching += usize::from(target.facts.verdict.firing().next().is_some());
+            breaching += usize::from(target.facts.health.firing().next().is_some());
             if let Decision::Proposed(proposal) = round.propose(target) {
                 proposed += 1;
                 let slot = &target.facts.slot;
                 let remediation =
                     RemediationRef { namespace: "cosmos".into(), name: slot.clone(), uid: slot.clone() };
-                round.seat(ledger::expected(&snapshot.policy, slot, proposal.step, remediation));
+                round.lock(ledger::expected(&snapshot.policy, slot, proposal.step, remediation));
             }
         }
         most = snapshot.policy.limits.max_concurrent.max(snapshot.network.max_concurrent);

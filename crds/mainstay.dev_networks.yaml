@@ -223,7 +223,7 @@ spec:
                     maxItems: 8
                     type: array
                   parties:
-                    description: Each has one vote. A majority of three or more can block steps and raise an alert, and never cause a step.
+                    description: Each has one vote. Of at least three, more than half can block steps and raise an alert, never cause a step.
                     items:
                       description: One party.
                       properties:

@@ -145,7 +145,7 @@ fn live(
         if wake || reported.is_some() || now.0 == end {
             target.evaluate(view, now);
         }
-        kinds.push(target.verdict().kind);
+        kinds.push(target.health().kind);
     }
     (target, kinds)
 }
@@ -229,7 +229,7 @@ proptest! {
             target.file(&poll, 0, STALE_AFTER);
             target.evaluate(&view, now);
             let breaches = known.iter().rev().take(of as usize).filter(|breaches| **breaches).count();
-            prop_assert_eq!(target.verdict().kind == HealthState::Unhealthy, breaches >= samples as usize);
+            prop_assert_eq!(target.health().kind == HealthState::Unhealthy, breaches >= samples as usize);
         }
     }
 
@@ -256,7 +256,7 @@ proptest! {
                 target.file(poll, 0, STALE_AFTER);
             }
             target.evaluate(&view, Mono(now));
-            prop_assert_eq!(target.verdict().kind == HealthState::Unhealthy, naive.firing, "at {} ms", now);
+            prop_assert_eq!(target.health().kind == HealthState::Unhealthy, naive.firing, "at {} ms", now);
         }
     }
 }

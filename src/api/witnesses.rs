@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// Parties that run `mainstay witness`, and what they observe besides the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 pub struct Witnesses {
-    /// Each has one vote. A majority of three or more can block steps and raise an alert, and never cause a step.
+    /// Each has one vote. Of at least three, more than half can block steps and raise an alert, never cause a step.
     #[schemars(length(min = 1, max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub parties: Vec<WitnessParty>,

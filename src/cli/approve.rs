@@ -168,7 +168,7 @@ fn describe(object: &NodeRemediation) -> String {
             writeln!(text, "  another member of FailoverGroup {group} signs after term {epoch}, within {within}");
     }
     let record: Option<Record> = serde_json::from_str(&spec.decision).ok();
-    for finding in record.iter().flat_map(|record| record.target.verdict.firing()) {
+    for finding in record.iter().flat_map(|record| record.target.health.firing()) {
         let _ = writeln!(text, "  {}: {}", finding.rule, finding.evidence);
     }
     text

@@ -95,7 +95,7 @@ fn text(record: &Record, outcome: &Replay) -> String {
     let _ = writeln!(page, "{} {} of policy {}/{}", record.step.name(), target.pod, id.namespace, id.name);
     let at = jiff::Timestamp::from_millisecond(record.now.server.0).unwrap_or_default();
     let _ = writeln!(page, "decided {at:.3} by mainstay {} ({})", record.engine, record.installation);
-    for finding in target.verdict.findings.iter().filter(|finding| !finding.evidence.is_empty()) {
+    for finding in target.health.findings.iter().filter(|finding| !finding.evidence.is_empty()) {
         let fires = if finding.firing { "fires" } else { "breaches" };
         let _ = writeln!(page, "  {} {fires}: {}", finding.rule, finding.evidence);
     }

@@ -29,7 +29,7 @@ use crate::{
         fleet::Fleet,
         policy::{self, NetworkPlan, Policy, Reference},
         signal::{Now, text::line},
-        simulation::{self, Fault, Recording, Scenario, Story},
+        simulation::{self, Fault, Recording, Scenario, SimulationResult},
     },
     foresight::Foresight,
 };
@@ -125,7 +125,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let (mut policy, mut network) =
         subject(args, &texts.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join("\n---\n"))?;
-    let story = if let Some(scenario) = &args.scenario {
+    let result = if let Some(scenario) = &args.scenario {
         made_up(args, scenario, policy.clone(), &mut network)?
     } else {
         let recording = recording::recording(&args.recordings, args.label.as_deref(), Repeats::Refuse)
@@ -138,12 +138,12 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         eprint!("\r\x1b[K");
     }
     if let Some(file) = &args.svg {
-        let drawn = picture::draw(&policy.id.name, &story);
+        let drawn = picture::draw(&policy.id.name, &result);
         super::terminal::write_picture(file, &drawn)?;
     }
     print(&match args.output {
-        Output::Text => table::text(&policy, &network, &story, args.scenario.as_deref()),
-        Output::Json => table::json(&story),
+        Output::Text => table::text(&policy, &network, &result, args.scenario.as_deref()),
+        Output::Json => table::json(&result),
     })?;
     Ok(ExitCode::SUCCESS)
 }
@@ -195,7 +195,12 @@ fn made_up_network(policy: &Policy) -> NetworkPlan {
     }
 }
 
-fn made_up(args: &Args, name: &str, policy: Policy, network: &mut NetworkPlan) -> Result<Story, SimulateError> {
+fn made_up(
+    args: &Args,
+    name: &str,
+    policy: Policy,
+    network: &mut NetworkPlan,
+) -> Result<SimulationResult, SimulateError> {
     if !policy.follows_the_chain() {
         return Err(SimulateError::Role(policy.role));
     }
@@ -208,7 +213,11 @@ fn made_up(args: &Args, name: &str, policy: Policy, network: &mut NetworkPlan) -
     Ok(simulation::run(&mut stage, &Policy { mode: Mode::Enforce, ..policy }, network, forecasts(), progress()))
 }
 
-fn recorded(mut recording: Recording, policy: &Policy, network: &mut NetworkPlan) -> Result<Story, SimulateError> {
+fn recorded(
+    mut recording: Recording,
+    policy: &Policy,
+    network: &mut NetworkPlan,
+) -> Result<SimulationResult, SimulateError> {
     let until = simulation::Stage::until(&recording);
     if until > LONGEST {
         let from = simulation::Stage::begins_at(&recording);

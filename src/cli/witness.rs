@@ -164,11 +164,7 @@ fn notices(
     });
     let pages = down.map(move |tally| {
         let cause = observer.cause(&tally.subject).map(|why| format!("; from this witness: {why}"));
-        notice(
-            Severity::Page,
-            format!("{} is down", tally.subject),
-            format!("{tally}{}", cause.unwrap_or_default()),
-        )
+        notice(Severity::Page, tally.outage(), format!("{tally}{}", cause.unwrap_or_default()))
     });
     pages
         .chain(no_quorum)

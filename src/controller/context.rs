@@ -30,7 +30,7 @@ use crate::{
     telemetry::{self, Clock},
 };
 
-use super::{external::External, installation::Installation, queue::Queue};
+use super::{installation::Installation, queue::Queue, witnesses_and_governance::External};
 
 pub struct Stores {
     pub networks: Store<Network>,

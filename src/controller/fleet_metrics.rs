@@ -50,7 +50,7 @@ pub fn register(ctx: &Arc<Context>) {
             networks(&ctx, families, now);
             policies(&ctx, families);
             remediations(&ctx, families);
-            outlooks(&ctx, families);
+            forecasts_and_anomalies(&ctx, families);
             targets(&ctx, families, now);
         }
     });
@@ -219,7 +219,7 @@ fn remediations(ctx: &Context, families: &mut Families<'_>) {
     });
 }
 
-fn outlooks(ctx: &Context, families: &mut Families<'_>) {
+fn forecasts_and_anomalies(ctx: &Context, families: &mut Families<'_>) {
     let (policies, foresight) = (ctx.stores.policies.list(), ctx.foresight());
     let bounds = |of: Arrival| [("earliest", of.earliest), ("expected", of.expected), ("latest", of.latest)];
     let help = "Time until the planned upgrade at the observed pace of blocks, with its 95 % range";
@@ -233,13 +233,14 @@ fn outlooks(ctx: &Context, families: &mut Families<'_>) {
     if ctx.config.target_metrics == TargetMetrics::None {
         return;
     }
-    let outlooks = policies.iter().map(|policy| labels(policy)).filter_map(|labels @ [_, namespace, name]| {
-        Some((labels, foresight.outlook(&Key { namespace: namespace.1.into(), name: name.1.into() })?))
-    });
+    let forecasts_and_anomalies =
+        policies.iter().map(|policy| labels(policy)).filter_map(|labels @ [_, namespace, name]| {
+            Some((labels, foresight.findings(&Key { namespace: namespace.1.into(), name: name.1.into() })?))
+        });
     let help = "Time until the target reaches a limit, with its 95 % range";
     families.gauge("mainstay_target_forecast_seconds", help, |family| {
-        for ([network, namespace, policy], outlook) in outlooks.clone() {
-            for of in &outlook.forecasts {
+        for ([network, namespace, policy], findings) in forecasts_and_anomalies.clone() {
+            for of in &findings.forecasts {
                 for (bound, left) in bounds(of.arrival) {
                     family.sample(
                         &[
@@ -257,8 +258,8 @@ fn outlooks(ctx: &Context, families: &mut Families<'_>) {
         }
     });
     families.gauge("mainstay_target_anomaly_score", "Score of an anomaly of the last hour; above 1", |family| {
-        for ([network, namespace, policy], outlook) in outlooks {
-            for of in &outlook.anomalies {
+        for ([network, namespace, policy], findings) in forecasts_and_anomalies {
+            for of in &findings.anomalies {
                 family.sample(
                     &[network, namespace, policy, ("pod", &of.pod), ("signal", of.signal.name())],
                     of.anomaly.score,
@@ -283,7 +284,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
             for Key { namespace, name } in &keys {
                 let key = Key { namespace: namespace.clone(), name: name.clone() };
                 for target in ctx.fleet().watched(&key, now) {
-                    if (target.verdict().kind == HealthState::Healthy) == healthy {
+                    if (target.health().kind == HealthState::Healthy) == healthy {
                         let labels = [
                             ("network", target.network.name.as_str()),
                             ("namespace", namespace),
@@ -298,7 +299,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
     };
     families.gauge("mainstay_target_health", "The health of the target", |family| {
         each(&mut |target, [network, namespace, policy, pod]| {
-            family.sample(&[network, namespace, policy, pod, ("health", target.verdict().kind.name())], 1);
+            family.sample(&[network, namespace, policy, pod, ("health", target.health().kind.name())], 1);
         });
     });
     let help = "Time until the chain jails the validator, if it signs no block from now on";

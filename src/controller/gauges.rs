@@ -13,10 +13,10 @@ pub fn register(ctx: &Arc<Context>) {
     let weak = Arc::downgrade(ctx);
     ctx.metrics.before_scrape(move |metrics| {
         let Some(ctx) = weak.upgrade() else { return };
-        let verdicts = ctx.fleet().verdicts();
+        let counts = ctx.fleet().health_states();
         for kind in HealthState::ALL {
-            let count = i64::from(verdicts.get(&kind).copied().unwrap_or(0));
-            metrics.targets.get_or_create(&server::Verdict { verdict: kind.name() }).set(count);
+            let count = i64::from(counts.get(&kind).copied().unwrap_or(0));
+            metrics.targets.get_or_create(&server::HealthLabel { verdict: kind.name() }).set(count);
         }
         let now = ctx.clock.mono();
         let queues = &ctx.queues;

@@ -5,7 +5,6 @@ mod clocks;
 mod compared_heights;
 pub mod context;
 mod dashboard;
-mod external;
 mod failover;
 mod fleet_metrics;
 mod gauges;
@@ -26,6 +25,7 @@ mod rotation;
 mod run;
 mod running;
 mod schema;
+mod witnesses_and_governance;
 
 pub use installation::Shards;
 pub use options::Options;

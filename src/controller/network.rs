@@ -95,8 +95,8 @@ async fn reclaim(ctx: &Context, network: &str, record: &NetworkLedgerSpec) {
             same && known.phase().is_final() && !journal::is_held(&known)
         })
     };
-    for seat in ledger::doubtful(record, ctx.now().server, ended) {
-        let held_by = &seat.remediation;
+    for lock in ledger::doubtful(record, ctx.now().server, ended) {
+        let held_by = &lock.remediation;
         let mut acted_at = None;
         let end = match journal::get(&ctx.clients.actuator, &held_by.namespace, &held_by.name).await {
             Ok(Some(live)) if live.metadata.uid.as_ref() == Some(&held_by.uid) => match live.phase() {
@@ -115,13 +115,13 @@ async fn reclaim(ctx: &Context, network: &str, record: &NetworkLedgerSpec) {
             Ok(_) => End::of(Phase::Failed, "Gone", None),
             Err(_) => continue,
         };
-        let claim = ledger::Claim { acted_at, ..ledger::Claim::of(seat) };
+        let claim = ledger::Claim { acted_at, ..ledger::Claim::of(lock) };
         let release = |record: &_| {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, end.acted, end.exhausted))
         };
         match ledgers::swap(&ctx.clients.actuator, network, release).await {
-            Ok(_) => tracing::warn!(network, slot = seat.slot, "released an orphaned lock"),
-            Err(error) => tracing::warn!(network, slot = seat.slot, %error, "could not release an orphaned lock"),
+            Ok(_) => tracing::warn!(network, slot = lock.slot, "released an orphaned lock"),
+            Err(error) => tracing::warn!(network, slot = lock.slot, %error, "could not release an orphaned lock"),
         }
     }
 }

@@ -20,8 +20,8 @@ use crate::{
 };
 
 use super::{
-    compared_heights::ComparedHeights, context::Context, external::adapted, queries::Queries, readiness,
-    run::named, running::Running,
+    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, run::named,
+    running::Running, witnesses_and_governance::adapted,
 };
 
 /// Longest interval between syncs of the fleet state with the caches.
@@ -261,8 +261,8 @@ async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::P
 
 fn wake(ctx: &Context, touched: Touched) {
     let now = ctx.clock.mono();
-    for verdict in touched.turned {
-        ctx.metrics.verdict_transitions.get_or_create(&server::Verdict { verdict: verdict.name() }).inc();
+    for health in touched.turned {
+        ctx.metrics.health_transitions.get_or_create(&server::HealthLabel { verdict: health.name() }).inc();
     }
     for policy in touched.policies {
         ctx.queues.policies.push(policy, now);

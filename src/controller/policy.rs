@@ -87,7 +87,7 @@ async fn decide(
     } else {
         NetworkLedgerSpec::default()
     };
-    seat_the_pending(&mut ledger, snapshot, journal);
+    add_pending_locks(&mut ledger, snapshot, journal);
 
     let hours = Hours::of(&snapshot.policy, now);
     let mut round = DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
@@ -110,7 +110,7 @@ async fn decide(
         if let Decision::Proposed(proposal) = &decision {
             match begin(ctx, target, proposal, journal, &round, &mut others, now).await {
                 // Counts against the later targets of this round, although it has no concurrency lock yet.
-                Ok(Begun::Yes(seat)) => round.seat(seat),
+                Ok(Begun::Yes(lock)) => round.lock(lock),
                 Ok(Begun::No(refusal)) => decision = Decision::Refused(refusal),
                 // A failed read or write blocks only its own target.
                 Err(error) => {
@@ -156,7 +156,7 @@ async fn begin(
     let mut about = About::default();
     if proposal.step != Step::Page {
         let job = proposal.step == Step::Job;
-        let peers = if target.facts.verdict.is_a_silence() {
+        let peers = if target.facts.health.is_a_silence() {
             others.say(ctx, &policy.id.uid, &target.facts.uid).await
         } else {
             PeerView::Unread
@@ -212,12 +212,12 @@ async fn begin(
             journal::Created::New(object) => {
                 report::proposed(ctx, &object, proposal.step);
                 wake(ctx, &object);
-                return Ok(Begun::Yes(expected_seat(snapshot, &object)));
+                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
             }
             journal::Created::Exists(object) if object.phase().is_final() => {}
             journal::Created::Exists(object) => {
                 wake(ctx, &object);
-                return Ok(Begun::Yes(expected_seat(snapshot, &object)));
+                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
             }
         }
     }
@@ -293,11 +293,11 @@ fn journal_of(ctx: &Context, snapshot: &PolicySnapshot) -> Vec<Arc<NodeRemediati
 }
 
 /// Counts pending entries as if they had their concurrency lock, so that 500 breaches do not create 500 entries.
-fn seat_the_pending(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
+fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
     let namespace = &snapshot.policy.id.namespace;
     for entry in journal {
         let slot = &entry.spec.target.slot;
-        let known = ledger.seats.iter().any(|seat| seat.policy.namespace == *namespace && seat.slot == *slot);
+        let known = ledger.seats.iter().any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
         let waits = match entry.phase() {
             Phase::Pending => true,
             // A rotation that waits for approval does not block others.
@@ -306,15 +306,15 @@ fn seat_the_pending(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, j
         };
         if waits
             && !known
-            && let Some(seat) = expected_seat(snapshot, entry)
+            && let Some(lock) = expected_lock(snapshot, entry)
         {
-            ledger.seats.push(seat);
+            ledger.seats.push(lock);
         }
     }
 }
 
 /// The concurrency lock that an entry will take.
-fn expected_seat(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> Option<LedgerSeat> {
+fn expected_lock(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> Option<LedgerSeat> {
     let step = Step::of(&entry.spec.action);
     plan::ledger::expected(&snapshot.policy, &entry.spec.target.slot, step, report::reference(entry))
 }

@@ -8,7 +8,7 @@ use crate::{
     core::{
         fleet::PolicySnapshot,
         plan::{Step, Switch, ledger},
-        remediation::{self, Effect, End, Event, Executor, Observation, Order, SeatOutcome},
+        remediation::{self, Effect, End, Event, Executor, LockOutcome, Observation, Order},
         signal::Server,
     },
 };
@@ -61,12 +61,12 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
             }
         },
     };
-    let mut life = Life::new(&ctx, object)?;
-    life.run().await
+    let mut running = RunningRemediation::new(&ctx, object)?;
+    running.run().await
 }
 
 /// One running remediation.
-struct Life<'a> {
+struct RunningRemediation<'a> {
     ctx: &'a Context,
     object: NodeRemediation,
     order: Order,
@@ -78,7 +78,7 @@ struct Life<'a> {
     switch: Switch,
 }
 
-impl<'a> Life<'a> {
+impl<'a> RunningRemediation<'a> {
     fn new(ctx: &'a Context, object: NodeRemediation) -> Option<Self> {
         let uid = object.metadata.uid.clone()?;
         let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
@@ -104,7 +104,7 @@ impl<'a> Life<'a> {
         while self.ctx.leads() {
             let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
                 Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
-                Ok(Effect::TakeSeat { simulated }) => self.take_seat(simulated).await,
+                Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await,
                 Ok(Effect::Write(entry)) => self.write(&entry).await,
                 Ok(Effect::Act { resource_version }) => self.act(&resource_version).await,
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
@@ -136,7 +136,7 @@ impl<'a> Life<'a> {
         written.map(|at| ages.deadline(&self.uid, (Server(at), most), stamped, now).0)
     }
 
-    async fn take_seat(&self, simulated: bool) -> Event {
+    async fn take_lock(&self, simulated: bool) -> Event {
         let (ctx, spec) = (self.ctx, &self.object.spec);
         let Some(snapshot) = self.snapshot() else {
             return Event::Failed("the policy or its network is gone".into());
@@ -150,9 +150,9 @@ impl<'a> Life<'a> {
         );
         let ask = ledger::Ask { services: self.services.clone(), simulated, ..ask };
         match ledgers::swap(&ctx.clients.actuator, &spec.network, |record| ledger::take(record, &ask)).await {
-            Ok(_) => Event::Seated(SeatOutcome::Taken),
+            Ok(_) => Event::Locked(LockOutcome::Taken),
             Err(ledgers::SwapError::Refused(refused)) => {
-                Event::Seated(SeatOutcome::Refused(refused.guard, refused.why))
+                Event::Locked(LockOutcome::Refused(refused.guard, refused.why))
             }
             Err(error) => Event::Failed(error.to_string()),
         }

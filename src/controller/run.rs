@@ -31,11 +31,11 @@ use super::{
     caches::{CountRestarts, scope, watch_all},
     clocks,
     context::{Context, Queues},
-    dashboard, external, failover, fleet_metrics, gauges,
+    dashboard, failover, fleet_metrics, gauges,
     installation::Installation,
     network, observation, own_health, policy,
     queries::Queries,
-    queue, readiness, remediation, schema,
+    queue, readiness, remediation, schema, witnesses_and_governance,
 };
 
 /// Why Mainstay could not start, or had to stop.
@@ -227,7 +227,7 @@ fn start(
     let pulse = |name| vitals.liveness.pulse(name, Duration::from_secs(120));
     observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
     essential.spawn(named("journal", remediation::follow(Arc::clone(ctx))));
-    essential.spawn(named("external", external::follow(Arc::clone(ctx), stop.clone())));
+    essential.spawn(named("external", witnesses_and_governance::follow(Arc::clone(ctx), stop.clone())));
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));

@@ -30,7 +30,7 @@ struct Visit {
     quiet: u32,
     tick: Interval,
     /// Counts the visit.
-    _seat: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// `known`: the version that the browser has loaded.
@@ -39,7 +39,7 @@ pub(super) fn updates(
     path: String,
     filter: Filter,
     known: u64,
-    seat: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     let mut tick = interval(EVERY);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -51,7 +51,7 @@ pub(super) fn updates(
         title: String::new(),
         quiet: QUIET,
         tick,
-        _seat: seat,
+        _permit: permit,
     };
     stream::unfold((visit, Some(known)), async |(mut visit, mut loaded)| {
         loop {

@@ -105,7 +105,8 @@ async fn page(With(served): With<Served>, uri: Uri, Query(filter): Query<Filter>
 }
 
 async fn paths(With(served): With<Served>, Query(filter): Query<Filter>) -> Response {
-    axum::Json(super::facts::paths::paths(&*served.source.state().await, &filter.network)).into_response()
+    axum::Json(super::facts::connected_chains::paths(&*served.source.state().await, &filter.network))
+        .into_response()
 }
 
 fn html_of(page: &pages::Page, path: &str, now: jiff::Timestamp) -> impl IntoResponse + use<> {
@@ -121,7 +122,7 @@ struct Asked {
 }
 
 async fn events(With(served): With<Served>, Query(asked): Query<Asked>) -> Response {
-    let Ok(seat) = Arc::clone(&served.visits).try_acquire_owned() else {
+    let Ok(lock) = Arc::clone(&served.visits).try_acquire_owned() else {
         return (StatusCode::SERVICE_UNAVAILABLE, [(header::RETRY_AFTER, "30")], "too many open pages\n")
             .into_response();
     };
@@ -129,7 +130,7 @@ async fn events(With(served): With<Served>, Query(asked): Query<Asked>) -> Respo
     let Ok(Query(filter)) = Query::<Filter>::try_from_uri(&uri) else {
         return StatusCode::BAD_REQUEST.into_response();
     };
-    let updates = live::updates(served.source, uri.path().to_owned(), filter, asked.version, seat);
+    let updates = live::updates(served.source, uri.path().to_owned(), filter, asked.version, lock);
     Sse::new(updates).keep_alive(KeepAlive::new().interval(Duration::from_secs(15))).into_response()
 }
 

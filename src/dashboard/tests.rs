@@ -104,7 +104,7 @@ fn text_from_outside_stays_text_on_every_page() {
 
 #[test]
 fn first_page_of_ten_thousand_broken_targets_is_small() {
-    let evidence = "head has stood at 81204 for 6 min while the network went on to 81310";
+    let evidence = "head stuck at 81204 for 6 min while the network advanced to 81310";
     let fleet = Fleet(Arc::new(fleet(50, 50, evidence)));
     let overview = Overview::of(&fleet.0, &Filter::default());
     assert_eq!(overview.targets, 10_000);

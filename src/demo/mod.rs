@@ -3,11 +3,11 @@
 mod answers;
 mod chain;
 mod described;
+mod event_log;
 mod machine;
 mod scenario;
 pub mod signer;
 mod stage;
-mod story;
 mod trials;
 mod votes;
 
@@ -18,10 +18,10 @@ use tokio::{signal::unix, sync::mpsc::unbounded_channel};
 
 use crate::apiserver::Refusal;
 pub use described::Described;
+use event_log::{Outcome, print};
 pub use machine::{Machines, serve_node};
 use scenario::{End, HELP, SCENARIOS, Scenario, Typed};
 pub use stage::Stage;
-use story::{Outcome, print};
 pub use trials::Shortage;
 
 /// Timeout of a scenario (seconds).
@@ -109,8 +109,8 @@ async fn report(
     if let End::Announced(shortage) = scenario.end {
         stage.forecast(shortage)?;
     }
-    stage.story.begin();
-    stage.story.say(scenario.says);
+    stage.log.begin();
+    stage.log.say(scenario.says);
     scenario.begin(&stage.machines);
     let ended = stage.ends(scenario).await?;
     print(&format!("\n{ended}"));
@@ -125,7 +125,7 @@ impl Stage {
     async fn signs(&mut self) -> Result<(), DemoError> {
         while self.machines.signatures().is_empty() {
             self.turn().await?;
-            if self.story.seconds() > ENDS_WITHIN {
+            if self.log.seconds() > ENDS_WITHIN {
                 return Err(DemoError::Late("no signer signs".into(), self.log()));
             }
         }
@@ -137,11 +137,11 @@ impl Stage {
         let mut blamed_at = None;
         loop {
             self.turn().await?;
-            if scenario.lasts() && self.story.outcome.acted {
+            if scenario.lasts() && self.log.outcome.acted {
                 scenario.begin(&self.machines);
             }
-            let late = self.story.seconds() > QUIET;
-            let Outcome { healed, acted, held, paged } = self.story.outcome.clone();
+            let late = self.log.seconds() > QUIET;
+            let Outcome { healed, acted, held, paged } = self.log.outcome.clone();
             let ended = match scenario.end {
                 End::Healed => healed,
                 End::Paged => paged,
@@ -163,9 +163,9 @@ impl Stage {
                 }
                 End::Held => held.filter(|_| late).map(|held| format!("no pod was restarted: {held}")),
                 End::ChainBlamed => {
-                    let cause = self.halted_path().await.filter(|_| self.story.health().1 < self.story.health().2);
+                    let cause = self.halted_path().await.filter(|_| self.log.health().1 < self.log.health().2);
                     // A wrong restart would come after the relayer has become unhealthy.
-                    let now = self.story.seconds();
+                    let now = self.log.seconds();
                     cause.filter(|_| now - *blamed_at.get_or_insert(now) > QUIET)
                 }
                 End::Quiet => late.then(|| "no pod was restarted, as expected".into()),
@@ -173,7 +173,7 @@ impl Stage {
             if let Some(ended) = ended {
                 return Ok(ended);
             }
-            if self.story.seconds() > ENDS_WITHIN {
+            if self.log.seconds() > ENDS_WITHIN {
                 return Err(DemoError::Late("the scenario did not end in time".into(), self.log()));
             }
         }
@@ -201,7 +201,7 @@ impl Stage {
         Ok((signatures.len() >= at + ENOUGH).then(|| {
             format!(
                 "signer-{} signed heights {} to {}, and signer-{} signs from {} on: no height was signed twice, in {:.1} s",
-                first.member, first.height, signatures[at - 1].height, next.member, next.height, self.story.seconds()
+                first.member, first.height, signatures[at - 1].height, next.member, next.height, self.log.seconds()
             )
         }))
     }
@@ -224,8 +224,8 @@ impl Stage {
                         Typed::Quit => return Ok(()),
                         Typed::Answer(answer) => print(&answer),
                         Typed::Fault(said) => {
-                            self.story.begin();
-                            self.story.say(&said);
+                            self.log.begin();
+                            self.log.say(&said);
                         }
                     }
                 }

@@ -20,7 +20,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{DemoError, Described, machine::Machines, story::Story};
+use super::{DemoError, Described, event_log::EventLog, machine::Machines};
 use crate::apiserver::{ApiServer, controllers};
 
 const LOG: &str = "operator.log";
@@ -42,7 +42,7 @@ pub struct Stage {
     folder: tempfile::TempDir,
     operator: Child,
     pages: UnboundedReceiver<String>,
-    pub(super) story: Story,
+    pub(super) log: EventLog,
 }
 
 impl Stage {
@@ -74,8 +74,8 @@ impl Stage {
         let config = json!({"sinks": {"terminal": {"webhook": {"url": sink}}}});
         fs::write(folder.path().join("config.yaml"), config.to_string())?;
         let operator = operator(&program, folder.path())?;
-        let story = Story::new(server.clone());
-        Ok(Self { server, machines, program, folder, operator, pages, story })
+        let log = EventLog::new(server.clone());
+        Ok(Self { server, machines, program, folder, operator, pages, log })
     }
 
     /// Adds a policy that forecasts a shortage of the validators, in minutes instead of days.
@@ -119,11 +119,11 @@ impl Stage {
     /// Reads the cluster once, and prints what has changed. Fails if the operator process has ended.
     pub async fn turn(&mut self) -> Result<(), DemoError> {
         sleep(EVERY).await;
-        self.story.follow();
+        self.log.follow();
         while let Ok(page) = self.pages.try_recv() {
-            self.story.say(&page);
+            self.log.say(&page);
             if page.starts_with(FIRING) {
-                self.story.outcome.paged.get_or_insert(page);
+                self.log.outcome.paged.get_or_insert(page);
             }
         }
         match self.operator.try_wait()? {
@@ -142,15 +142,15 @@ impl Stage {
     /// Waits until every node is healthy.
     pub async fn healthy(&mut self) -> Result<(), DemoError> {
         let wanted = u64::try_from(FLEET.matches("kind: NodeHealthPolicy").count()).unwrap_or(u64::MAX);
-        self.story.say("starting the API server, the simulated nodes and the operator");
+        self.log.say("starting the API server, the simulated nodes and the operator");
         loop {
             self.turn().await?;
-            match self.story.health() {
+            match self.log.health() {
                 (policies, healthy, all) if policies == wanted && healthy == all => {
-                    self.story.say(&format!("all {all} nodes are healthy"));
+                    self.log.say(&format!("all {all} nodes are healthy"));
                     return Ok(());
                 }
-                (_, healthy, all) if self.story.seconds() > HEALTHY_WITHIN => {
+                (_, healthy, all) if self.log.seconds() > HEALTHY_WITHIN => {
                     return Err(DemoError::Late(format!("{healthy} of {all} nodes are healthy"), self.log()));
                 }
                 _ => {}

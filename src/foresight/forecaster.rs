@@ -28,7 +28,7 @@ pub struct Forecaster {
 }
 
 impl Forecaster {
-    /// Takes a sample at a Unix time in milliseconds. `None`: the limit is not in sight, or the range is too wide.
+    /// Takes a sample at a Unix time in milliseconds. `None`: the limit is too far away, or the range is too wide.
     pub fn observe(&mut self, goal: &Goal, at: i64, value: f64) -> Option<Arrival> {
         let distance = (value - float(goal.limit.reaches) / 1e6) * if goal.limit.falling { -1.0 } else { 1.0 };
         self.record(goal.step(), at, distance);

@@ -117,7 +117,7 @@ fn alerts(rule: &Rule, series: &Series, spacing: u64) -> usize {
         let values = vec![(signal, Ok(Value::Micros(whole(value * 1e6))))];
         state.file(&Poll { asked_at: at, observed_at: at, values, ..Poll::default() }, 1, spacing * 3 / 2);
         state.evaluate(&NetworkView::default(), at);
-        let fires = state.verdict().findings.iter().any(|finding| finding.firing);
+        let fires = state.health().findings.iter().any(|finding| finding.firing);
         alerts += usize::from(fires && !before);
         before = fires;
     }

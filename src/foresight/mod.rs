@@ -19,4 +19,4 @@ pub use goals::{Goal, has_default_goal};
 pub use numbers::{float, median, number, quantile, rounded};
 pub use replicas::Replicas;
 pub use seasonal::Seasonal;
-pub use state::{Forecast, Foresight, Outlook, Unusual};
+pub use state::{Findings, Forecast, Foresight, Unusual};

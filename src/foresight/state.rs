@@ -49,7 +49,7 @@ struct Learned {
     #[serde(skip)]
     sampled_at: i64,
     #[serde(skip)]
-    outlook: Outlook,
+    findings: Findings,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -71,7 +71,7 @@ struct Series {
 
 /// The forecasts of a policy, soonest first, and its anomalies of the last hour.
 #[derive(Clone, Debug, Default)]
-pub struct Outlook {
+pub struct Findings {
     pub forecasts: Vec<Forecast>,
     pub anomalies: Vec<Unusual>,
 }
@@ -113,9 +113,9 @@ impl Foresight {
         if !is_due(goals.iter().map(Goal::step).fold(EVERY, i64::min)) && !is_due(Replicas::EVERY) {
             return false;
         }
-        let reported = learned.outlook.forecasts.len() + learned.outlook.anomalies.len();
+        let reported = learned.findings.forecasts.len() + learned.findings.anomalies.len();
         let targets: Vec<_> = fleet.watched(&key, now.mono).collect();
-        learned.outlook.forecasts.clear();
+        learned.findings.forecasts.clear();
         let arrivals: Vec<_> = targets
             .iter()
             .map(|target| {
@@ -126,12 +126,12 @@ impl Foresight {
                     .filter(|of| of.made_at == now.wall)
                     .map(|of| (of.goal.signal, of.goal.limit, of.arrival))
                     .collect::<Vec<_>>();
-                learned.outlook.forecasts.extend(forecasts);
+                learned.findings.forecasts.extend(forecasts);
                 (TargetKey { policy: key.clone(), uid: target.pod.uid.clone() }, arrivals)
             })
             .collect();
-        learned.outlook.forecasts.sort_by_key(|forecast| forecast.arrival.expected);
-        learned.outlook.anomalies.retain(|unusual| at - unusual.at.0 < HOUR);
+        learned.findings.forecasts.sort_by_key(|forecast| forecast.arrival.expected);
+        learned.findings.anomalies.retain(|unusual| at - unusual.at.0 < HOUR);
         learned.pods.retain(|_, pod| at - pod.seen_at < HOUR);
         let halted =
             || fleet.network(&policy.network, now.mono).is_some_and(|network| network.stalled_since.is_some());
@@ -142,7 +142,7 @@ impl Foresight {
         for (target, arrivals) in arrivals {
             fleet.set_forecasts(&target, &arrivals);
         }
-        reported + learned.outlook.forecasts.len() + learned.outlook.anomalies.len() > 0
+        reported + learned.findings.forecasts.len() + learned.findings.anomalies.len() > 0
     }
 
     /// Samples the distance of a network from its planned upgrade.
@@ -164,8 +164,8 @@ impl Foresight {
     }
 
     /// `None` before the first sample of this process.
-    pub fn outlook(&self, policy: &Key) -> Option<&Outlook> {
-        self.policies.get(policy).filter(|learned| learned.sampled_at != 0).map(|learned| &learned.outlook)
+    pub fn findings(&self, policy: &Key) -> Option<&Findings> {
+        self.policies.get(policy).filter(|learned| learned.sampled_at != 0).map(|learned| &learned.findings)
     }
 
     pub fn upgrade(&self, network: &str) -> Option<&Forecast> {
@@ -225,7 +225,7 @@ impl Learned {
         let signals = searched(policy);
         self.signals.retain(|signal, _| signals.contains(signal));
         let is_normal = |target: &&Watched<'_>| {
-            target.verdict().kind == HealthState::Healthy && target.read(Signal::Syncing).whole() != Some(1)
+            target.health().kind == HealthState::Healthy && target.read(Signal::Syncing).whole() != Some(1)
         };
         let normal: Vec<_> = targets.iter().filter(is_normal).collect();
         for signal in signals {
@@ -237,8 +237,8 @@ impl Learned {
             replicas.retain(|pod| self.pods.contains_key(pod));
             for (index, anomaly) in replicas.observe(at, &values) {
                 let pod = values[index].0.to_owned();
-                self.outlook.anomalies.retain(|known| (&known.pod, known.signal) != (&pod, signal));
-                self.outlook.anomalies.push(Unusual { pod, signal, anomaly, at: Wall(at) });
+                self.findings.anomalies.retain(|known| (&known.pod, known.signal) != (&pod, signal));
+                self.findings.anomalies.push(Unusual { pod, signal, anomaly, at: Wall(at) });
             }
         }
     }

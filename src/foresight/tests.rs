@@ -11,7 +11,7 @@ use crate::{
     api::Family,
     core::{
         fleet::{Fleet, Key, PodView, TargetKey, testing},
-        health::{HealthState, Verdict},
+        health::{HealthState, TargetHealth},
         policy::{Policy, words},
         signal::{Arrival, Mono, Now, Poll, Server, Signal, Value, Wall},
     },
@@ -106,7 +106,7 @@ impl Rig {
         Self { fleet: Fleet::default(), foresight: Foresight::default(), policy, uid: "first", minute: 1_000 }
     }
 
-    fn poll(&mut self, memory: f64, queue: u64) -> Verdict {
+    fn poll(&mut self, memory: f64, queue: u64) -> TargetHealth {
         self.minute += 1;
         let at = self.minute * MINUTE;
         let mono = Mono(at.unsigned_abs());
@@ -127,7 +127,7 @@ impl Rig {
         self.fleet.file(&TargetKey { policy: key(), uid: self.uid.into() }, "s", &poll, mono);
         self.foresight.observe(&mut self.fleet, &self.policy, Now { mono, wall: Wall(at), server: Server(at) });
         self.fleet.tick(mono);
-        self.fleet.watched(&key(), mono).next().unwrap().verdict().clone()
+        self.fleet.watched(&key(), mono).next().unwrap().health().clone()
     }
 
     fn warm() -> Self {
@@ -139,7 +139,7 @@ impl Rig {
     }
 
     fn anomalies(&self) -> Vec<String> {
-        let anomalies = self.foresight.outlook(&key()).unwrap().anomalies.iter();
+        let anomalies = self.foresight.findings(&key()).unwrap().anomalies.iter();
         anomalies.filter(|of| of.signal == Signal::Mempool).map(Unusual::sentence).collect()
     }
 }

@@ -64,19 +64,19 @@ pub fn campaign(
 ) -> (Leadership, JoinHandle<()>) {
     let (publish, term) = watch::channel(Term::default());
     let (publish_led, led_until) = watch::channel(Mono(0));
-    let desk = LeaseClient {
+    let client = LeaseClient {
         leases: Api::namespaced(client, namespace),
         name: name.to_owned(),
         identity: identity.to_owned(),
         timing,
         last: None,
     };
-    let task = tokio::spawn(run(desk, (publish, publish_led), Arc::clone(&clock), leave));
+    let task = tokio::spawn(run(client, (publish, publish_led), Arc::clone(&clock), leave));
     (Leadership { term, led_until, clock, reported: false }, task)
 }
 
 async fn run(
-    mut desk: LeaseClient,
+    mut client: LeaseClient,
     (publish, publish_led): (watch::Sender<Term>, watch::Sender<Mono>),
     clock: Clock,
     leave: impl Future<Output = ()>,
@@ -84,7 +84,7 @@ async fn run(
     let dice = RandomState::new();
     let mut leave = pin!(leave);
     let mut leaving = false;
-    let mut candidate = Candidate::new(&desk.identity, desk.timing);
+    let mut candidate = Candidate::new(&client.identity, client.timing);
     let mut input = Input::Woke;
     for turn in 0_u64.. {
         let (next, effect) = step(candidate, Event { now: clock(), dice: dice.hash_one(turn), input });
@@ -99,7 +99,7 @@ async fn run(
                 () = time::sleep(Duration::from_millis(millis)) => Input::Woke,
                 () = &mut leave => { leaving = true; Input::Leave }
             },
-            call => Input::Answered(desk.carry(call).await),
+            call => Input::Answered(client.carry(call).await),
         };
     }
 }

@@ -29,15 +29,16 @@ where
     let mut silent = false;
     loop {
         tick.tick().await;
-        let sight = timeout(every, alive()).await.unwrap_or_else(|_| Err("the health check timed out".to_owned()));
-        if let Err(why) = &sight
+        let liveness =
+            timeout(every, alive()).await.unwrap_or_else(|_| Err("the health check timed out".to_owned()));
+        if let Err(why) = &liveness
             && !silent
         {
             tracing::error!(%why, "heartbeat stopped");
-        } else if sight.is_ok() && silent {
+        } else if liveness.is_ok() && silent {
             tracing::info!("heartbeat resumed");
         }
-        silent = sight.is_err();
+        silent = liveness.is_err();
         if silent {
             continue;
         }

@@ -62,7 +62,7 @@ pub(super) enum Counted {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Life {
+enum Kind {
     /// Sent until it is accepted once. Receivers that support expiry may drop it after so long.
     Message { expires_after: Duration },
     /// An active alert, sent repeatedly until it ends.
@@ -86,7 +86,7 @@ enum Receiver {
 #[derive(Debug)]
 struct Item {
     notice: Arc<Notice>,
-    life: Life,
+    kind: Kind,
     give_up_at: Instant,
     next: Instant,
     tries: u32,
@@ -148,7 +148,7 @@ impl Outbox {
         receipt: &Arc<Receipt>,
         now: Instant,
     ) -> bool {
-        self.put(notice, Life::Message { expires_after }, patience, now, Some(receipt))
+        self.put(notice, Kind::Message { expires_after }, patience, now, Some(receipt))
     }
 
     /// Adds an active alert. A known one keeps its schedule; new text is sent with the next repetition.
@@ -161,7 +161,7 @@ impl Outbox {
         let patience = receipt.map_or(GIVE_UP_AFTER, |(_, patience)| patience);
         let receipt = receipt.map(|(receipt, _)| receipt);
         if let Some(item) = self.items.get_mut(&notice.dedupe_key)
-            && item.life == Life::ActiveAlert
+            && item.kind == Kind::ActiveAlert
         {
             item.notice = Arc::clone(notice);
             item.receipts.extend(receipt.cloned());
@@ -170,19 +170,19 @@ impl Outbox {
             }
             return true;
         }
-        self.put(notice, Life::ActiveAlert, patience, now, receipt)
+        self.put(notice, Kind::ActiveAlert, patience, now, receipt)
     }
 
     /// Ends an alert. If it was never sent, its end is not sent either.
     pub(super) fn end(&mut self, key: &str, at: Timestamp, now: Instant) {
-        let standing = self.items.get(key).filter(|item| item.life == Life::ActiveAlert);
+        let standing = self.items.get(key).filter(|item| item.kind == Kind::ActiveAlert);
         let Some((notice, known)) =
             standing.map(|item| (Arc::clone(&item.notice), item.receiver != Receiver::Unaware))
         else {
             return;
         };
         if known {
-            self.put(&notice, Life::Ended { at, accepted: None }, END_OWED_FOR, now, None);
+            self.put(&notice, Kind::Ended { at, accepted: None }, END_OWED_FOR, now, None);
         } else if let Some(mut item) = self.items.remove(key) {
             "the alert ended before it was sent".clone_into(&mut item.why);
             item.fail(&self.name);
@@ -192,19 +192,19 @@ impl Outbox {
     /// Ends an alert that another process sent.
     pub(super) fn end_of_another(&mut self, notice: &Arc<Notice>, at: Timestamp, now: Instant) {
         if !self.items.contains_key(&notice.dedupe_key) {
-            self.put(notice, Life::Ended { at, accepted: None }, END_OWED_FOR, now, None);
+            self.put(notice, Kind::Ended { at, accepted: None }, END_OWED_FOR, now, None);
         }
     }
 
     /// Drops active alerts, which another process handles now. Messages and ends are still delivered.
     pub(super) fn forget_alerts(&mut self) {
-        self.items.retain(|_, item| item.life != Life::ActiveAlert);
+        self.items.retain(|_, item| item.kind != Kind::ActiveAlert);
     }
 
     fn put(
         &mut self,
         notice: &Arc<Notice>,
-        life: Life,
+        kind: Kind,
         patience: Duration,
         now: Instant,
         receipt: Option<&Arc<Receipt>>,
@@ -215,7 +215,7 @@ impl Outbox {
         self.revisions += 1;
         let item = Item {
             notice: Arc::clone(notice),
-            life,
+            kind,
             give_up_at: now + patience,
             next: now,
             tries: 0,
@@ -264,10 +264,10 @@ impl Outbox {
                 if item.receiver == Receiver::Unaware {
                     item.receiver = Receiver::MayLearn;
                 }
-                let state = match item.life {
-                    Life::Message { expires_after } => State::Firing { expires_after },
-                    Life::ActiveAlert => State::Firing { expires_after },
-                    Life::Ended { at, .. } => State::Resolved { at },
+                let state = match item.kind {
+                    Kind::Message { expires_after } => State::Firing { expires_after },
+                    Kind::ActiveAlert => State::Firing { expires_after },
+                    Kind::Ended { at, .. } => State::Resolved { at },
                 };
                 let until = if item.accepted { now + GIVE_UP_AFTER } else { item.give_up_at };
                 PendingNotice { notice: Arc::clone(&item.notice), state, revision: item.revision, until }
@@ -287,7 +287,7 @@ impl Outbox {
             tracing::warn!(sink = %name, %key, why = %item.why, "gave up delivering a notice");
             item.fail(name);
             item.give_up_at = now + GIVE_UP_AFTER;
-            item.life == Life::ActiveAlert
+            item.kind == Kind::ActiveAlert
         });
         counted
     }
@@ -325,10 +325,10 @@ impl Outbox {
                     (item.tries, item.alone) = (0, false);
                     item.answer();
                     item.next = now + self.pacing.repeat;
-                    match &mut item.life {
-                        Life::Message { .. } => false,
-                        Life::ActiveAlert => true,
-                        Life::Ended { accepted, .. } => {
+                    match &mut item.kind {
+                        Kind::Message { .. } => false,
+                        Kind::ActiveAlert => true,
+                        Kind::Ended { accepted, .. } => {
                             item.next <= *accepted.get_or_insert(now) + self.pacing.repeat_end_for
                         }
                     }
@@ -353,7 +353,7 @@ impl Outbox {
                     item.fail(&self.name);
                     item.next = now + GIVE_UP_AFTER;
                     item.give_up_at = item.next + GIVE_UP_AFTER;
-                    item.life == Life::ActiveAlert
+                    item.kind == Kind::ActiveAlert
                 }
             };
             if !stays {

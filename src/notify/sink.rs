@@ -48,7 +48,7 @@ impl OutboxHandle {
         name: &str,
         kind: &'static str,
         pacing: Pacing,
-        door: impl SinkClient,
+        client: impl SinkClient,
         metrics: &Metrics,
     ) -> Self {
         let shared = Arc::new(Shared { outbox: Mutex::new(Outbox::new(name, pacing)), changed: Notify::new() });
@@ -56,7 +56,7 @@ impl OutboxHandle {
         for result in ["delivered", "gave_up", "queue_full"] {
             drop(metrics.notices.get_or_create(&NoticeResult { sink_kind: kind, result }));
         }
-        tokio::spawn(run(Arc::clone(&shared), kind, door, metrics.clone()));
+        tokio::spawn(run(Arc::clone(&shared), kind, client, metrics.clone()));
         Self { kind, metrics: metrics.clone(), shared }
     }
 
@@ -106,7 +106,7 @@ impl OutboxHandle {
     }
 }
 
-async fn run(shared: Arc<Shared>, kind: &'static str, door: impl SinkClient, metrics: Metrics) {
+async fn run(shared: Arc<Shared>, kind: &'static str, client: impl SinkClient, metrics: Metrics) {
     let dice = RandomState::new();
     let tally = |counted: Vec<Counted>| {
         for counted in counted {
@@ -136,7 +136,7 @@ async fn run(shared: Arc<Shared>, kind: &'static str, door: impl SinkClient, met
             }
             continue;
         };
-        let answer = timeout_at(until, door.post(&posts)).await;
+        let answer = timeout_at(until, client.post(&posts)).await;
         let outcome = answer.unwrap_or_else(|_| Outcome::Later {
             why: "no answer in time".to_owned(),
             not_before: None,

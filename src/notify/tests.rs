@@ -3,7 +3,7 @@
 use super::*;
 
 mod alerts;
-mod door;
+mod client;
 mod outbox;
 mod script;
 mod services;

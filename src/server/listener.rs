@@ -57,12 +57,12 @@ async fn or_ipv4(both: io::Result<TcpListener>, port: u16) -> io::Result<TcpList
 /// idle peers cannot keep the kubelet's probes out.
 pub(super) struct Bounded {
     inner: TcpListener,
-    open: Arc<Mutex<BTreeMap<u64, Arc<Seat>>>>,
+    open: Arc<Mutex<BTreeMap<u64, Arc<Activity>>>>,
     accepted: u64,
 }
 
 /// A connection in the list of open ones.
-struct Seat {
+struct Activity {
     heard_at: Mutex<Instant>,
     closed: CancellationToken,
 }
@@ -72,9 +72,9 @@ pub(super) struct Connection {
     stream: TcpStream,
     silence: Pin<Box<Sleep>>,
     closed: Pin<Box<WaitForCancellationFutureOwned>>,
-    seat: Arc<Seat>,
+    activity: Arc<Activity>,
     number: u64,
-    open: Arc<Mutex<BTreeMap<u64, Arc<Seat>>>>,
+    open: Arc<Mutex<BTreeMap<u64, Arc<Activity>>>>,
 }
 
 impl Bounded {
@@ -83,22 +83,23 @@ impl Bounded {
     }
 
     fn admit(&mut self, stream: TcpStream) -> Connection {
-        let seat = Arc::new(Seat { heard_at: Mutex::new(Instant::now()), closed: CancellationToken::new() });
+        let activity =
+            Arc::new(Activity { heard_at: Mutex::new(Instant::now()), closed: CancellationToken::new() });
         let mut open = lock(&self.open);
         if open.len() >= MAX_CONNECTIONS
             && let Some(number) =
-                open.iter().min_by_key(|(_, seat)| *lock(&seat.heard_at)).map(|(number, _)| *number)
+                open.iter().min_by_key(|(_, activity)| *lock(&activity.heard_at)).map(|(number, _)| *number)
             && let Some(idle) = open.remove(&number)
         {
             idle.closed.cancel();
         }
         self.accepted += 1;
-        open.insert(self.accepted, Arc::clone(&seat));
+        open.insert(self.accepted, Arc::clone(&activity));
         Connection {
             stream,
             silence: Box::pin(sleep(SILENCE)),
-            closed: Box::pin(seat.closed.clone().cancelled_owned()),
-            seat,
+            closed: Box::pin(activity.closed.clone().cancelled_owned()),
+            activity,
             number: self.accepted,
             open: Arc::clone(&self.open),
         }
@@ -136,7 +137,7 @@ impl AsyncRead for Connection {
         if let Poll::Ready(read) = Pin::new(&mut this.stream).poll_read(cx, buf) {
             let now = Instant::now();
             this.silence.as_mut().reset(now + SILENCE);
-            *lock(&this.seat.heard_at) = now;
+            *lock(&this.activity.heard_at) = now;
             return Poll::Ready(read);
         }
         if this.closed.as_mut().poll(cx).is_ready() {

@@ -34,7 +34,7 @@ macro_rules! labels {
 
 labels! {
     /// A health state.
-    Verdict { verdict }
+    HealthLabel { verdict }
     /// The guard that blocked a step.
     Guard { guard }
     /// The action of a remediation and its result.
@@ -75,7 +75,7 @@ type Fleet = Box<dyn Fn(&mut Families<'_>) + Send + Sync>;
 /// The metric families. Cheap to clone; all clones share their values.
 #[derive(Clone)]
 pub struct Metrics {
-    pub verdict_transitions: Family<Verdict, Counter>,
+    pub health_transitions: Family<HealthLabel, Counter>,
     pub refusals: Family<Guard, Counter>,
     pub remediations: Family<ActionResult, Counter>,
     pub effects: Family<Effect, Counter>,
@@ -83,7 +83,7 @@ pub struct Metrics {
     pub notices: Family<NoticeResult, Counter>,
     pub reconcile_errors: Family<Controller, Counter>,
     pub watch_restarts: Family<WatchKind, Counter>,
-    pub targets: Family<Verdict, Gauge>,
+    pub targets: Family<HealthLabel, Gauge>,
     pub leader: Gauge,
     pub cache_age: Family<CacheKind, Real>,
     pub clock_difference: Family<Clock, Real>,
@@ -116,7 +116,7 @@ impl Default for Metrics {
         let mut registry = Registry::with_prefix("mainstay");
         let r = &mut registry;
         Self {
-            verdict_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
+            health_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
             refusals: counted(r, "refusals", "Remediation steps that a guard blocked"),
             remediations: counted(r, "remediations", "Finished remediations, by action and result"),
             effects: counted(r, "effects", "Write requests to the API server, by outcome"),

@@ -27,8 +27,8 @@ pub use details_api::DetailsApi;
 pub use families::{Families, Family};
 pub use health::{Gate, GateReport, GateState, Liveness, Pulse, Readiness, ReadinessReport};
 pub use metrics::{
-    ActionResult, CacheKind, Clock, Controller, Effect, Guard, Metrics, NoticeResult, Poll, Stage, StageLabel,
-    Verdict, WatchKind,
+    ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, Metrics, NoticeResult, Poll, Stage,
+    StageLabel, WatchKind,
 };
 pub use peer_api::PeerApi;
 

@@ -78,7 +78,7 @@ fn repeated_gate_state_keeps_its_time() {
 async fn metrics_are_served_as_openmetrics() {
     let vitals = ServedState::default();
     let Metrics {
-        verdict_transitions,
+        health_transitions,
         refusals,
         remediations,
         effects,
@@ -93,7 +93,7 @@ async fn metrics_are_served_as_openmetrics() {
         oldest_reconcile,
         ..
     } = &vitals.metrics;
-    verdict_transitions.get_or_create(&Verdict { verdict: "Healthy" }).inc();
+    health_transitions.get_or_create(&HealthLabel { verdict: "Healthy" }).inc();
     refusals.get_or_create(&Guard { guard: "budget" }).inc();
     remediations.get_or_create(&ActionResult { action: "restart", result: "Succeeded" }).inc();
     effects.get_or_create(&Effect { effect: "evict", outcome: "Done" }).inc();
@@ -101,7 +101,7 @@ async fn metrics_are_served_as_openmetrics() {
     notices.get_or_create(&NoticeResult { sink_kind: "webhook", result: "delivered" }).inc();
     reconcile_errors.get_or_create(&Controller { controller: "policy", kind: "read" }).inc();
     watch_restarts.get_or_create(&WatchKind { kind: "Pod" }).inc();
-    targets.get_or_create(&Verdict { verdict: "Healthy" }).set(3);
+    targets.get_or_create(&HealthLabel { verdict: "Healthy" }).set(3);
     leader.set(1);
     heartbeat.set(12.5);
     oldest_reconcile.set(0.25);

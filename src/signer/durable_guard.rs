@@ -11,7 +11,7 @@ use crate::core::{
     failover::{
         self, Epoch, Height, Term,
         signing::{
-            self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, Refusal, Sight, decide, reach,
+            self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, ObservedHead, Refusal, decide,
         },
     },
 };
@@ -44,11 +44,11 @@ pub struct DurableGuard<M> {
     /// The last height that the node requested, unless the chain cannot be there.
     asked: Height,
     /// The head of the node's chain, once the node has reported it.
-    head: Option<Sight>,
+    head: Option<ObservedHead>,
     /// The heights that only this process can have signed: in its current signing term, or else in its last one.
     own: Option<Hold>,
     /// Height and time at which this process began to sign: an estimate of the chain's progress where no head is known.
-    begun: Sight,
+    begun: ObservedHead,
     /// When a request for a height beyond the chain was logged last.
     reported: Option<u64>,
     /// The zero of [`Self::ticks`].
@@ -96,7 +96,7 @@ impl<M: Medium> DurableGuard<M> {
         let gate = Gate::new(me, store.kept().disk.clone());
         // Nothing is signed before the record was read, which sets the limits.
         let limits = Limits { window: 0, jump: 0, reach: Height(0) };
-        let begun = Sight { height: Height(0), at: 0 };
+        let begun = ObservedHead { height: Height(0), at: 0 };
         let guard = Self {
             gate,
             limits,
@@ -173,7 +173,7 @@ impl<M: Medium> DurableGuard<M> {
     pub fn seen(&mut self, record: failover::Record, window: u64) -> Option<failover::Record> {
         (self.limits.window, self.limits.jump) = (window, window.saturating_mul(JUMP));
         if self.is_idle() {
-            self.begun = Sight { height: record.ceiling, at: self.ticks() };
+            self.begun = ObservedHead { height: record.ceiling, at: self.ticks() };
         }
         self.update_reach();
         let (term, adopted, floor) = (record.term, record.adopted, record.floor);
@@ -198,7 +198,7 @@ impl<M: Medium> DurableGuard<M> {
 
     /// Updates the highest height that the chain can have reached.
     fn update_reach(&mut self) {
-        self.limits.reach = reach(self.head, self.begun, &self.limits, self.ticks());
+        self.limits.reach = signing::reach(self.head, self.begun, &self.limits, self.ticks());
     }
 
     /// The height that the ceiling has to reach next. A height that is far above it is reached in several steps.
@@ -217,7 +217,7 @@ impl<M: Medium> DurableGuard<M> {
     /// Takes the head of the node's chain. Zero means that there is no block yet, and is ignored.
     pub fn head(&mut self, head: Height) {
         if head > Height(0) {
-            self.head = Some(Sight { height: head, at: self.ticks() });
+            self.head = Some(ObservedHead { height: head, at: self.ticks() });
         }
     }
 

@@ -96,8 +96,8 @@ impl Board {
         }
     }
 
-    /// The file of a witness. It has the statements of the others too, so that a party is found out that shows different
-    /// ones to different readers.
+    /// The file of a witness. It has the statements of the others too, to detect a party that serves different
+    /// statements to different readers.
     pub fn file(&self, now: i64) -> String {
         let newest = self.statements.values().filter_map(|kept| kept.values().next_back());
         let valid = newest.filter(|(statement, _)| is_valid(statement, now)).map(|(_, signed)| signed);
@@ -166,14 +166,24 @@ impl Tally {
     pub fn alerts(&self, own: Option<Claim>) -> bool {
         self.majority().or(own) == Some(Claim::Down)
     }
+
+    /// The title of the alert about an outage of the subject.
+    pub fn outage(&self) -> String {
+        let (subject, _, down) = self.words();
+        format!("{subject} {down}")
+    }
+
+    fn words(&self) -> (&str, &'static str, &'static str) {
+        match self.subject.as_str() {
+            CHAIN => ("the chain", "makes blocks", "has halted"),
+            address => (address, "answers", "is down"),
+        }
+    }
 }
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (subject, up, down) = match self.subject.as_str() {
-            CHAIN => ("the chain", "makes blocks", "has halted"),
-            address => (address, "answers", "is down"),
-        };
+        let (subject, up, down) = self.words();
         let (claim, side, others) = if self.down.len() > self.up.len() {
             (down, &self.down, &self.up)
         } else {

@@ -112,7 +112,7 @@ impl Observer {
         let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
             let answer = match answer {
                 Ok(Some(height)) if address.behind_for(height, rising, now) > self.network.stalled_after => {
-                    Err(Unknown::Invalid(format!("its head stands at {height} while the chain goes on")))
+                    Err(Unknown::Invalid(format!("its head is stuck at {height} while the chain advances")))
                 }
                 answer => answer,
             };
@@ -133,7 +133,7 @@ impl Observer {
 }
 
 impl Address {
-    /// For how many milliseconds it has stood below the head of a rising chain.
+    /// For how many milliseconds it has been stuck below the head of a rising chain.
     fn behind_for(&mut self, height: u64, chain: Option<u64>, now: Mono) -> u64 {
         if height != self.head.0 || chain <= Some(height) {
             self.head = (height, now);

@@ -87,3 +87,9 @@ fn quorum_is_lost_with_half_of_the_parties() {
     assert_eq!(board(3, &lines).missing_for_quorum(NOW), None);
     assert_eq!(board(4, &lines).missing_for_quorum(NOW), Some(vec!["p2", "p3"]));
 }
+
+#[test]
+fn the_alert_about_a_halted_chain_says_so_in_its_title() {
+    let tallies = board(3, &[signed(0, &halted()).line()]).tallies(NOW);
+    assert_eq!(tallies[0].outage(), "the chain has halted");
+}

@@ -21,7 +21,7 @@ fn modules_import_only_what_is_below_them() {
 }
 
 #[test]
-fn folders_do_not_import_each_other() {
+fn no_import_cycle_crosses_a_folder() {
     hold(&rules::cycles(&SOURCE));
 }
 

@@ -74,7 +74,7 @@ async fn a_stopped_validator_uses_up_the_chains_own_allowance_and_is_jailed() {
     assert_eq!(rig.reported("val-3", "rpc", Signal::Tombstoned), Ok(0));
     assert_eq!(rig.reported("val-0", "rpc", Signal::Jailed), Ok(0), "the other is not jailed");
     // Missed blocks lead to a quarantine, and not to a restart.
-    assert!(rig.verdict("val-3").quarantined(), "{:?}", rig.verdict("val-3"));
+    assert!(rig.health("val-3").quarantined(), "{:?}", rig.health("val-3"));
 }
 
 /// An upgrade whose software is not installed: the nodes halt at its height on purpose.
@@ -231,8 +231,8 @@ async fn hermes_reports_workers_and_events() {
             && rig.reported("hermes-0", "metrics", Signal::RelayWorkers).is_ok_and(|workers| workers >= 2_000_000)
     })
     .await;
-    let verdict = rig.verdict("hermes-0");
-    assert_eq!(verdict.kind, HealthState::Healthy, "{verdict:?}");
+    let health = rig.health("hermes-0");
+    assert_eq!(health.kind, HealthState::Healthy, "{health:?}");
     for signal in [Signal::WalletBalance, Signal::RelayEventsAge] {
         rig.reported("hermes-0", "metrics", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
     }

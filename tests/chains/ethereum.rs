@@ -144,9 +144,9 @@ async fn a_node_on_a_fork_of_its_own_is_quarantined_and_never_restarted() {
     let references = json!([reference("one"), reference("two")]);
     let policy = quick(json!([]));
     let mut rig = Rig::new(&network("777", references), &policy, &[("fork-0", &[("rpc", fork)])]);
-    rig.until("the fork to be found", 120, |rig| rig.verdict("fork-0").quarantined()).await;
+    rig.until("the fork to be found", 120, |rig| rig.health("fork-0").quarantined()).await;
     rig.rounds(3).await;
-    let evidence = rig.verdict("fork-0").findings.remove(0).evidence;
+    let evidence = rig.health("fork-0").findings.remove(0).evidence;
     assert!(evidence.contains("2 of 2 others") && evidence.contains("diverged from the network"), "{evidence}");
     assert!(rig.network().split.unwrap().decided);
     assert_eq!(rig.restarts(), 0);
@@ -226,8 +226,8 @@ async fn the_wedge_of_ethereumjs_is_found_and_a_node_that_catches_up_is_not() {
     .await;
     assert_eq!(rig.restarts(), 0, "a restart was proposed while the node catches up");
     rig.until("the stall", 300, |rig| rig.kind("follower-0") == HealthState::Unhealthy).await;
-    let verdict = rig.verdict("follower-0");
-    println!("found: {}", verdict.findings[0].evidence);
+    let health = rig.health("follower-0");
+    println!("found: {}", health.findings[0].evidence);
     assert!(whole(&rig, "follower-0", "rpc", Signal::Peers) >= 1, "it has a peer");
     assert_eq!(whole(&rig, "follower-0", "rpc", Signal::Reachable), 1, "it answers");
     rig.until("a restart to be proposed", 120, |rig| rig.restarts() > 0).await;

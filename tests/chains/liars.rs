@@ -23,9 +23,9 @@ async fn stays_healthy(node: u16, references: Value, what: &str) {
     rig.until("a health state", 20, |rig| rig.kind("node-0") == HealthState::Healthy).await;
     for _ in 0..15 {
         rig.rounds(1).await;
-        let verdict = rig.verdict("node-0");
-        assert_eq!(verdict.kind, HealthState::Healthy, "{what}: {verdict:?}");
-        assert!(verdict.findings.is_empty(), "{what}: {verdict:?}");
+        let health = rig.health("node-0");
+        assert_eq!(health.kind, HealthState::Healthy, "{what}: {health:?}");
+        assert!(health.findings.is_empty(), "{what}: {health:?}");
     }
     assert!(rig.proposed.is_empty(), "{what}: {:?}", rig.proposed);
 }
@@ -48,7 +48,7 @@ fn far_ahead(question: &str, honest: String) -> String {
 
 #[ignore = "needs anvil: make chains"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn references_that_lie_freeze_or_belong_elsewhere_change_no_verdict() {
+async fn false_frozen_or_foreign_references_change_no_health_state() {
     let dir = tempfile::tempdir().unwrap();
     let (node, foreign) = (free_port(), free_port());
     let more = ["--chain-id", "31337"];

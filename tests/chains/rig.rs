@@ -6,7 +6,7 @@ use mainstay::{
     api::{Network, NetworkLedgerSpec, NodeHealthPolicy},
     core::{
         fleet::{DecisionContext, Fleet, Key, PodView, TargetKey},
-        health::{HealthState, Verdict},
+        health::{HealthState, TargetHealth},
         plan::{Decision, Hours, OwnFacts, PodFacts, Step, propose},
         policy::{validate, validate_network},
         signal::{Mono, Now, Poll, Reading, Server, Signal},
@@ -112,8 +112,8 @@ impl Rig {
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
-        let verdicts: Vec<_> = self.names().iter().map(|name| (name.clone(), self.verdict(name))).collect();
-        panic!("waited {seconds} s for {what}: {verdicts:#?}");
+        let health_states: Vec<_> = self.names().iter().map(|name| (name.clone(), self.health(name))).collect();
+        panic!("waited {seconds} s for {what}: {health_states:#?}");
     }
 
     pub fn names(&self) -> Vec<String> {
@@ -125,13 +125,13 @@ impl Rig {
         Now { mono: self.clock.mono(), wall: self.clock.wall(), server: Server(self.clock.wall().0) }
     }
 
-    pub fn verdict(&self, target: &str) -> Verdict {
+    pub fn health(&self, target: &str) -> TargetHealth {
         let snapshot = self.world.snapshot(&key(), self.clock.mono(), self.now().server).unwrap();
-        snapshot.targets.into_iter().find(|known| known.facts.pod == target).unwrap().facts.verdict
+        snapshot.targets.into_iter().find(|known| known.facts.pod == target).unwrap().facts.health
     }
 
     pub fn kind(&self, target: &str) -> HealthState {
-        self.verdict(target).kind
+        self.health(target).kind
     }
 
     /// A signal of the last poll of a source, in millionths.

@@ -7,8 +7,8 @@ use mainstay::{
     cli::{command, crds},
     core::failover::signing::{Refusal, Step},
     server::{
-        ActionResult, CacheKind, Clock, Controller, Effect, Guard, Metrics, NoticeResult, Poll, Stage, Verdict,
-        WatchKind,
+        ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, Metrics, NoticeResult, Poll,
+        Stage, WatchKind,
     },
     signer::{Counts, Outcome},
 };
@@ -136,7 +136,7 @@ fn exit_codes_keep_their_meaning() {
 fn metrics_keep_their_names_and_labels() {
     let all = Metrics::default();
     let x = "x";
-    all.verdict_transitions.get_or_create(&Verdict { verdict: x }).inc();
+    all.health_transitions.get_or_create(&HealthLabel { verdict: x }).inc();
     all.refusals.get_or_create(&Guard { guard: x }).inc();
     all.remediations.get_or_create(&ActionResult { action: x, result: x }).inc();
     all.effects.get_or_create(&Effect { effect: x, outcome: x }).inc();
@@ -144,7 +144,7 @@ fn metrics_keep_their_names_and_labels() {
     all.notices.get_or_create(&NoticeResult { sink_kind: x, result: x }).inc();
     all.reconcile_errors.get_or_create(&Controller { controller: x, kind: x }).inc();
     all.watch_restarts.get_or_create(&WatchKind { kind: x }).inc();
-    all.targets.get_or_create(&Verdict { verdict: x }).set(1);
+    all.targets.get_or_create(&HealthLabel { verdict: x }).set(1);
     all.cache_age.get_or_create(&CacheKind { kind: x }).set(1.0);
     all.clock_difference.get_or_create(&Clock { clock: x }).set(1.0);
     for stage in [Stage::Detected, Stage::Acted, Stage::Healthy] {

@@ -187,7 +187,7 @@ impl Toy {
         let seats = &self.ledger.seats;
         prop_assert!(seats.len() <= usize::try_from(NETWORK_MAX).expect("few"));
         for (index, policy) in self.policies.iter().enumerate() {
-            let taken = seats.iter().filter(|seat| seat.policy.uid == policy.id.uid).count();
+            let taken = seats.iter().filter(|lock| lock.policy.uid == policy.id.uid).count();
             prop_assert!(taken <= usize::try_from(policy.limits.max_concurrent).expect("few"));
             let newest = &self.asked[newest];
             if newest.policy != index || newest.page {
@@ -203,7 +203,7 @@ impl Toy {
                 prop_assert!(count <= usize::try_from(limit.actions).expect("few"), "{count} of {limit:?}");
             }
         }
-        let mut slots: Vec<_> = seats.iter().map(|seat| &seat.slot).collect();
+        let mut slots: Vec<_> = seats.iter().map(|lock| &lock.slot).collect();
         slots.sort();
         slots.dedup();
         prop_assert_eq!(slots.len(), seats.len(), "one lock per slot");

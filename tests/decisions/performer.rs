@@ -5,7 +5,7 @@ use mainstay::{
     api::Phase,
     core::{
         plan::Approval,
-        remediation::{Doubt, Effect, End, Event, Executor, Outcome, SeatOutcome, State},
+        remediation::{Doubt, Effect, End, Event, Executor, LockOutcome, Outcome, State},
         signal::Mono,
     },
 };
@@ -49,7 +49,7 @@ pub enum Mistake {
     /// A repeated request takes a second lock.
     TakesAnew,
     /// Does not release the lock.
-    KeepsTheSeat,
+    KeepsTheLock,
     /// Returns everything, even if the action was done.
     GivesAllBack,
     /// Returns nothing, even if nothing was done.
@@ -59,7 +59,7 @@ pub enum Mistake {
     /// After a restart, assumes that no other process acts.
     TrustsTheJournal,
     /// Takes the record of a dry run for a lock.
-    SimulatesASeat,
+    SimulatesALock,
     /// Decides by the time of the action whether it was done, although a final entry has none.
     AsksTheWitness,
     /// Acts although the mode no longer allows it.
@@ -179,7 +179,7 @@ impl Performer {
                 self.looked = Some(event.clone());
                 event
             }
-            Effect::TakeSeat { simulated } => self.take(*simulated, world),
+            Effect::TakeLock { simulated } => self.take(*simulated, world),
             Effect::Write(entry) => {
                 if self.mistake == Mistake::SkipsTheJournal && entry.phase == Phase::Acting {
                     return Ok(Event::Written);
@@ -198,7 +198,7 @@ impl Performer {
             Effect::Observe { .. } => Event::Observed { observation: world.observe(), now: world.now },
             Effect::Release { acted, exhausted } => {
                 match self.mistake {
-                    Mistake::KeepsTheSeat => {}
+                    Mistake::KeepsTheLock => {}
                     Mistake::GivesAllBack => world.release(false, *exhausted),
                     Mistake::GivesNothingBack => world.release(true, *exhausted),
                     _ => world.release(*acted, *exhausted),
@@ -209,7 +209,7 @@ impl Performer {
                 if !world.entry().phase.is_final() {
                     return Err("the finalizer was removed before the end".into());
                 }
-                if world.seated() && !world.shared {
+                if world.locked() && !world.shared {
                     return Err("the finalizer was removed before the lock was released".into());
                 }
                 world.let_go();
@@ -223,16 +223,16 @@ impl Performer {
     fn take(&mut self, simulated: bool, world: &mut World) -> Event {
         self.takes += 1;
         let recorded = world.ledger.actions.iter().any(|action| action.remediation == REMEDIATION);
-        if self.mistake == Mistake::SimulatesASeat && recorded {
-            return Event::Seated(SeatOutcome::Taken);
+        if self.mistake == Mistake::SimulatesALock && recorded {
+            return Event::Locked(LockOutcome::Taken);
         }
         let uid = match self.mistake {
             Mistake::TakesAnew if self.takes > 1 => format!("{REMEDIATION}-{}", self.takes),
             _ => REMEDIATION.to_owned(),
         };
-        Event::Seated(match world.take(simulated, &uid) {
-            Ok(()) => SeatOutcome::Taken,
-            Err((guard, why)) => SeatOutcome::Refused(guard, why),
+        Event::Locked(match world.take(simulated, &uid) {
+            Ok(()) => LockOutcome::Taken,
+            Err((guard, why)) => LockOutcome::Refused(guard, why),
         })
     }
 

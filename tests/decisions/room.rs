@@ -95,9 +95,9 @@ fn a_bounded_ledger_allows_no_more_than_a_complete_one() {
                 Err(refused) => full += usize::from(refused.guard == Guard::LedgerFull),
             }
             if dice.index(3) == 0
-                && let Some(seat) = ledger.seats.first().cloned()
+                && let Some(lock) = ledger.seats.first().cloned()
             {
-                ledger = ledger::release(&ledger, &ledger::Claim::of(&seat), true, false);
+                ledger = ledger::release(&ledger, &ledger::Claim::of(&lock), true, false);
             }
             if taken > counted {
                 counted = taken;

@@ -144,19 +144,19 @@ fn check(world: &mut World, clean: bool, seen: &mut Seen) -> Result<(), String> 
         "every removal has a journal entry",
     )?;
     // A request that arrives after the verification has ended arrives after the release of the lock.
-    let seated = world.removals.iter().all(|removal| removal.seated);
+    let locked = world.removals.iter().all(|removal| removal.locked);
     let late = world.removals.iter().all(|removal| removal.late);
-    must(seated || late || world.shared, "every removal has a lock")?;
+    must(locked || late || world.shared, "every removal has a lock")?;
 
     let mut reclaimed = false;
-    if world.shared && world.seated() {
+    if world.shared && world.locked() {
         // One process took the lock after the other had ended the remediation. It is released at the next check, before its
         // deadline, because the entry has ended.
         let ended = |_: &_| entry.phase.is_final();
         let doubtful: Vec<_> = ledger::doubtful(&world.ledger, Server(world.now), ended).cloned().collect();
         let end = End::of(entry.phase, &entry.reason, entry.acted_at);
-        for seat in &doubtful {
-            let claim = ledger::Claim::of(seat);
+        for lock in &doubtful {
+            let claim = ledger::Claim::of(lock);
             world.ledger = ledger::release(&world.ledger, &claim, end.acted, end.exhausted);
         }
         reclaimed = true;
@@ -189,7 +189,7 @@ fn check(world: &mut World, clean: bool, seen: &mut Seen) -> Result<(), String> 
     seen.runs += 1;
     seen.removals += world.removals.len();
     seen.spent_in_doubt += usize::from(spent && !removed);
-    seen.landed_late += usize::from(!seated);
+    seen.landed_late += usize::from(!locked);
     seen.reclaimed += usize::from(reclaimed);
     Ok(())
 }
@@ -343,13 +343,13 @@ fn only_the_ledger_proves_that_there_is_a_lock() {
         world.journal[0].phase = phase;
         world.journal[0].deadline = Some(world.now + 60_000);
         if full {
-            world.take(false, "another").expect("a free seat");
+            world.take(false, "another").expect("a free lock");
         }
         let mut performer = Performer::new(Mistake::None);
         while !performer.done {
             performer.unit(&mut world, Fault::No).unwrap_or_else(|why| panic!("{why}"));
         }
-        (world.removals.len(), world.removals.iter().all(|removal| removal.seated), world.seated())
+        (world.removals.len(), world.removals.iter().all(|removal| removal.locked), world.locked())
     };
     for phase in [Phase::Pending, Phase::AwaitingApproval, Phase::Acting] {
         assert_eq!(end(phase, false), (1, true, false), "{phase:?}");
@@ -367,13 +367,13 @@ fn steps_that_cannot_begin_in_time_are_withdrawn() {
         world.now += waited;
         world.journal[0].phase = phase;
         if phase == Phase::Acting {
-            world.take(false, REMEDIATION).expect("a free seat");
+            world.take(false, REMEDIATION).expect("a free lock");
         }
         let mut performer = Performer::new(Mistake::None);
         while !performer.done {
             performer.unit(&mut world, Fault::No).unwrap_or_else(|why| panic!("{why}"));
         }
-        (world.entry().phase, world.entry().reason.clone(), world.removals.len(), world.seated())
+        (world.entry().phase, world.entry().reason.clone(), world.removals.len(), world.locked())
     };
     assert_eq!(end(Phase::Pending, 119_000), (Phase::Succeeded, "Healthy".to_owned(), 1, false));
     assert_eq!(end(Phase::Pending, 120_000), (Phase::Withdrawn, "Expired".to_owned(), 0, false));

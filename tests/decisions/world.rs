@@ -47,7 +47,7 @@ pub struct Journal {
 pub struct Removal {
     pub uid: String,
     pub journal: Phase,
-    pub seated: bool,
+    pub locked: bool,
     /// Whether it arrived after its sender got the answer "unknown".
     pub late: bool,
 }
@@ -150,8 +150,8 @@ impl World {
         self.journal.last().expect("an entry")
     }
 
-    pub fn seated(&self) -> bool {
-        self.ledger.seats.iter().any(|seat| seat.remediation.uid == REMEDIATION)
+    pub fn locked(&self) -> bool {
+        self.ledger.seats.iter().any(|lock| lock.remediation.uid == REMEDIATION)
     }
 
     pub fn spent(&self) -> bool {
@@ -238,7 +238,7 @@ impl World {
             (used_up, Guard::Exhausted),
             (rests_until.is_some_and(|end| end > now), Guard::Cooldown),
             (spending.used_up(now).is_some(), Guard::Budget),
-            (ledger::seat_refused(&before, &self.policy, 1, SLOT).is_some(), Guard::MaxConcurrent),
+            (ledger::lock_refused(&before, &self.policy, 1, SLOT).is_some(), Guard::MaxConcurrent),
         ];
         let of_restarts = of_restarts.iter().filter(|_| !page);
         limits.iter().chain(of_restarts).find(|(holds, _)| *holds).map(|(_, guard)| *guard)
@@ -310,8 +310,8 @@ impl World {
             return self.evict(uid, version, late);
         }
         if self.removals.is_empty() {
-            let (journal, seated) = (self.entry().phase, self.seated());
-            self.removals.push(Removal { uid: TARGET.into(), journal, seated, late });
+            let (journal, locked) = (self.entry().phase, self.locked());
+            self.removals.push(Removal { uid: TARGET.into(), journal, locked, late });
         }
         Outcome::Done
     }
@@ -325,7 +325,7 @@ impl World {
             return Outcome::Blocked("a disruption budget".into());
         }
         let removal =
-            Removal { uid: self.pod.uid.clone(), journal: self.entry().phase, seated: self.seated(), late };
+            Removal { uid: self.pod.uid.clone(), journal: self.entry().phase, locked: self.locked(), late };
         self.removals.push(removal);
         self.go();
         Outcome::Done

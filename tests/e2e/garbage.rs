@@ -77,7 +77,7 @@ fn polls(stage: &Stage, result: &str) -> u64 {
 
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
-fn a_node_that_answers_with_garbage_costs_only_its_own_verdict() {
+fn invalid_answers_of_a_node_affect_only_its_own_health() {
     let stage = Stage::new("garbage");
     let _liars = Liars::start(&stage);
     let escalation = "{restart: {within: 2m, attempts: 2, cooldown: 1m}, page: {}}";

@@ -246,7 +246,7 @@ fn a_wedge_that_comes_back_after_every_restart_ends_with_a_person() {
     println!("{story}");
     for words in [
         "follower-0  Unhealthy",
-        "head has stood at",
+        "head stuck at",
         "in this incident: 1 times out of rotation, 2 restarts, an alert was delivered",
         "attempt 1 reroute: Succeeded",
         "attempt 2 restart: ",

@@ -76,5 +76,5 @@ fn mutation_a_lock_released_on_its_deadline_alone() {
 
 #[test]
 fn mutation_no_lock_at_all() {
-    breaks(System::one_at_a_time(), Mistake::TakesNoSeat, system::AT_ONCE);
+    breaks(System::one_at_a_time(), Mistake::TakesNoLock, system::AT_ONCE);
 }

@@ -10,7 +10,7 @@ use mainstay::{
             ledger::{self, Ask, Claim},
         },
         policy::{BudgetLimit, Policy},
-        remediation::{Effect, End, Entry, Event, Executor, Order, Outcome, SeatOutcome},
+        remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome},
         signal::{Mono, Server},
     },
 };
@@ -35,7 +35,7 @@ pub enum Mistake {
     TakesUnknownForRefused,
     GivesTheBudgetBack,
     ReclaimsOnTheDeadline,
-    TakesNoSeat,
+    TakesNoLock,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -175,7 +175,7 @@ impl System {
         };
         let record = ledger::record(&before, "p", SLOTS[which], false);
         let tries = ledger::Tries::of(Step::Restart, &self.policy.escalation, &record).expect("a restart");
-        let seat = ledger::seat_refused(&before, &self.policy, self.policy.limits.max_concurrent, SLOTS[which]);
+        let lock = ledger::lock_refused(&before, &self.policy, self.policy.limits.max_concurrent, SLOTS[which]);
         let refused = if held {
             // A guard that ends the step. Waiting for one leaves the same state as a crash, which is tried anyway.
             Some(Guard::Paused)
@@ -186,7 +186,7 @@ impl System {
         } else if spending.used_up(Server(NOW)).is_some() {
             Some(Guard::Budget)
         } else {
-            seat.filter(|_| self.mistake != Mistake::TakesNoSeat).map(|_| Guard::MaxConcurrent)
+            lock.filter(|_| self.mistake != Mistake::TakesNoLock).map(|_| Guard::MaxConcurrent)
         };
         let pod = if world.removed[which] {
             PodFacts::Gone
@@ -217,12 +217,12 @@ impl System {
     /// The changed ledger, and the answer. The write is a separate step.
     fn change(&self, record: &NetworkLedgerSpec, which: usize, effect: &Effect) -> (NetworkLedgerSpec, Event) {
         match effect {
-            Effect::TakeSeat { .. } if self.mistake == Mistake::TakesNoSeat => {
-                (record.clone(), Event::Seated(SeatOutcome::Taken))
+            Effect::TakeLock { .. } if self.mistake == Mistake::TakesNoLock => {
+                (record.clone(), Event::Locked(LockOutcome::Taken))
             }
-            Effect::TakeSeat { .. } => match ledger::take(record, &self.ask(which)) {
-                Ok(next) => (next, Event::Seated(SeatOutcome::Taken)),
-                Err(refused) => (record.clone(), Event::Seated(SeatOutcome::Refused(refused.guard, "x".into()))),
+            Effect::TakeLock { .. } => match ledger::take(record, &self.ask(which)) {
+                Ok(next) => (next, Event::Locked(LockOutcome::Taken)),
+                Err(refused) => (record.clone(), Event::Locked(LockOutcome::Refused(refused.guard, "x".into()))),
             },
             Effect::Release { acted, exhausted } => {
                 let acted = *acted && self.mistake != Mistake::GivesTheBudgetBack;
@@ -293,14 +293,14 @@ impl System {
         let effect = of.executor.clone().begin(&self.order(which), Mono(0)).expect("no time passes");
         let event = match &effect {
             Effect::Look => self.look(world, which, held),
-            Effect::TakeSeat { .. } | Effect::Release { .. } => match of.put.clone() {
+            Effect::TakeLock { .. } | Effect::Release { .. } => match of.put.clone() {
                 None => {
                     let (next, _) = self.change(&world.ledger, which, &effect);
                     world.processes[process] = Some(Process { put: Some((next, true)), ..of });
                     return;
                 }
                 Some((next, fresh)) => {
-                    let taken = next.seats.iter().any(|seat| seat.remediation.uid == SLOTS[which]);
+                    let taken = next.seats.iter().any(|lock| lock.remediation.uid == SLOTS[which]);
                     let (_, refusal) = self.change(&world.ledger, which, &effect);
                     let changed = next != world.ledger;
                     if !self.put(world, next, fresh) {
@@ -308,9 +308,9 @@ impl System {
                         world.processes[process] = Some(Process { put: None, ..of });
                         return;
                     }
-                    match (&effect, taken || self.mistake == Mistake::TakesNoSeat) {
+                    match (&effect, taken || self.mistake == Mistake::TakesNoLock) {
                         (Effect::Release { .. }, _) => Event::Released,
-                        (_, true) => Event::Seated(SeatOutcome::Taken),
+                        (_, true) => Event::Locked(LockOutcome::Taken),
                         (_, false) if changed => Event::Failed("x".into()),
                         (_, false) => refusal,
                     }
@@ -353,14 +353,14 @@ impl System {
 
     /// Releases an orphaned lock. The deadline of every lock has passed.
     fn reclaim(&self, world: &mut World, index: usize) {
-        let seat: LedgerSeat = world.ledger.seats[index].clone();
-        let which = SLOTS.iter().position(|slot| *slot == seat.slot).expect("one of the two");
+        let lock: LedgerSeat = world.ledger.seats[index].clone();
+        let which = SLOTS.iter().position(|slot| *slot == lock.slot).expect("one of the two");
         let journal = &world.journals[which];
         if !journal.phase.is_final() && self.mistake != Mistake::ReclaimsOnTheDeadline {
             return;
         }
         let end = End::of(journal.phase, &journal.reason, journal.acted_at);
-        let next = ledger::release(&world.ledger, &Claim::of(&seat), end.acted, end.exhausted);
+        let next = ledger::release(&world.ledger, &Claim::of(&lock), end.acted, end.exhausted);
         self.put(world, next, true);
     }
 }

@@ -225,7 +225,7 @@ fn evaluate(run: &Run, index: usize, truth: &Truth, wrong: &mut Vec<String>) {
     if of_slot.iter().any(|other| other.uid == act.uid) {
         broken("one pod was removed twice");
     }
-    let seats = toy.ledger.seats.iter().filter(|seat| seat.slot != act.slot).count() + 1;
+    let seats = toy.ledger.seats.iter().filter(|lock| lock.slot != act.slot).count() + 1;
     if seats > limits.max_concurrent.min(run.network.max_concurrent) as usize {
         broken("too many targets were acted on at once");
     }

@@ -124,7 +124,7 @@ impl Run {
     pub fn healthy(&self) -> BTreeSet<String> {
         let targets = self.snapshot().map(|snapshot| snapshot.targets).unwrap_or_default();
         let well = targets.into_iter().filter(|of| {
-            of.facts.verdict.kind == HealthState::Healthy && self.toy.node(&of.facts.slot).ends.is_none()
+            of.facts.health.kind == HealthState::Healthy && self.toy.node(&of.facts.slot).ends.is_none()
         });
         well.map(|of| of.facts.slot).collect()
     }
@@ -147,7 +147,7 @@ impl Run {
             };
         };
         let step = if without == Guard::Exhausted { Step::Restart } else { next_steps(facts).first().copied()? };
-        facts.target.verdict.firing().next()?;
+        facts.target.health.firing().next()?;
         self.held(all(facts, step)).is_none().then_some(step)
     }
 
@@ -174,8 +174,8 @@ impl Run {
         let Some(snapshot) = self.snapshot() else { return };
         let mut record = self.toy.ledger.clone();
         for journal in self.toy.journals.values().filter(|of| of.phase == Phase::Pending && !of.page) {
-            if record.seats.iter().all(|seat| seat.slot != journal.slot) {
-                record.seats.extend(self.expected_seat(journal));
+            if record.seats.iter().all(|lock| lock.slot != journal.slot) {
+                record.seats.extend(self.expected_lock(journal));
             }
         }
         for target in &snapshot.targets {
@@ -215,14 +215,14 @@ impl Run {
                 ended: 0,
             };
             if step == Step::Restart {
-                record.seats.extend(self.expected_seat(&journal));
+                record.seats.extend(self.expected_lock(&journal));
             }
             self.say(format!("{slot}: attempt {attempt}, {}", step.name()));
             self.toy.journals.insert(format!("{slot}-{attempt:03}"), journal);
         }
     }
 
-    fn expected_seat(&self, journal: &Journal) -> Option<LedgerSeat> {
+    fn expected_lock(&self, journal: &Journal) -> Option<LedgerSeat> {
         let nobody = RemediationRef { namespace: "cosmos".into(), name: String::new(), uid: String::new() };
         ledger::expected(&self.policy, &journal.slot, Step::Restart, nobody)
     }
@@ -234,11 +234,11 @@ impl Run {
             journals.get(&held_by.uid).is_some_and(|of| of.phase.is_final() && !of.held)
         };
         let doubtful: Vec<_> = ledger::doubtful(&self.toy.ledger, now, ended).cloned().collect();
-        for seat in doubtful {
-            let journal = &self.toy.journals[&seat.remediation.uid];
+        for lock in doubtful {
+            let journal = &self.toy.journals[&lock.remediation.uid];
             if journal.phase.is_final() {
                 let end = End::of(journal.phase, &journal.reason, journal.acted_at);
-                let claim = Claim { acted_at: journal.acted_at.map(Server), ..Claim::of(&seat) };
+                let claim = Claim { acted_at: journal.acted_at.map(Server), ..Claim::of(&lock) };
                 self.toy.ledger = ledger::release(&self.toy.ledger, &claim, end.acted, end.exhausted);
             }
         }
@@ -284,7 +284,7 @@ impl Run {
             (Effect::Act { .. }, true) => {
                 Event::Acted { outcome: Outcome::Unknown("lost".into()), now: self.toy.clocks().server.0 }
             }
-            (Effect::Write(_) | Effect::TakeSeat { .. } | Effect::Release { .. }, true) => {
+            (Effect::Write(_) | Effect::TakeLock { .. } | Effect::Release { .. }, true) => {
                 Event::Failed("lost".into())
             }
             _ => event,

@@ -171,7 +171,7 @@ async fn health_at(url: &str, headers: &serde_json::Value) -> Vec<HealthState> {
         let mut target = TargetState::new(&policy, Mono(0));
         target.file(poll, 0, stale_after);
         target.evaluate(&NetworkView::default(), Stopped.mono());
-        target.verdict().kind
+        target.health().kind
     });
     health.collect()
 }

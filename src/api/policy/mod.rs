@@ -124,7 +124,7 @@ pub enum Role {
     Signer,
     /// Carries messages between networks.
     Relayer,
-    /// Publishes facts about the world on a network.
+    /// Publishes external data, such as prices, on a network.
     Oracle,
 }
 

@@ -200,7 +200,7 @@ mod tests {
                 "counts": {"targets": 3, "healthy": 2, "unhealthy": 1},
                 "targets": [{
                     "pod": "gaia-1", "verdict": "Unhealthy", "since": "2026-11-25T10:00:00Z",
-                    "evidence": "head has stood at 81204 for 90 s while the network went on to 81310",
+                    "evidence": "head stuck at 81204 for 90 s while the network advanced to 81310",
                     "next": "restart", "guard": "Cooldown", "guardMessage": "cooldown after restart 1 of 2: 840 s left",
                     "until": "2026-11-25T10:16:00Z",
                     "holding": [

@@ -9,7 +9,7 @@ use crate::{
         health::HealthState,
         plan::Step,
         signal::text::line,
-        simulation::{Story, What},
+        simulation::{SimulationResult, What},
     },
 };
 
@@ -21,11 +21,11 @@ const LANE: f64 = 34.0;
 const BAR: f64 = 16.0;
 
 /// Returns an SVG. It follows the viewer's preference for a light or dark theme.
-pub fn draw(policy: &str, story: &Story) -> String {
-    let lanes = u32::try_from(story.tracks.len()).unwrap_or(u32::MAX);
+pub fn draw(policy: &str, result: &SimulationResult) -> String {
+    let lanes = u32::try_from(result.tracks.len()).unwrap_or(u32::MAX);
     let bottom = TOP + LANE * f64::from(lanes);
     let height = bottom + 58.0;
-    let x = |at: u64| LEFT + ratio(at, story.until) * (WIDTH - LEFT - RIGHT);
+    let x = |at: u64| LEFT + ratio(at, result.until) * (WIDTH - LEFT - RIGHT);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\">\n\
          <title>What {} would have done</title>\n<style>\n{STYLE}</style>\n\
@@ -35,7 +35,7 @@ pub fn draw(policy: &str, story: &Story) -> String {
         escaped(policy)
     );
     for tick in 0..=6_u64 {
-        let at = story.until * tick / 6;
+        let at = result.until * tick / 6;
         let _ = writeln!(
             svg,
             "<line class=\"tick\" x1=\"{0:.1}\" x2=\"{0:.1}\" y1=\"{1}\" y2=\"{bottom:.1}\"/>\
@@ -46,12 +46,12 @@ pub fn draw(policy: &str, story: &Story) -> String {
             clock(at)
         );
     }
-    for (lane, (name, track)) in (0_u32..).zip(&story.tracks) {
+    for (lane, (name, track)) in (0_u32..).zip(&result.tracks) {
         let y = TOP + LANE * f64::from(lane) + 8.0;
         let _ =
             writeln!(svg, "<text class=\"name\" x=\"20\" y=\"{:.1}\">{}</text>", y + 12.5, escaped(&short(name)));
-        let ends = track.verdicts.iter().skip(1).map(|(at, _)| *at).chain([story.until]);
-        for ((from, kind), to) in track.verdicts.iter().zip(ends) {
+        let ends = track.health_states.iter().skip(1).map(|(at, _)| *at).chain([result.until]);
+        for ((from, kind), to) in track.health_states.iter().zip(ends) {
             let _ = writeln!(
                 svg,
                 "<rect class=\"{}\" x=\"{:.1}\" y=\"{y:.1}\" width=\"{:.1}\" height=\"{BAR}\"/>",
@@ -60,13 +60,13 @@ pub fn draw(policy: &str, story: &Story) -> String {
                 (x(to) - x(*from)).max(0.5)
             );
         }
-        for event in story.events.iter().filter(|event| event.target == *name) {
+        for event in result.events.iter().filter(|event| event.target == *name) {
             let What::Ended(step, attempt, phase, why) = &event.what else { continue };
             if matches!(phase, Phase::Withdrawn | Phase::Superseded) {
                 continue;
             }
             // The mark is at the start of the step, if that is known.
-            let begun = story.events.iter().find_map(|other| match other.what {
+            let begun = result.events.iter().find_map(|other| match other.what {
                 What::Begun(_, number) if other.target == *name && number == *attempt => Some(other.at),
                 _ => None,
             });

@@ -10,15 +10,15 @@ use crate::{
         health::HealthState,
         plan::Step,
         policy::{NetworkPlan, Policy},
-        simulation::{Event, Story, What},
+        simulation::{Event, SimulationResult, What},
     },
 };
 
-const VERDICTS: [HealthState; 4] =
+const HEALTH_STATES: [HealthState; 4] =
     [HealthState::Healthy, HealthState::Suspect, HealthState::Unhealthy, HealthState::Unknown];
 const STEPS: [Step; 5] = [Step::Reroute, Step::Rejoin, Step::Restart, Step::Job, Step::Page];
 
-pub fn text(policy: &Policy, network: &NetworkPlan, story: &Story, scenario: Option<&str>) -> String {
+pub fn text(policy: &Policy, network: &NetworkPlan, result: &SimulationResult, scenario: Option<&str>) -> String {
     let mut page = String::new();
     let what = match scenario {
         Some(name) => format!("scenario {name}, a block every {}", Duration::from_millis(network.block_time)),
@@ -29,11 +29,11 @@ pub fn text(policy: &Policy, network: &NetworkPlan, story: &Story, scenario: Opt
     if scenario.is_some() && policy.mode != Mode::Enforce {
         let _ = writeln!(page, "simulated as in mode Enforce: in its mode {:?}, it changes nothing", policy.mode);
     }
-    let begins = jiff::Timestamp::from_millisecond(story.begins_at).unwrap_or_default();
-    let targets = story.tracks.len();
-    let _ = writeln!(page, "{targets} targets from {begins:.0} for {}\n", Duration::from_millis(story.until));
-    let width = story.tracks.keys().map(String::len).max().unwrap_or(0).max(6);
-    for event in &story.events {
+    let begins = jiff::Timestamp::from_millisecond(result.begins_at).unwrap_or_default();
+    let targets = result.tracks.len();
+    let _ = writeln!(page, "{targets} targets from {begins:.0} for {}\n", Duration::from_millis(result.until));
+    let width = result.tracks.keys().map(String::len).max().unwrap_or(0).max(6);
+    for event in &result.events {
         let (word, more) = words(event);
         let _ = writeln!(page, "{:>9}  {:<width$}  {word:<10} {more}", clock(event.at), event.target);
     }
@@ -42,9 +42,9 @@ pub fn text(policy: &Policy, network: &NetworkPlan, story: &Story, scenario: Opt
         "\n{:<width$}  {:>8} {:>8} {:>9} {:>8}  {:>8} {:>7} {:>8} {:>4} {:>5}  blocked longest by",
         "target", "healthy", "suspect", "unhealthy", "unknown", "reroutes", "rejoins", "restarts", "jobs", "pages"
     );
-    for (name, track) in &story.tracks {
-        let share = |kind| 100.0 * ratio(track.time(kind, story.until), story.until);
-        let [healthy, suspect, unhealthy, unknown] = VERDICTS.map(share);
+    for (name, track) in &result.tracks {
+        let share = |kind| 100.0 * ratio(track.time(kind, result.until), result.until);
+        let [healthy, suspect, unhealthy, unknown] = HEALTH_STATES.map(share);
         let [reroutes, rejoins, restarts, jobs, pages] = STEPS.map(|step| track.count(step));
         let held = track.held.iter().max_by_key(|(_, time)| **time);
         let held = held.map_or_else(
@@ -62,25 +62,26 @@ pub fn text(policy: &Policy, network: &NetworkPlan, story: &Story, scenario: Opt
     page
 }
 
-pub fn json(story: &Story) -> String {
-    let events = story.events.iter().map(|event| {
+pub fn json(result: &SimulationResult) -> String {
+    let events = result.events.iter().map(|event| {
         let (word, more) = words(event);
         json!({"atMilliseconds": event.at, "target": event.target, "what": word, "why": more})
     });
-    let targets = story.tracks.iter().map(|(name, track)| {
-        let verdicts = VERDICTS.map(|kind| (kind.name().to_owned(), json!(track.time(kind, story.until))));
+    let targets = result.tracks.iter().map(|(name, track)| {
+        let health_states =
+            HEALTH_STATES.map(|kind| (kind.name().to_owned(), json!(track.time(kind, result.until))));
         let steps = STEPS.map(|step| (step.name().to_owned(), json!(track.count(step))));
         let held = track.held.iter().map(|(guard, time)| (guard.name().to_owned(), json!(time)));
         json!({
             "target": name,
-            "verdictMilliseconds": Value::Object(verdicts.into_iter().collect()),
+            "verdictMilliseconds": Value::Object(health_states.into_iter().collect()),
             "steps": Value::Object(steps.into_iter().collect()),
             "heldMilliseconds": Value::Object(held.collect()),
         })
     });
     let page = json!({
-        "beginsAt": jiff::Timestamp::from_millisecond(story.begins_at).unwrap_or_default().to_string(),
-        "milliseconds": story.until,
+        "beginsAt": jiff::Timestamp::from_millisecond(result.begins_at).unwrap_or_default().to_string(),
+        "milliseconds": result.until,
         "events": events.collect::<Vec<_>>(),
         "targets": targets.collect::<Vec<_>>(),
     });
@@ -89,7 +90,7 @@ pub fn json(story: &Story) -> String {
 
 fn words(event: &Event) -> (&'static str, String) {
     match &event.what {
-        What::Verdict(kind, why) => (kind.name(), why.clone()),
+        What::Health(kind, why) => (kind.name(), why.clone()),
         What::Warning(rule, why) => ("warning", format!("{rule}: {}", why.as_deref().unwrap_or("cleared"))),
         What::Blocked(guard, why) => ("held", format!("by {}: {why}", guard.name())),
         What::Begun(step, attempt) => (step.name(), format!("attempt {attempt}")),

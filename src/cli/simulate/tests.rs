@@ -38,35 +38,38 @@ fn args() -> Args {
     }
 }
 
-fn scenario(name: &str) -> Story {
+fn scenario(name: &str) -> SimulationResult {
     let (policy, mut network) = subject(&args(), POLICY).unwrap();
     made_up(&args(), name, policy, &mut network).unwrap()
 }
 
-fn steps(story: &Story, step: Step) -> u32 {
-    story.tracks.values().map(|track| track.count(step)).sum()
+fn steps(result: &SimulationResult, step: Step) -> u32 {
+    result.tracks.values().map(|track| track.count(step)).sum()
 }
 
-fn is_well(story: &Story) -> bool {
-    story.tracks.values().all(|track| track.verdicts.last().is_some_and(|(_, kind)| *kind == HealthState::Healthy))
+fn is_well(result: &SimulationResult) -> bool {
+    result
+        .tracks
+        .values()
+        .all(|track| track.health_states.last().is_some_and(|(_, kind)| *kind == HealthState::Healthy))
 }
 
 #[test]
 fn hung_node_is_restarted_once_and_recovers() {
     for name in ["hung", "stuck"] {
-        let story = scenario(name);
-        let counts = [Step::Reroute, Step::Restart, Step::Rejoin, Step::Page].map(|step| steps(&story, step));
+        let result = scenario(name);
+        let counts = [Step::Reroute, Step::Restart, Step::Rejoin, Step::Page].map(|step| steps(&result, step));
         assert_eq!(counts[1..2], [1], "{name}: {counts:?}");
         assert_eq!(counts[3], 0, "{name}: no alert is sent");
-        assert!(is_well(&story), "{name}");
+        assert!(is_well(&result), "{name}");
     }
 }
 
 #[test]
 fn permanent_fault_ends_with_one_alert() {
-    let story = scenario("wedged");
-    assert!(steps(&story, Step::Restart) >= 2 && steps(&story, Step::Page) == 1, "{story:?}");
-    let last = story.events.iter().rev().find_map(|event| match event.what {
+    let result = scenario("wedged");
+    assert!(steps(&result, Step::Restart) >= 2 && steps(&result, Step::Page) == 1, "{result:?}");
+    let last = result.events.iter().rev().find_map(|event| match event.what {
         simulation::What::Begun(step, _) => Some(step),
         _ => None,
     });
@@ -76,8 +79,8 @@ fn permanent_fault_ends_with_one_alert() {
 #[test]
 fn lagging_and_unreachable_fleets_are_not_restarted() {
     for name in ["behind", "all", "cut", "halt"] {
-        let story = scenario(name);
-        assert_eq!(steps(&story, Step::Restart), 0, "{name}");
+        let result = scenario(name);
+        assert_eq!(steps(&result, Step::Restart), 0, "{name}");
     }
     for name in ["behind", "cut", "halt"] {
         assert!(is_well(&scenario(name)), "{name}");
@@ -86,8 +89,8 @@ fn lagging_and_unreachable_fleets_are_not_restarted() {
 
 #[test]
 fn half_of_a_fleet_is_restarted_one_by_one() {
-    let story = scenario("half");
-    let restarts: Vec<_> = story
+    let result = scenario("half");
+    let restarts: Vec<_> = result
         .events
         .iter()
         .filter_map(|event| match event.what {
@@ -121,14 +124,14 @@ fn recording_shows_the_steps_of_a_dry_run() {
     let recording = merged(csv_file::points("x.csv", &csv(10), None).unwrap()).unwrap();
     let (mut policy, mut network) = subject(&args(), POLICY).unwrap();
     policy.mode = Mode::DryRun;
-    let story = recorded(recording, &policy, &mut network).unwrap();
-    assert!(story.tracks["full-1"].count(Step::Restart) >= 1, "{story:?}");
-    assert_eq!(story.tracks["full-0"].steps.len() + story.tracks["full-2"].steps.len(), 0);
-    let text = table::text(&policy, &network, &story, None);
+    let result = recorded(recording, &policy, &mut network).unwrap();
+    assert!(result.tracks["full-1"].count(Step::Restart) >= 1, "{result:?}");
+    assert_eq!(result.tracks["full-0"].steps.len() + result.tracks["full-2"].steps.len(), 0);
+    let text = table::text(&policy, &network, &result, None);
     assert!(text.contains("would have been taken") && text.contains("preset/stalled"), "{text}");
-    let json: serde_json::Value = serde_json::from_str(&table::json(&story)).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&table::json(&result)).unwrap();
     assert_eq!(json["targets"].as_array().unwrap().len(), 3);
-    let svg = picture::draw("a<b>", &story);
+    let svg = picture::draw("a<b>", &result);
     assert!(svg.contains("a&lt;b&gt;") && svg.ends_with("</svg>\n"), "{svg}");
 }
 
@@ -138,9 +141,9 @@ fn dead_node_is_found_at_every_interval_of_the_recording() {
     policy.mode = Mode::DryRun;
     for interval in [1, 5, 8, 12, 15, 20, 30, 45, 60, 120] {
         let points = csv_file::points("x.csv", &csv(interval), None).unwrap();
-        let story = recorded(merged(points).unwrap(), &policy, &mut network).unwrap();
-        assert!(story.tracks["full-1"].count(Step::Restart) >= 1, "{interval} s: {:?}", story.events);
-        assert!(story.tracks["full-0"].steps.is_empty(), "{interval} s: {:?}", story.events);
+        let result = recorded(merged(points).unwrap(), &policy, &mut network).unwrap();
+        assert!(result.tracks["full-1"].count(Step::Restart) >= 1, "{interval} s: {:?}", result.events);
+        assert!(result.tracks["full-0"].steps.is_empty(), "{interval} s: {:?}", result.events);
     }
 }
 

@@ -173,7 +173,7 @@ mod tests {
                     executor
                 };
                 let effect = answered(Phase::Pending, None, looked, now).effect().clone();
-                assert_eq!(effect, Effect::TakeSeat { simulated: false }, "attempt {attempt}, {wrong} ms off");
+                assert_eq!(effect, Effect::TakeLock { simulated: false }, "attempt {attempt}, {wrong} ms off");
 
                 let written = now.server.plus(WITHIN);
                 let over = (0..10_000).map(|look| begun + 700 + 1_000 * look).find(|at| {

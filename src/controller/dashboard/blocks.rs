@@ -165,7 +165,7 @@ fn node(ctx: &Context, policy: &Key, now: Mono) -> Option<(u64, (IpAddr, u16))> 
         let key = Key { namespace: of.id.namespace.clone(), name: of.id.name.clone() };
         fleet.watched(&key, now).find_map(|target| {
             let height = target.micros(Signal::Head).and_then(|micros| u64::try_from(micros / 1_000_000).ok())?;
-            let well = target.verdict().kind == HealthState::Healthy;
+            let well = target.health().kind == HealthState::Healthy;
             Some((height, rpc(&target)?)).filter(|_| well)
         })
     })

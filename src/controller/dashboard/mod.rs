@@ -178,8 +178,8 @@ impl dashboard::Source for Source {
                 continue;
             };
             for target in fleet.watched(&Key { namespace, name }, now) {
-                if filter.finds(&target.pod.name) && filter.wants(target.verdict().kind.name()) {
-                    found.push((rank(target.verdict().kind), target));
+                if filter.finds(&target.pod.name) && filter.wants(target.health().kind.name()) {
+                    found.push((rank(target.health().kind), target));
                 }
             }
         }
@@ -198,10 +198,10 @@ impl dashboard::Source for Source {
             });
         Box::pin(async move {
             let (mut details, validator) = details?;
-            if let Some(outlook) = self.ctx.foresight().outlook(&key) {
-                let forecasts = outlook.forecasts.iter().filter(|of| of.pod == pod);
+            if let Some(findings) = self.ctx.foresight().findings(&key) {
+                let forecasts = findings.forecasts.iter().filter(|of| of.pod == pod);
                 details.forecasts = forecasts.map(|of| (of.goal.event.clone(), of.arrival)).collect();
-                details.anomalies = outlook
+                details.anomalies = findings
                     .anomalies
                     .iter()
                     .filter(|of| of.pod == pod)
@@ -234,7 +234,7 @@ fn row(target: &Watched<'_>) -> TargetRow {
         namespace: target.pod.namespace.clone(),
         policy: target.policy.id.name.clone(),
         pod: target.pod.name.clone(),
-        health: target.verdict().kind.name().to_owned(),
+        health: target.health().kind.name().to_owned(),
         // A node may be ahead of the quorum by the newest block.
         behind: target.micros(Signal::HeadLag).map(|lag| (lag.max(0) / 1_000_000).to_string()),
         peers: known(Signal::Peers),
@@ -258,7 +258,7 @@ fn details(target: &Watched<'_>, now: Now) -> Details {
         Some(SignalValue { name: signal.name().to_owned(), value, rules })
     });
     Details {
-        health: target.verdict().kind.name().to_owned(),
+        health: target.health().kind.name().to_owned(),
         signals: shown.collect(),
         observed_since: Some(at(now, target.observed_since)),
         changes: target.changes().map(|(since, health)| (at(now, since), health.name().to_owned())).collect(),

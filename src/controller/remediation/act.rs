@@ -1,6 +1,6 @@
 //! Performs each escalation step and maps its outcome.
 
-use super::Life;
+use super::RunningRemediation;
 use crate::{
     api::{Action, JobAction, RestartMethod},
     cluster,
@@ -12,7 +12,7 @@ use crate::{
     notify::Delivery,
 };
 
-impl Life<'_> {
+impl RunningRemediation<'_> {
     /// Performs the step once; the state machine handles an unknown outcome.
     pub(super) async fn act(&self, resource_version: &str) -> Event {
         let Action { reroute: _, rejoin: _, restart, job, failover: _, page: _ } = &self.object.spec.action;

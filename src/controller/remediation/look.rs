@@ -1,6 +1,6 @@
 //! The check before each action: live state, guards and approvals.
 
-use super::Life;
+use super::RunningRemediation;
 use crate::{
     api::{NodeHealthPolicy, NodeRemediation},
     cluster::{self, approvals, journal, ledger as ledgers},
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-impl Life<'_> {
+impl RunningRemediation<'_> {
     /// Reads the live state and evaluates the guards.
     pub(super) async fn look(&mut self) -> Result<Event, String> {
         let (ctx, spec) = (self.ctx, &self.object.spec);

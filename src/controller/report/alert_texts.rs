@@ -12,13 +12,13 @@ use crate::{
     notify::{Alert, Notice, Severity},
 };
 
-/// The condition of a policy that is not evaluated for want of memory.
+/// The condition of a policy that is not evaluated because memory is exhausted.
 pub(super) const NO_MEMORY: &str = "MemoryExhausted";
 
 /// Conditions that have an alert.
 pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
-    warning(super::outlook::RUNNING_OUT, "has a target that reaches a limit soon"),
-    warning(super::outlook::ANOMALOUS, "has a target with unusual values"),
+    warning(super::forecasts::RUNNING_OUT, "has a target that reaches a limit soon"),
+    warning(super::forecasts::ANOMALOUS, "has a target with unusual values"),
     lasting(NO_MEMORY, "is not evaluated: its namespace needs too much memory"),
     lasting("TelemetryLost", "cannot see its targets"),
     ConditionAlert { after: 300_000, ..lasting("Conflict", "does not act: another policy acts on the same pods") },

@@ -91,9 +91,9 @@ impl Subject {
 /// The effect of one remediation on the alerts of its policy.
 #[derive(Debug, PartialEq)]
 enum Entry {
-    Stands(Alert),
+    Firing(Alert),
     /// Its target has recovered. `for_good`: for so long that the next failure is a new incident with its own page.
-    Over {
+    Resolved {
         alert: Alert,
         for_good: bool,
     },
@@ -107,12 +107,12 @@ enum Entry {
 /// The health of the targets in one slot, which the pods of a Deployment share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Health {
-    Well {
+    Healthy {
         for_good: bool,
     },
-    Ill,
+    Unhealthy,
     /// Unknown for longer than `evidenceMaxAge`.
-    Unseen,
+    UnknownTooLong,
     Unclear,
     Missing,
 }
@@ -120,18 +120,20 @@ enum Health {
 impl Health {
     fn of(snapshot: &PolicySnapshot, slot: &str, now: Now) -> Self {
         let targets: Vec<_> = snapshot.targets.iter().filter(|target| target.facts.slot == slot).collect();
-        let is = |kind| targets.iter().any(|target| target.facts.verdict.kind == kind);
+        let is = |kind| targets.iter().any(|target| target.facts.health.kind == kind);
         let old = |since| now.mono.since(since) > snapshot.policy.limits.evidence_max_age;
-        let unseen = |kind: HealthState, since| kind == HealthState::Unknown && old(since);
+        let unknown_too_long = |kind: HealthState, since| kind == HealthState::Unknown && old(since);
         if targets.is_empty() {
             Self::Missing
         } else if is(HealthState::Unhealthy) {
-            Self::Ill
-        } else if targets.iter().all(|target| target.facts.verdict.kind == HealthState::Healthy) {
+            Self::Unhealthy
+        } else if targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
             let policy = &snapshot.policy;
-            Self::Well { for_good: targets.iter().all(|target| target.facts.long_health(policy, now).is_some()) }
-        } else if targets.iter().any(|of| unseen(of.facts.verdict.kind, of.facts.verdict.since)) {
-            Self::Unseen
+            Self::Healthy {
+                for_good: targets.iter().all(|target| target.facts.long_health(policy, now).is_some()),
+            }
+        } else if targets.iter().any(|of| unknown_too_long(of.facts.health.kind, of.facts.health.since)) {
+            Self::UnknownTooLong
         } else {
             Self::Unclear
         }
@@ -142,7 +144,7 @@ fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wal
     let status = object.status.clone().unwrap_or_default();
     let page = object.spec.action.page.is_some();
     let alert = match (status.phase, page) {
-        (Phase::AwaitingApproval, _) => return Entry::Stands(alert_texts::question(object, sinks)),
+        (Phase::AwaitingApproval, _) => return Entry::Firing(alert_texts::question(object, sinks)),
         // A manual request names its own sinks; otherwise the policy's current ones apply.
         (Phase::Succeeded, true) if object.spec.by_hand() => alert_texts::page(object),
         (Phase::Succeeded, true) => Alert { sinks: sinks.to_vec(), ..alert_texts::page(object) },
@@ -160,10 +162,10 @@ fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wal
     let recent = now.0 - ended <= EXPIRED;
     let key = alert.notice.dedupe_key.clone();
     match health {
-        Health::Well { for_good } => Entry::Over { alert, for_good },
-        Health::Ill if page || recent => Entry::Stands(alert),
-        Health::Unseen if !page && recent => Entry::Stands(alert),
-        Health::Ill | Health::Unseen | Health::Unclear => Entry::Undecided(key),
+        Health::Healthy { for_good } => Entry::Resolved { alert, for_good },
+        Health::Unhealthy if page || recent => Entry::Firing(alert),
+        Health::UnknownTooLong if !page && recent => Entry::Firing(alert),
+        Health::Unhealthy | Health::UnknownTooLong | Health::Unclear => Entry::Undecided(key),
         Health::Missing => Entry::Missing(key),
     }
 }
@@ -180,8 +182,8 @@ pub(super) async fn of_policy(
     for object in journal {
         let health = Health::of(snapshot, &object.spec.target.slot, now);
         match evaluate(object, &snapshot.policy.sinks, health, now.wall) {
-            Entry::Stands(alert) => firing.push(alert),
-            Entry::Over { alert, for_good } => {
+            Entry::Firing(alert) => firing.push(alert),
+            Entry::Resolved { alert, for_good } => {
                 if for_good {
                     ended.push(Arc::clone(object));
                 }
@@ -269,8 +271,8 @@ mod tests {
 
     fn key(entry: Entry) -> Option<(&'static str, String)> {
         match entry {
-            Entry::Stands(alert) => Some(("stands", alert.notice.dedupe_key)),
-            Entry::Over { alert, for_good } => {
+            Entry::Firing(alert) => Some(("stands", alert.notice.dedupe_key)),
+            Entry::Resolved { alert, for_good } => {
                 Some((if for_good { "over" } else { "rests" }, alert.notice.dedupe_key))
             }
             Entry::Missing(key) => Some(("missing", key)),
@@ -279,8 +281,8 @@ mod tests {
         }
     }
 
-    const WELL: Health = Health::Well { for_good: false };
-    const WELL_FOR_GOOD: Health = Health::Well { for_good: true };
+    const WELL: Health = Health::Healthy { for_good: false };
+    const WELL_FOR_GOOD: Health = Health::Healthy { for_good: true };
 
     #[test]
     fn delivered_page_is_active_while_its_target_is_unhealthy() {
@@ -288,31 +290,32 @@ mod tests {
         let evaluated = |object: &NodeRemediation, health| key(evaluate(object, &[], health, Wall(5 * MINUTE)));
         let same = |what| Some((what, "p/val-0/r1".to_owned()));
         for (health, what) in [
-            (Health::Ill, "stands"),
+            (Health::Unhealthy, "stands"),
             (WELL, "rests"),
-            (Health::Ill, "stands"),
+            (Health::Unhealthy, "stands"),
             (WELL_FOR_GOOD, "over"),
             (Health::Unclear, "undecided"),
-            (Health::Unseen, "undecided"),
+            (Health::UnknownTooLong, "undecided"),
             (Health::Missing, "missing"),
         ] {
             assert_eq!(evaluated(&paged, health), same(what), "{health:?}");
         }
         let mut ended = paged.clone();
         ended.metadata.annotations = Some([(ALERT_ENDED.to_owned(), "1970-01-01T00:05:00Z".to_owned())].into());
-        assert_eq!(evaluated(&ended, Health::Ill), None, "the next incident has its own page");
+        assert_eq!(evaluated(&ended, Health::Unhealthy), None, "the next incident has its own page");
         let sending = remediation(&json!({"page": {}}), "Acting", "");
-        assert_eq!(evaluated(&sending, Health::Ill), same("undecided"));
+        assert_eq!(evaluated(&sending, Health::Unhealthy), same("undecided"));
         for (phase, reason) in [("Withdrawn", "Refused"), ("DryRun", "")] {
             let unsent = remediation(&json!({"page": {}}), phase, reason);
-            assert_eq!(evaluated(&unsent, Health::Ill), None, "{phase}");
+            assert_eq!(evaluated(&unsent, Health::Unhealthy), None, "{phase}");
         }
     }
 
     #[test]
     fn active_page_goes_to_the_current_sinks_of_the_policy() {
         let paged = remediation(&json!({"page": {"sinks": ["oncall"], "text": "silent"}}), "Succeeded", "Paged");
-        let Entry::Stands(alert) = evaluate(&paged, &["night".to_owned()], Health::Ill, Wall(5 * MINUTE)) else {
+        let Entry::Firing(alert) = evaluate(&paged, &["night".to_owned()], Health::Unhealthy, Wall(5 * MINUTE))
+        else {
             panic!("the alert is not active");
         };
         assert_eq!(alert.sinks, ["night"]);
@@ -325,12 +328,12 @@ mod tests {
             key(evaluate(&remediation(&restart, phase, reason), &[], health, Wall(5 * MINUTE)))
         };
         assert_eq!(evaluated("Succeeded", "Healthy", WELL), None);
-        assert_eq!(evaluated("Failed", "StillUnhealthy", Health::Ill), None);
+        assert_eq!(evaluated("Failed", "StillUnhealthy", Health::Unhealthy), None);
         let alert = |what| Some((what, "r1/Failed".to_owned()));
-        assert_eq!(evaluated("Failed", "Unverified", Health::Ill), alert("stands"));
-        assert_eq!(evaluated("Failed", "Unverified", Health::Unseen), alert("stands"));
+        assert_eq!(evaluated("Failed", "Unverified", Health::Unhealthy), alert("stands"));
+        assert_eq!(evaluated("Failed", "Unverified", Health::UnknownTooLong), alert("stands"));
         assert_eq!(evaluated("Failed", "Unverified", WELL_FOR_GOOD), alert("over"));
-        let question = evaluated("AwaitingApproval", "Approval", Health::Ill);
+        let question = evaluated("AwaitingApproval", "Approval", Health::Unhealthy);
         assert_eq!(question, Some(("stands", "p/val-0/approval".to_owned())));
     }
 

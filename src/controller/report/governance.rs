@@ -10,7 +10,7 @@ use crate::{
         Governance,
         policy::{Role, Severity},
     },
-    controller::{context::Context, external::adapted},
+    controller::{context::Context, witnesses_and_governance::adapted},
     core::{
         fleet::{Fleet, Key, NetworkSnapshot},
         governance::{ChainGovernance, Proposal, Slashing},

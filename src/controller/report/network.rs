@@ -13,14 +13,14 @@ use crate::{
         fleet::NetworkSnapshot,
         signal::{Now, Upgrade},
     },
-    foresight::Outlook,
+    foresight::Findings,
 };
 
 use super::{
     alert_texts,
     alerts::{Subject, update},
     conditions::{NewCondition, condition, time},
-    governance, outlook, show, witnesses,
+    forecasts, governance, show, witnesses,
 };
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
@@ -55,7 +55,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
     ];
     let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
     let ahead =
-        outlook::conditions(Some(&Outlook { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
+        forecasts::conditions(Some(&Findings { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
     let conditions: Vec<_> = reported
         .into_iter()
         .map(|reported| frozen(reported, &known.conditions))

@@ -21,7 +21,7 @@ use super::{
     alert_texts::{self, NO_MEMORY},
     alerts::{self, Subject},
     conditions::{NewCondition, condition, time},
-    outlook, show,
+    forecasts, show,
 };
 
 /// Maximum number of listed targets; the counts include the others.
@@ -49,7 +49,7 @@ pub fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: No
     for Decided { target, acting, .. } in decided {
         counts.targets += 1;
         counts.acting += i32::from(*acting);
-        match target.facts.verdict.kind {
+        match target.facts.health.kind {
             HealthState::Healthy => counts.healthy += 1,
             HealthState::Suspect => counts.suspect += 1,
             HealthState::Unhealthy => counts.unhealthy += 1,
@@ -57,8 +57,8 @@ pub fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: No
         }
     }
     let unwell = decided.iter().filter(|decided| {
-        decided.target.facts.verdict.kind != HealthState::Healthy
-            || !decided.target.facts.verdict.findings.is_empty()
+        decided.target.facts.health.kind != HealthState::Healthy
+            || !decided.target.facts.health.findings.is_empty()
     });
     NodeHealthPolicyStatus {
         observed_generation: Some(snapshot.policy.generation),
@@ -70,13 +70,13 @@ pub fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: No
 
 fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
     let facts = &decided.target.facts;
-    let verdict = &facts.verdict;
-    let evidence = verdict.findings.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
-    let evidence = if evidence.is_empty() { verdict.unknown.clone() } else { evidence };
+    let health = &facts.health;
+    let evidence = health.findings.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
+    let evidence = if evidence.is_empty() { health.unknown.clone() } else { evidence };
     let mut status = TargetStatus {
         pod: facts.pod.clone(),
-        verdict: verdict.kind.name().to_owned(),
-        since: Some(time(now.wall_of(verdict.since))),
+        verdict: health.kind.name().to_owned(),
+        since: Some(time(now.wall_of(health.since))),
         evidence: evidence.chars().take(MOST_TEXT).collect(),
         next: String::new(),
         guard: String::new(),
@@ -205,12 +205,12 @@ pub async fn policy(
         NewCondition { kind: "Invalid", holds: Some(false), reason: "Valid", message: String::new() },
     ];
     let key = Key::of(policy);
-    let ahead = outlook::conditions(ctx.foresight().outlook(&key), &known.conditions, now.wall);
+    let ahead = forecasts::conditions(ctx.foresight().findings(&key), &known.conditions, now.wall);
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
     let conditions: Vec<_> = reported.into_iter().chain(ahead).map(shown).collect();
     let wanted = alert_texts::POLICY
         .into_iter()
-        .filter(|of| of.kind != outlook::ANOMALOUS || policy.anomalies == Anomalies::Notify);
+        .filter(|of| of.kind != forecasts::ANOMALOUS || policy.anomalies == Anomalies::Notify);
     let standing =
         Subject::of_policy(object).alerts(&wanted.collect::<Vec<_>>(), &conditions, &known.conditions, now);
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
@@ -220,9 +220,9 @@ pub async fn policy(
 
 /// Whether the health of most targets has been unknown for longer than `evidenceMaxAge`, which excludes new policies.
 fn is_blind(snapshot: &PolicySnapshot, now: Now) -> bool {
-    let unknown = snapshot.targets.iter().map(|target| &target.facts.verdict).filter(|verdict| {
-        verdict.kind == HealthState::Unknown
-            && now.mono.since(verdict.since) > snapshot.policy.limits.evidence_max_age
+    let unknown = snapshot.targets.iter().map(|target| &target.facts.health).filter(|health| {
+        health.kind == HealthState::Unknown
+            && now.mono.since(health.since) > snapshot.policy.limits.evidence_max_age
     });
     unknown.count() * 2 > snapshot.targets.len()
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::conditions::{NewCondition, listed, message_of, present};
-use crate::{controller::external::Witnessed, witness::Claim};
+use crate::{controller::witnesses_and_governance::Witnessed, witness::Claim};
 
 /// Until the witnesses were read, the known conditions stay.
 pub(super) fn conditions(witnessed: Option<&Witnessed>, known: &[Condition]) -> Vec<NewCondition> {
@@ -15,7 +15,7 @@ pub(super) fn conditions(witnessed: Option<&Witnessed>, known: &[Condition]) -> 
             let absent = (!of.absent.is_empty()).then(|| format!("no valid statement from {}", of.absent));
             Some(of.tallies.iter().map(ToString::to_string).chain(absent).collect::<Vec<_>>().join("; "))
         }),
-        condition("WitnessedOutage", "Majority", |of| {
+        condition("WitnessedOutage", "Quorum", |of| {
             listed(
                 of.tallies.iter().filter(|tally| tally.majority() == Some(Claim::Down)).map(ToString::to_string),
             )

@@ -35,7 +35,7 @@ struct Census<'a> {
     /// Per node and per zone, the numbers of unhealthy and healthy targets.
     nodes: BTreeMap<&'a str, (u32, u32)>,
     zones: BTreeMap<&'a str, (u32, u32)>,
-    seated: BTreeSet<String>,
+    locked: BTreeSet<String>,
 }
 
 impl<'a> DecisionContext<'a> {
@@ -80,13 +80,13 @@ impl<'a> DecisionContext<'a> {
     }
 
     /// Records a lock that is about to be taken, so that later decisions see it. A page takes none.
-    pub fn seat(&mut self, expected: Option<LedgerSeat>) {
-        let Some(seat) = expected else { return };
-        for target in self.snapshot.targets.iter().filter(|target| target.facts.slot == seat.slot) {
+    pub fn lock(&mut self, expected: Option<LedgerSeat>) {
+        let Some(lock) = expected else { return };
+        for target in self.snapshot.targets.iter().filter(|target| target.facts.slot == lock.slot) {
             self.census.free -= u32::from(self.census.is_free(target));
         }
-        self.census.seated.insert(seat.slot.clone());
-        self.ledger.seats.push(seat);
+        self.census.locked.insert(lock.slot.clone());
+        self.ledger.seats.push(lock);
     }
 
     /// The ledger, including the locks that are about to be taken.
@@ -97,12 +97,12 @@ impl<'a> DecisionContext<'a> {
 
 impl<'a> Census<'a> {
     fn of(snapshot: &'a PolicySnapshot, ledger: &NetworkLedgerSpec) -> Self {
-        let seated = ledger.seats.iter().map(|seat| seat.slot.clone()).collect();
-        let mut census = Self { seated, ..Self::default() };
+        let locked = ledger.seats.iter().map(|lock| lock.slot.clone()).collect();
+        let mut census = Self { locked, ..Self::default() };
         census.all.new_targets = snapshot.new_targets;
         for target in &snapshot.targets {
             census.all.targets += 1;
-            match target.facts.verdict.kind {
+            match target.facts.health.kind {
                 HealthState::Unknown => census.all.unknown += 1,
                 HealthState::Suspect => census.all.suspect += 1,
                 HealthState::Unhealthy => {
@@ -112,7 +112,7 @@ impl<'a> Census<'a> {
                 }
                 HealthState::Healthy => {
                     census.healthy += 1;
-                    let since = target.facts.verdict.since;
+                    let since = target.facts.health.since;
                     census.all.healthy_since =
                         Some(census.all.healthy_since.map_or(since, |first| first.min(since)));
                     census.node(target).1 += 1;
@@ -133,8 +133,8 @@ impl<'a> Census<'a> {
     }
 
     fn is_free(&self, target: &TargetSnapshot) -> bool {
-        target.facts.verdict.kind == HealthState::Healthy
-            && !self.seated.contains(&target.facts.slot)
+        target.facts.health.kind == HealthState::Healthy
+            && !self.locked.contains(&target.facts.slot)
             && !is_leaving(&target.live)
     }
 

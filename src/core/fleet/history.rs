@@ -78,7 +78,7 @@ mod tests {
             ..Poll::default()
         };
         let kind =
-            |fleet: &Fleet| fleet.snapshot(&key.policy, start, Server(0)).unwrap().targets[0].facts.verdict.kind;
+            |fleet: &Fleet| fleet.snapshot(&key.policy, start, Server(0)).unwrap().targets[0].facts.health.kind;
         fleet.file(&key, "h", &poll(0), start);
         assert_eq!(kind(&fleet), HealthState::Suspect, "a breach with `for: 10m` has just begun");
         let history: Vec<Poll> = (0..60).rev().map(|step| poll(step * 15_000)).collect();

@@ -35,10 +35,10 @@ impl Fleet {
     }
 
     /// The number of targets per health state, over all policies.
-    pub fn verdicts(&self) -> BTreeMap<HealthState, u32> {
+    pub fn health_states(&self) -> BTreeMap<HealthState, u32> {
         let mut counts = BTreeMap::new();
         for target in self.policies.values().flat_map(|entry| entry.targets.values()) {
-            *counts.entry(target.state.verdict().kind).or_default() += 1;
+            *counts.entry(target.state.health().kind).or_default() += 1;
         }
         counts
     }

@@ -250,11 +250,11 @@ impl TargetEntry {
         now: Mono,
         touched: &mut Touched,
     ) {
-        let before = self.state.verdict().kind;
+        let before = self.state.health().kind;
         if self.state.evaluate(view, now) {
             touched.policies.insert(key.clone());
         }
-        let after = self.state.verdict().kind;
+        let after = self.state.health().kind;
         if before != after {
             touched.turned.push(after);
             let slot = slot_of(&self.pod);

@@ -8,9 +8,10 @@ use crate::core::{
     chain::{Chain, ReferenceHead, Split, Voter},
     health::HealthState,
     plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, Place, PodFacts,
-        PodPresent, Stop, TargetFacts, WorkloadFacts,
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
+        Stop, TargetFacts, WorkloadFacts,
         ledger::{Ask, Claim},
+        may_need_a_step,
     },
     policy::{NetworkPlan, Policy},
     remediation::Observation,
@@ -68,7 +69,7 @@ pub struct NetworkSnapshot {
 impl TargetSnapshot {
     /// Whether a step may be due: it is unhealthy, or out of rotation.
     pub fn may_need_a_step(&self) -> bool {
-        self.facts.verdict.firing().next().is_some() || self.live.pod.place() == Place::Out
+        may_need_a_step(&self.facts, &self.live.pod)
     }
 }
 
@@ -161,7 +162,7 @@ impl Fleet {
         let Some(target) = stays.or_else(|| replacements.last().copied()) else {
             return Observation::Unknown("there is no replacement pod yet".into());
         };
-        let verdict = target.state.verdict();
+        let health = target.state.health();
         let pod = target.pod.name.clone();
         // Relayers and signers have no head of their own.
         let rose = !entry.policy.follows_the_chain()
@@ -170,12 +171,12 @@ impl Fleet {
                 .latest_values
                 .peak(Signal::Head)
                 .is_some_and(|(height, _)| target.first_head.is_some_and(|first| height > first));
-        match (verdict.kind, target.state.healthy_since()) {
+        match (health.kind, target.state.healthy_since()) {
             (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
             (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
-            (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", verdict.unknown)),
+            (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
             (HealthState::Suspect | HealthState::Unhealthy, _) => {
-                let evidence = verdict.findings.first().map(|finding| finding.evidence.clone());
+                let evidence = health.findings.first().map(|finding| finding.evidence.clone());
                 Observation::NotYet(format!("{pod}: {}", evidence.unwrap_or_default()))
             }
         }
@@ -205,7 +206,7 @@ fn joined(
     now: Mono,
 ) -> Vec<JoinedFacts> {
     // A rule may fire sooner than a halt is certain, so a block since its breach is required as well.
-    let breach = target.state.verdict().firing().map(|finding| finding.breach_since).min();
+    let breach = target.state.health().firing().map(|finding| finding.breach_since).min();
     let facts = policy.joins.iter().map(|name| {
         let head = networks.get(name).and_then(|entry| entry.chain.head());
         let patience = networks.get(name).map_or(0, |entry| (5 * entry.plan.block_time).max(15_000));
@@ -237,7 +238,7 @@ fn target_facts(entry: &PolicyEntry, target: &TargetEntry, chain: &Chain, now: M
         pace: if heavy { Some(Pace::HeavyBlock) } else { values.lag.growing_since().map(Pace::FallsBehind) },
         pod: target.pod.name.clone(),
         uid: target.pod.uid.clone(),
-        verdict: target.state.verdict().clone(),
+        health: target.state.health().clone(),
         syncing,
         sync,
         head_risen_at: target
@@ -328,7 +329,7 @@ mod tests {
                 fleet.tick(at(second));
             }
             let target = &fleet.snapshot(&key("relayer"), at(28), Server(0)).unwrap().targets[0];
-            assert_eq!(target.facts.verdict.kind, HealthState::Unhealthy);
+            assert_eq!(target.facts.health.kind, HealthState::Unhealthy);
             assert_eq!((target.joined[0].known, target.joined[0].moves), (true, moves));
         }
     }

@@ -28,7 +28,7 @@ impl Fleet {
             else {
                 continue;
             };
-            match target.state.verdict().kind {
+            match target.state.health().kind {
                 HealthState::Unhealthy => return Err(format!("policy {} finds it unhealthy", key.name)),
                 HealthState::Unknown => continue,
                 HealthState::Healthy | HealthState::Suspect => {}

@@ -8,7 +8,7 @@ use std::{
 use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, TargetKey, slot_of, view};
 use crate::core::{
     chain::{NetworkView, Voter},
-    health::{HealthState, TargetState, Verdict},
+    health::{HealthState, TargetHealth, TargetState},
     policy::{Limit, NetworkPlan, Policy},
     signal::{Arrival, Mono, Reading, Signal, Value},
 };
@@ -52,8 +52,8 @@ pub struct Watched<'a> {
 }
 
 impl Watched<'_> {
-    pub fn verdict(&self) -> &Verdict {
-        self.state.verdict()
+    pub fn health(&self) -> &TargetHealth {
+        self.state.health()
     }
 
     pub fn slot(&self) -> String {

@@ -20,6 +20,6 @@ mod threshold;
 mod words;
 
 pub use rule::read;
-pub use state::{Finding, HealthState, Verdict};
+pub use state::{Finding, HealthState, TargetHealth};
 pub use target::TargetState;
 pub use words::span;

@@ -27,7 +27,7 @@ pub(super) enum AgingValue {
     },
     /// How the node's block compares with the network's.
     Compared(Comparison),
-    /// When the signal reaches the limit of a rule, if that is in sight.
+    /// When the signal reaches the limit of a rule, if there is a forecast.
     Forecast(Option<Arrival>),
 }
 

@@ -59,6 +59,6 @@ impl Mark {
     pub fn sentence(&self, now: Mono) -> String {
         let Self { head, network, .. } = self;
         let stood = words::span(now.since(self.since));
-        format!("head has stood at {head} for {stood} while the network went on to {network}")
+        format!("head stuck at {head} for {stood} while the network advanced to {network}")
     }
 }

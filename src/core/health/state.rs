@@ -8,7 +8,7 @@ use crate::core::signal::{Mono, Signal};
 /// The health of a target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Verdict {
+pub struct TargetHealth {
     pub kind: HealthState,
     /// Since when `kind` has had its value.
     pub since: Mono,
@@ -48,7 +48,7 @@ pub struct Finding {
     pub breach_since: Mono,
     /// When the newest sample behind it was observed.
     pub observed_at: Mono,
-    /// The message, with its numbers: `head has stood at 81204 while the network went on to 81310`.
+    /// The message, with its numbers: `head stuck at 81204 while the network advanced to 81310`.
     pub evidence: String,
 }
 
@@ -67,7 +67,7 @@ impl HealthState {
     }
 }
 
-impl Verdict {
+impl TargetHealth {
     /// The findings that make the target unhealthy: firing rules of severity critical or quarantine.
     pub fn firing(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|finding| finding.firing && finding.severity >= Severity::Critical)

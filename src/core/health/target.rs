@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::{Finding, HealthState, Verdict, hold::Phase, over_time::AgingSample, rule::RuleState};
+use super::{Finding, HealthState, TargetHealth, hold::Phase, over_time::AgingSample, rule::RuleState};
 use crate::api::policy::Severity;
 use crate::core::chain::NetworkView;
 use crate::core::policy::{Condition, Limit, Policy, Rule};
@@ -14,7 +14,7 @@ pub struct TargetState {
     /// The latest observation of every signal.
     pub latest_values: LatestValues,
     rules: Vec<RuleState>,
-    verdict: Verdict,
+    health: TargetHealth,
     /// Up to when health has been evaluated.
     evaluated_at: Mono,
 }
@@ -28,7 +28,7 @@ impl TargetState {
         Self {
             latest_values: LatestValues::default(),
             rules: rules.iter().map(|rule| RuleState::new(rule, now)).collect(),
-            verdict: Verdict {
+            health: TargetHealth {
                 kind: HealthState::Unknown,
                 since: now,
                 findings: Vec::new(),
@@ -90,8 +90,8 @@ impl TargetState {
     }
 
     /// The health as of the last evaluation.
-    pub fn verdict(&self) -> &Verdict {
-        &self.verdict
+    pub fn health(&self) -> &TargetHealth {
+        &self.health
     }
 
     /// The next instant at which another evaluation can change something without a new result. Not before `now`; `now`
@@ -104,7 +104,7 @@ impl TargetState {
 
     /// Since when the target has been continuously healthy; `None` while it is not.
     pub fn healthy_since(&self) -> Option<Mono> {
-        (self.verdict.kind == HealthState::Healthy).then_some(self.verdict.since)
+        (self.health.kind == HealthState::Healthy).then_some(self.health.since)
     }
 
     /// The current reading of a signal. Derived signals are computed, and an unconfirmed missing answer is unknown.
@@ -133,9 +133,9 @@ impl TargetState {
         } else {
             HealthState::Healthy
         };
-        if kind != self.verdict.kind {
-            self.verdict.kind = kind;
-            self.verdict.since = at;
+        if kind != self.health.kind {
+            self.health.kind = kind;
+            self.health.since = at;
         }
     }
 
@@ -143,18 +143,18 @@ impl TargetState {
     fn report(&mut self) {
         let mut findings: Vec<Finding> = self.rules.iter().filter_map(RuleState::finding).collect();
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
-        self.verdict.findings = findings;
-        self.verdict.unknown.clear();
-        if self.verdict.kind == HealthState::Unknown {
+        self.health.findings = findings;
+        self.health.unknown.clear();
+        if self.health.kind == HealthState::Unknown {
             let blind = |state: &&RuleState| state.rule().severity == Severity::Critical && state.blind();
             if let Some(state) = self.rules.iter().find(blind) {
-                self.verdict.unknown = format!("{} cannot be evaluated: {}", state.rule().name, state.blindness());
+                self.health.unknown = format!("{} cannot be evaluated: {}", state.rule().name, state.blindness());
             }
         }
     }
 
     fn outline(&self) -> (HealthState, Vec<(String, bool)>) {
-        let findings = self.verdict.findings.iter();
-        (self.verdict.kind, findings.map(|finding| (finding.rule.clone(), finding.firing)).collect())
+        let findings = self.health.findings.iter();
+        (self.health.kind, findings.map(|finding| (finding.rule.clone(), finding.firing)).collect())
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{HealthState, TargetState, Verdict};
+use super::{HealthState, TargetHealth, TargetState};
 use crate::api::{
     Family,
     policy::Severity::{self, Critical},
@@ -114,15 +114,15 @@ impl Scene {
     pub(super) fn at(&mut self, second: u64) -> HealthState {
         self.now = second;
         self.target.evaluate(&self.view, Mono(second * 1000));
-        self.target.verdict().kind
+        self.target.health().kind
     }
 
-    pub(super) fn verdict(&self) -> &Verdict {
-        self.target.verdict()
+    pub(super) fn health(&self) -> &TargetHealth {
+        self.target.health()
     }
 
     pub(super) fn evidence(&self) -> &str {
-        &self.verdict().findings[0].evidence
+        &self.health().findings[0].evidence
     }
 
     pub(super) fn next(&self) -> Option<u64> {

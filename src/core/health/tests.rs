@@ -10,9 +10,9 @@ use HealthState::{Healthy, Suspect, Unhealthy, Unknown as NotKnown};
 #[test]
 fn target_without_observations_is_unknown() {
     let mut scene = Scene::new(vec![silent()]);
-    assert_eq!(scene.verdict().unknown, "not observed yet");
+    assert_eq!(scene.health().unknown, "not observed yet");
     assert_eq!(scene.at(100), NotKnown);
-    assert_eq!(scene.verdict().unknown, "silent cannot be evaluated: reachable is unknown: not observed yet");
+    assert_eq!(scene.health().unknown, "silent cannot be evaluated: reachable is unknown: not observed yet");
     assert_eq!(scene.target.healthy_since(), None);
 }
 
@@ -44,15 +44,15 @@ fn stalled_head_fires_while_the_network_rises() {
     assert_eq!(scene.head(4, 81_204), Healthy);
     scene.network(81_206);
     assert_eq!(scene.head(9, 81_204), Suspect);
-    assert_eq!(scene.evidence(), "head has stood at 81204 for 9 s while the network went on to 81206");
+    assert_eq!(scene.evidence(), "head stuck at 81204 for 9 s while the network advanced to 81206");
     for at in (14..69).step_by(5) {
         scene.network(81_206 + at);
         assert_eq!(scene.head(at, 81_204), Suspect);
     }
     assert_eq!(scene.next(), Some(69_000));
     assert_eq!(scene.at(69), Unhealthy);
-    assert_eq!(scene.evidence(), "head has stood at 81204 for 69 s while the network went on to 81270");
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(9_000));
+    assert_eq!(scene.evidence(), "head stuck at 81204 for 69 s while the network advanced to 81270");
+    assert_eq!(scene.health().findings[0].breach_since, Mono(9_000));
     assert_eq!(scene.head(74, 81_205), Healthy);
 }
 
@@ -74,7 +74,7 @@ fn stall_after_a_halt_counts_from_when_the_network_resumes() {
     }
     scene.network(102);
     assert_eq!(scene.at(597), Suspect);
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(595_000));
+    assert_eq!(scene.health().findings[0].breach_since, Mono(595_000));
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn stall_without_a_reference_is_unknown() {
     scene.head(0, 100);
     assert_eq!(scene.head(5, 100), NotKnown);
     assert_eq!(
-        scene.verdict().unknown,
+        scene.health().unknown,
         "stalled cannot be evaluated: head is unknown: the network's head is not known"
     );
 }
@@ -111,7 +111,7 @@ fn hung_node_is_unhealthy() {
     }
     assert_eq!(scene.at(65), Unhealthy);
     assert_eq!(scene.evidence(), "reachable is 0 (below 1) for 60 s: its own port does not answer");
-    let finding = &scene.verdict().findings[0];
+    let finding = &scene.health().findings[0];
     assert_eq!((finding.breach_since, finding.observed_at), (Mono(5_000), Mono(62_000)));
 }
 
@@ -144,16 +144,16 @@ fn breach_fires_by_timer_and_counts_from_the_request() {
     assert_eq!(scene.next(), Some(15_000));
     assert_eq!(scene.at(14), Suspect);
     assert_eq!(scene.at(30), Unhealthy, "evaluated late");
-    assert_eq!(scene.verdict().since, Mono(15_000), "as if it had been evaluated in time");
+    assert_eq!(scene.health().since, Mono(15_000), "as if it had been evaluated in time");
 }
 
 #[test]
 fn firing_rule_reports_a_good_newest_sample() {
     let mut scene = Scene::new(vec![Rule { trigger: Trigger::For(0), clear_for: 10_000, ..silent() }]);
     assert_eq!(scene.silent(0), Unhealthy);
-    assert!(!scene.verdict().findings[0].clearing);
+    assert!(!scene.health().findings[0].clearing);
     assert_eq!(scene.head(5, 100), Unhealthy, "until clear.for has passed");
-    assert!(scene.verdict().findings[0].clearing);
+    assert!(scene.health().findings[0].clearing);
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn breach_without_readings_is_forgotten() {
     assert_eq!(scene.next(), Some(20_000));
     assert_eq!(scene.at(20), NotKnown);
     scene.silent(25);
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(25_000));
+    assert_eq!(scene.health().findings[0].breach_since, Mono(25_000));
 }
 
 #[test]
@@ -192,9 +192,9 @@ fn firing_rule_outlives_its_sample_by_one_lifetime() {
     assert_eq!(scene.at(32), Unhealthy, "stale, but not for long");
     assert_eq!(scene.next(), Some(32_001));
     assert_eq!(scene.at(33), NotKnown);
-    assert_eq!(scene.verdict().findings, []);
+    assert_eq!(scene.health().findings, []);
     assert_eq!(
-        scene.verdict().unknown,
+        scene.health().unknown,
         "silent cannot be evaluated: reachable is unknown: last observed 15.0 s ago"
     );
 }
@@ -223,7 +223,7 @@ fn evidence_keeps_its_numbers_but_updates_its_time() {
     scene.head(0, 100);
     scene.network(200);
     scene.head(5, 100);
-    let finding = &scene.verdict().findings[0];
+    let finding = &scene.health().findings[0];
     assert_eq!((finding.evidence.as_str(), finding.observed_at), ("head_lag is 40 (above 30)", Mono(5_000)));
 }
 
@@ -252,7 +252,7 @@ fn warning_is_reported_and_leaves_the_target_healthy() {
     assert_eq!(scene.peers(0, 2), Healthy);
     assert_eq!(scene.evidence(), "peers is 2 (below 3)");
     scene.silent(5);
-    let order: Vec<_> = scene.verdict().findings.iter().map(|finding| finding.rule.as_str()).collect();
+    let order: Vec<_> = scene.health().findings.iter().map(|finding| finding.rule.as_str()).collect();
     assert_eq!(order, ["silent", "lonely"], "most severe first");
 }
 
@@ -265,10 +265,10 @@ fn absent_reading_is_reported() {
     scene.at(30);
     assert_eq!(scene.evidence(), "peers has not been known for 30 s: not observed yet");
     scene.peers(31, 9);
-    assert_eq!(scene.verdict().findings, []);
+    assert_eq!(scene.health().findings, []);
     assert_eq!(scene.next(), Some(46_001), "the sample goes stale");
     scene.at(50);
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(46_001));
+    assert_eq!(scene.health().findings[0].breach_since, Mono(46_001));
 }
 
 #[test]
@@ -278,7 +278,7 @@ fn head_age_fires_without_a_new_sample() {
     assert_eq!(scene.head(5, 100), Healthy);
     assert_eq!(scene.at(8), Healthy);
     assert_eq!(scene.at(9), Suspect);
-    assert_eq!(scene.verdict().since, Mono(8_001));
+    assert_eq!(scene.health().since, Mono(8_001));
     assert_eq!(scene.next(), Some(10_001));
     assert_eq!(scene.at(11), Unhealthy);
     assert_eq!(scene.head(12, 101), Healthy);
@@ -311,11 +311,11 @@ fn changed_policy_keeps_the_history_of_unchanged_rules() {
     scene.policy.rules = vec![stalled(), silent(), lonely(Trigger::For(0), Warning)];
     scene.target.adopt(&scene.policy, Mono(3_000));
     assert_eq!(scene.at(3), Suspect);
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(0));
+    assert_eq!(scene.health().findings[0].breach_since, Mono(0));
     scene.policy.rules = vec![Rule { trigger: Trigger::For(5_000), ..silent() }];
     scene.target.adopt(&scene.policy, Mono(4_000));
     assert_eq!(scene.at(4), Suspect);
-    assert_eq!(scene.verdict().findings[0].breach_since, Mono(0), "the sample is still there");
+    assert_eq!(scene.health().findings[0].breach_since, Mono(0), "the sample is still there");
     assert_eq!(scene.at(5), Unhealthy);
 }
 

@@ -51,7 +51,7 @@ pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[Given]) -> Approv
         return Approval::Void("the policy was changed after the approval was requested".into());
     }
     let then: BTreeSet<&str> = asked.rules.iter().map(String::as_str).collect();
-    let now: BTreeSet<&str> = facts.target.verdict.firing().map(|finding| finding.rule.as_str()).collect();
+    let now: BTreeSet<&str> = facts.target.health.firing().map(|finding| finding.rule.as_str()).collect();
     if !facts.target.by_hand && then != now {
         return Approval::Void("other rules fire than when the approval was requested".into());
     }

@@ -115,8 +115,8 @@ impl Spending<'_> {
     fn recent(&self, per: u64, now: Server) -> impl Iterator<Item = &ActionRecord> {
         let (ledger, simulated) = (self.ledger, self.simulated);
         ledger.actions.iter().filter(move |action| {
-            let seated = || ledger.seats.iter().any(|seat| seat.remediation.uid == action.remediation);
-            action.simulated == simulated && (now.since(Server(action.at)) < per || seated())
+            let locked = || ledger.seats.iter().any(|lock| lock.remediation.uid == action.remediation);
+            action.simulated == simulated && (now.since(Server(action.at)) < per || locked())
         })
     }
 }

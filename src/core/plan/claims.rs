@@ -11,10 +11,10 @@ use crate::{
 impl Facts<'_> {
     /// The ledger with the concurrency locks that block this step. A dry run takes none, so that the lock of another policy
     /// that acts on the same pod does not block it.
-    pub(super) fn others_seats(&self) -> Cow<'_, NetworkLedgerSpec> {
+    pub(super) fn locks_of_others(&self) -> Cow<'_, NetworkLedgerSpec> {
         let id = &self.policy.id;
-        let elsewhere = |seat: &LedgerSeat| {
-            seat.policy.uid == id.uid || seat.policy.namespace != id.namespace || seat.slot != self.target.slot
+        let elsewhere = |lock: &LedgerSeat| {
+            lock.policy.uid == id.uid || lock.policy.namespace != id.namespace || lock.slot != self.target.slot
         };
         if !self.simulated() || self.ledger.seats.iter().all(elsewhere) {
             return Cow::Borrowed(self.ledger);

@@ -7,10 +7,10 @@ use crate::{
 };
 
 /// Why a slot gets no concurrency lock.
-pub fn seat_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {
-    let of_policy = || disruptive(ledger).filter(|seat| seat.policy.uid == policy.id.uid);
+pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {
+    let of_policy = || disruptive(ledger).filter(|lock| lock.policy.uid == policy.id.uid);
     // A slot is locked for all policies of its namespace.
-    if ledger.seats.iter().any(|seat| seat.policy.namespace == policy.id.namespace && seat.slot == slot) {
+    if ledger.seats.iter().any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot) {
         return Some(format!("another remediation of {slot} is in progress"));
     }
     let full = |taken: usize, most: u32| taken >= usize::try_from(most).unwrap_or(usize::MAX);
@@ -32,14 +32,14 @@ pub fn rotation_refused(
     slot: &str,
     services: &[String],
 ) -> Option<String> {
-    let here = || ledger.seats.iter().filter(|seat| seat.policy.namespace == policy.id.namespace);
-    if here().any(|seat| seat.slot == slot) {
+    let here = || ledger.seats.iter().filter(|lock| lock.policy.namespace == policy.id.namespace);
+    if here().any(|lock| lock.slot == slot) {
         return Some(format!("another remediation of {slot} is in progress"));
     }
-    let shares = |seat: &&LedgerSeat| {
-        seat.policy.uid == policy.id.uid || seat.services.iter().any(|service| services.contains(service))
+    let shares = |lock: &&LedgerSeat| {
+        lock.policy.uid == policy.id.uid || lock.services.iter().any(|service| services.contains(service))
     };
-    let other = here().filter(|seat| !seat.step.disrupts()).find(shares)?;
+    let other = here().filter(|lock| !lock.step.disrupts()).find(shares)?;
     Some(format!("the endpoints of its Services are already changing for {}", other.slot))
 }
 
@@ -52,7 +52,7 @@ pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: Remediatio
         since: 0,
         deadline: 0,
         previous_at: 0,
-        step: step.seat()?,
+        step: step.lock()?,
         services: Vec::new(),
         other: OtherFields::default(),
     })
@@ -61,7 +61,7 @@ pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: Remediatio
 /// Locks of steps that disrupt a pod. Only these count against `maxConcurrent`: a restart that is verified for minutes must
 /// not keep a lagging node in its Services.
 fn disruptive(ledger: &NetworkLedgerSpec) -> impl Iterator<Item = &LedgerSeat> {
-    ledger.seats.iter().filter(|seat| seat.step.disrupts())
+    ledger.seats.iter().filter(|lock| lock.step.disrupts())
 }
 
 /// Locks that may be orphaned: their deadline has passed, or their remediation seems to have ended. The caller confirms that
@@ -74,11 +74,11 @@ pub fn doubtful<'a>(
     now: Server,
     ended: impl Fn(&RemediationRef) -> bool + 'a,
 ) -> impl Iterator<Item = &'a LedgerSeat> {
-    ledger.seats.iter().filter(move |seat| now > Server(seat.deadline) || ended(&seat.remediation))
+    ledger.seats.iter().filter(move |lock| now > Server(lock.deadline) || ended(&lock.remediation))
 }
 
 fn acting<'a>(seats: impl Iterator<Item = &'a LedgerSeat>) -> String {
-    let slots: Vec<_> = seats.map(|seat| seat.slot.as_str()).collect();
+    let slots: Vec<_> = seats.map(|lock| lock.slot.as_str()).collect();
     if slots.is_empty() {
         "no step is allowed".into()
     } else {

@@ -1,7 +1,7 @@
 //! Turns facts into a proposal or a refusal. Both are shown to the user.
 
 use super::{
-    Blocked, Facts, Guard, GuardResult, Step, all, current_record,
+    Blocked, Facts, Guard, GuardResult, Place, PodFacts, Step, TargetFacts, all, current_record,
     escalation::{gives_way, is_a_detour},
     is_to_rejoin, next_steps, record,
 };
@@ -37,9 +37,17 @@ pub struct Refusal {
     pub results: Vec<GuardResult>,
 }
 
+/// Whether [`propose`] can return a step. Callers use it to skip gathering the facts of healthy targets.
+pub fn may_need_a_step(target: &TargetFacts, pod: &PodFacts) -> bool {
+    target.health.firing().next().is_some() || pod.place() == Place::Out
+}
+
 #[must_use]
 pub fn propose(facts: &Facts<'_>) -> Decision {
-    let firing: Vec<_> = facts.target.verdict.firing().collect();
+    if !may_need_a_step(facts.target, &facts.live.pod) {
+        return Decision::Nothing;
+    }
+    let firing: Vec<_> = facts.target.health.firing().collect();
     if firing.is_empty() {
         return if is_to_rejoin(facts) { rejoin(facts) } else { Decision::Nothing };
     }
@@ -99,7 +107,7 @@ fn call(facts: &Facts<'_>, step: Step, what: &str, why: &str) -> Option<Proposal
     if first_held(&results).is_some() {
         return None;
     }
-    let firing: Vec<_> = facts.target.verdict.firing().collect();
+    let firing: Vec<_> = facts.target.health.firing().collect();
     let evidence: Vec<_> = firing.iter().map(|finding| finding.evidence.as_str()).collect();
     let evidence = format!("{}; {} is blocked by {what}: {why}", evidence.join("; "), step.name());
     Some(Proposal {

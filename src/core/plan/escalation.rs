@@ -67,7 +67,7 @@ impl Step {
     }
 
     /// What its concurrency lock is taken for; an alert takes none.
-    pub const fn seat(self) -> Option<SeatStep> {
+    pub const fn lock(self) -> Option<SeatStep> {
         match self {
             Self::Reroute => Some(SeatStep::Reroute),
             Self::Rejoin => Some(SeatStep::Rejoin),
@@ -101,13 +101,16 @@ pub fn current_record(facts: &Facts<'_>) -> SlotRecord {
 pub(super) fn only_written_down(facts: &Facts<'_>) -> Option<Blocked> {
     let record = facts.simulated().then(|| current_record(facts))?;
     let escalation = &facts.policy.escalation;
-    let tried = [
-        (record.failovers, Step::Failover, escalation.failover.as_ref().map(|step| step.within)),
-        (record.jobs, Step::Job, escalation.job.as_ref().map(|step| step.within)),
-        (record.restarts, Step::Restart, escalation.restart.map(|step| step.within)),
-        (record.reroutes, Step::Reroute, escalation.reroute.map(|step| step.within)),
-    ];
-    let (_, step, within) = tried.into_iter().find(|(times, _, _)| *times > 0)?;
+    let (step, within) = Step::ALL.into_iter().rev().find_map(|step| {
+        let (times, within) = match step {
+            Step::Reroute => (record.reroutes, escalation.reroute.map(|step| step.within)),
+            Step::Restart => (record.restarts, escalation.restart.map(|step| step.within)),
+            Step::Job => (record.jobs, escalation.job.as_ref().map(|step| step.within)),
+            Step::Failover => (record.failovers, escalation.failover.as_ref().map(|step| step.within)),
+            Step::Rejoin | Step::Page => return None,
+        };
+        (times > 0).then_some((step, within))
+    })?;
     held_until(facts, Server(record.last_at).plus(within?), |left| {
         format!("dry run: the {} would have {left} s left to take effect", step.name())
     })
@@ -146,7 +149,7 @@ pub fn next_steps(facts: &Facts<'_>) -> Vec<Step> {
         // A node that follows another chain may be the one that is right: an operator decides.
         Step::Restart | Step::Job | Step::Failover => {
             let tries = Tries::of(*step, escalation, &record);
-            !facts.target.verdict.quarantined() && tries.is_some_and(|tries| !tries.used_up())
+            !facts.target.health.quarantined() && tries.is_some_and(|tries| !tries.used_up())
         }
         Step::Page => escalation.page && !record.paged,
         // Not part of the escalation: see `is_to_rejoin`.
@@ -185,5 +188,5 @@ pub fn is_to_rejoin(facts: &Facts<'_>) -> bool {
     let ours = pod.rotation.place == Place::Out && pod.rotation.by == facts.policy.id.uid;
     ours && facts.policy.escalation.reroute.is_some()
         && !facts.simulated()
-        && facts.target.verdict.kind == HealthState::Healthy
+        && facts.target.health.kind == HealthState::Healthy
 }

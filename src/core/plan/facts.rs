@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::NetworkLedgerSpec,
     core::{
-        health::Verdict,
+        health::TargetHealth,
         policy::{NetworkPlan, Policy},
         signal::{Mono, Now, Server},
     },
@@ -46,7 +46,8 @@ pub struct TargetFacts {
     pub slot: String,
     pub pod: String,
     pub uid: String,
-    pub verdict: Verdict,
+    #[serde(rename = "verdict")]
+    pub health: TargetHealth,
     /// Whether the node reports that it is catching up.
     pub syncing: bool,
     /// When its head last rose, or when it was first seen.
@@ -337,7 +338,7 @@ impl Facts<'_> {
 
     /// When the oldest firing breach began.
     pub fn breach_since(&self) -> Mono {
-        self.target.verdict.firing().map(|finding| finding.breach_since).min().unwrap_or(self.now.mono)
+        self.target.health.firing().map(|finding| finding.breach_since).min().unwrap_or(self.now.mono)
     }
 
     /// Whether the step is a dry run: it is recorded, but not taken.

@@ -53,7 +53,7 @@ pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
 /// A problem of the key or the chain affects every member; a full disk, a wrong clock and a process that exits affect only
 /// one.
 pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
-    let mut firing = facts.target.verdict.findings.iter().filter(|finding| finding.firing);
+    let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(is_everybodys))?;
     Blocked::because(format!("{}: {}; another signer would have the same problem", found.rule, found.evidence))
 }

@@ -101,7 +101,7 @@ guards! {
     StaleCache Waits { Reroute Rejoin Restart Job Failover => guard_checks::stale_cache }
     /// The pod has started a short time ago.
     WarmUp Waits { Restart Job Failover => guard_checks::warm_up }
-    /// The node stands at a block that was slow for the whole network.
+    /// The node is stuck at a block that was slow for the whole network.
     HeavyBlock Alerts { Restart Job => super::progress::heavy_block }
     /// The node is catching up and makes progress.
     Progress Waits { Restart Job => super::progress::progress }

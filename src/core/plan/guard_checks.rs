@@ -115,7 +115,7 @@ pub(super) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 /// at the start; a fatal exit and a wrong state repeat themselves. A warning is enough, because its threshold was chosen for
 /// this.
 pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
-    let mut firing = facts.target.verdict.findings.iter().filter(|finding| finding.firing);
+    let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
     Blocked::because(format!("{}: {}; a restart cannot repair this", found.rule, found.evidence))
 }
@@ -166,7 +166,7 @@ pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
         ));
     }
     // After an outage of all targets some recover first. The others must be observed once more before they count as worse.
-    let newest = facts.target.verdict.firing().map(|finding| finding.observed_at).max()?;
+    let newest = facts.target.health.firing().map(|finding| finding.observed_at).max()?;
     if fleet.healthy_since.is_some_and(|since| newest <= since) {
         return Blocked::because(
             "no other target was healthy when this one was last observed: waiting for its next observation",
@@ -186,7 +186,7 @@ pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
         return Blocked::because("the chain may have halted: the network's head is unknown, check its references");
     }
     // Without a breach there is nothing to compare with, and the guard `Evidence` blocks the step.
-    let breaches = facts.target.verdict.firing().next().is_some();
+    let breaches = facts.target.health.firing().next().is_some();
     if breaches && chain.risen_at <= facts.breach_since() {
         return Blocked::because("the chain may have halted: no new block since the problem began");
     }
@@ -217,12 +217,12 @@ pub(super) fn diverged(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// The target is unhealthy, and a firing rule has a fresh sample that breaches it.
 pub(super) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
-    let verdict = &facts.target.verdict;
-    let firing = || verdict.firing().filter(|finding| !finding.clearing);
+    let health = &facts.target.health;
+    let firing = || health.firing().filter(|finding| !finding.clearing);
     let Some(newest) = firing().map(|finding| finding.observed_at).max() else {
-        return Blocked::because(match verdict.firing().next() {
+        return Blocked::because(match health.firing().next() {
             Some(clearing) => format!("the target recovers: its newest sample is good ({})", clearing.rule),
-            None => format!("the target is {} now", verdict.kind.name()),
+            None => format!("the target is {} now", health.kind.name()),
         });
     };
     let age = |observed_at| facts.now.mono.since(observed_at);
@@ -283,11 +283,11 @@ pub(super) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
         .ledger
         .seats
         .iter()
-        .find(|seat| seat.step.disrupts() && seat.policy.uid != facts.policy.id.uid && !seat.slot.is_empty());
-    if let Some(seat) = own {
+        .find(|lock| lock.step.disrupts() && lock.policy.uid != facts.policy.id.uid && !lock.slot.is_empty());
+    if let Some(lock) = own {
         return Blocked::because(format!(
             "{} of the same network is being remediated, and the target may depend on it",
-            seat.slot
+            lock.slot
         ));
     }
     let joined = facts.joined.iter().find(|joined| joined.healing)?;
@@ -341,7 +341,7 @@ pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(super) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
-    ledger::seat_refused(&facts.others_seats(), facts.policy, facts.network.max_concurrent, &facts.target.slot)
+    ledger::lock_refused(&facts.locks_of_others(), facts.policy, facts.network.max_concurrent, &facts.target.slot)
         .and_then(Blocked::because)
 }
 

@@ -11,7 +11,7 @@ use crate::{
     },
 };
 
-pub use super::concurrency_locks::{doubtful, expected, rotation_refused, seat_refused};
+pub use super::concurrency_locks::{doubtful, expected, lock_refused, rotation_refused};
 pub use super::incident::{Tries, begin_incident, in_this_incident, rerouted_enough};
 pub use super::settle::settled;
 use super::{
@@ -86,7 +86,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
         let why = "the mode changed after this step was recorded";
         return Err(Refused { guard: Guard::Mode, why: why.into() });
     }
-    if ledger.seats.iter().any(|seat| seat.remediation.uid == ask.remediation.uid) && !ask.simulated {
+    if ledger.seats.iter().any(|lock| lock.remediation.uid == ask.remediation.uid) && !ask.simulated {
         return Ok(ledger.clone());
     }
     // An alert changes no pod, so it cannot exceed an unknown limit.
@@ -110,7 +110,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     // A repeated dry run counts once.
     let again = ask.simulated && record.attempt == ask.attempt;
     record.attempt = record.attempt.max(ask.attempt);
-    let mut seat = |step| {
+    let mut lock = |step| {
         if !ask.simulated {
             next.seats.push(LedgerSeat {
                 slot: ask.slot.to_owned(),
@@ -129,13 +129,13 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
         Step::Reroute => {
             record.reroutes += i32::from(!again);
             record.last_at = ask.now.0;
-            seat(SeatStep::Reroute);
+            lock(SeatStep::Reroute);
         }
         // The return to rotation ends an earlier step, and is not counted.
-        Step::Rejoin => seat(SeatStep::Rejoin),
+        Step::Rejoin => lock(SeatStep::Rejoin),
         Step::Restart | Step::Job | Step::Failover => {
             *tried(&mut record, ask.step) += 1;
-            ask.step.seat().map(seat);
+            ask.step.lock().map(lock);
             record.last_at = ask.now.0;
             next.actions.push(ActionRecord {
                 policy: ask.policy.id.uid.clone(),
@@ -188,7 +188,7 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>, record: &SlotRe
     if ask.simulated {
         return None;
     }
-    seat_refused(ledger, ask.policy, ask.network_max, ask.slot)
+    lock_refused(ledger, ask.policy, ask.network_max, ask.slot)
         .map(|why| Refused { guard: Guard::MaxConcurrent, why })
 }
 
@@ -251,27 +251,27 @@ pub fn after_restore(known: &NetworkLedgerSpec, found: &NetworkLedgerSpec) -> Ne
 /// ended.
 pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhausted: bool) -> NetworkLedgerSpec {
     let mut next = ledger.clone();
-    let seat = next.seats.iter().position(|seat| seat.remediation.uid == claim.remediation);
-    let seat = seat.map(|index| next.seats.remove(index));
+    let lock = next.seats.iter().position(|lock| lock.remediation.uid == claim.remediation);
+    let lock = lock.map(|index| next.seats.remove(index));
     let action = next.actions.iter().position(|action| action.remediation == claim.remediation);
     let of_slot = |record: &&mut SlotRecord, simulated: bool| {
         record.policy == claim.policy && record.slot == claim.slot && record.simulated == simulated
     };
-    if let Some(seat) = seat {
+    if let Some(lock) = lock {
         if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, false)) {
             if !acted {
-                match seat.step {
+                match lock.step {
                     SeatStep::Restart => record.restarts = (record.restarts - 1).max(0),
                     SeatStep::Job => record.jobs = (record.jobs - 1).max(0),
                     SeatStep::Failover => record.failovers = (record.failovers - 1).max(0),
                     SeatStep::Reroute => record.reroutes = (record.reroutes - 1).max(0),
                     SeatStep::Rejoin => {}
                 }
-                if seat.step != SeatStep::Rejoin {
-                    record.last_at = seat.previous_at;
+                if lock.step != SeatStep::Rejoin {
+                    record.last_at = lock.previous_at;
                 }
             }
-            if let Some(at) = claim.acted_at.filter(|_| acted && seat.step.disrupts()) {
+            if let Some(at) = claim.acted_at.filter(|_| acted && lock.step.disrupts()) {
                 record.last_at = record.last_at.max(at.0);
             }
             record.exhausted |= exhausted;
@@ -363,13 +363,13 @@ impl<'a> Ask<'a> {
 
 impl<'a> Claim<'a> {
     /// What an orphaned lock was taken for. Alerts take none.
-    pub fn of(seat: &'a LedgerSeat) -> Self {
+    pub fn of(lock: &'a LedgerSeat) -> Self {
         Self {
-            remediation: &seat.remediation.uid,
-            policy: &seat.policy.uid,
-            slot: &seat.slot,
+            remediation: &lock.remediation.uid,
+            policy: &lock.policy.uid,
+            slot: &lock.slot,
             attempt: 0,
-            step: match seat.step {
+            step: match lock.step {
                 SeatStep::Restart => Step::Restart,
                 SeatStep::Reroute => Step::Reroute,
                 SeatStep::Rejoin => Step::Rejoin,

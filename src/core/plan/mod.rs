@@ -30,7 +30,7 @@ mod tests;
 pub use approval::{APPROVAL_AT_MOST, Approval, Asked, Given, approval};
 pub use budget::Spending;
 pub use claims::contested;
-pub use decision::{Decision, Proposal, Refusal, propose};
+pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{Step, current_record, is_to_rejoin, next_steps};
 pub use facts::{
     ChainFacts, CronJobFacts, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts, OwnFacts, Place,

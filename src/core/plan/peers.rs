@@ -32,7 +32,7 @@ pub struct Said {
 /// Re-routing needs it too: a leader that is cut off from half of a fleet would otherwise take all of that half out of its
 /// Services.
 pub(super) fn unconfirmed(facts: &Facts<'_>) -> Option<Blocked> {
-    if !facts.target.verdict.is_a_silence() {
+    if !facts.target.health.is_a_silence() {
         return None;
     }
     let said = match &facts.live.peers {

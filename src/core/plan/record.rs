@@ -73,13 +73,13 @@ pub(super) fn write_down(facts: &Facts<'_>, step: Step, guards: &[GuardResult]) 
         ledger: narrowed(facts),
     };
     for sentence in [usize::MAX, 256, 64, 0] {
-        let verdict = &mut record.target.verdict;
-        for finding in &mut verdict.findings {
+        let health = &mut record.target.health;
+        for finding in &mut health.findings {
             finding.evidence = bounded(&finding.evidence, sentence);
         }
         if sentence == 0 {
             let no_help = |signal| !repairs(signal);
-            verdict.findings.retain(|finding| {
+            health.findings.retain(|finding| {
                 finding.firing && (finding.severity >= Severity::Critical || finding.signal.is_some_and(no_help))
             });
         }
@@ -108,25 +108,25 @@ pub fn narrowed(facts: &Facts<'_>) -> NetworkLedgerSpec {
     let (ledger, policy) = (facts.ledger, facts.policy);
     let of_network = facts.network.budget.iter().map(|limit| limit.per).max().unwrap_or(0);
     let longest = policy.longest_budget().max(super::ledger::HOUR);
-    let seats = ledger.seats.iter().map(|seat| LedgerSeat {
-        remediation: RemediationRef { namespace: String::new(), name: String::new(), ..seat.remediation.clone() },
-        policy: PolicyRef { name: String::new(), ..seat.policy.clone() },
+    let seats = ledger.seats.iter().map(|lock| LedgerSeat {
+        remediation: RemediationRef { namespace: String::new(), name: String::new(), ..lock.remediation.clone() },
+        policy: PolicyRef { name: String::new(), ..lock.policy.clone() },
         since: 0,
         deadline: 0,
         previous_at: 0,
-        ..seat.clone()
+        ..lock.clone()
     });
     let actions = ledger.actions.iter().filter(|action| {
         let window = if action.policy == policy.id.uid { longest.max(of_network) } else { of_network };
-        let seated = || ledger.seats.iter().any(|seat| seat.remediation.uid == action.remediation);
-        action.simulated == facts.simulated() && (facts.now.server.since(Server(action.at)) < window || seated())
+        let locked = || ledger.seats.iter().any(|lock| lock.remediation.uid == action.remediation);
+        action.simulated == facts.simulated() && (facts.now.server.since(Server(action.at)) < window || locked())
     });
     let slots = ledger.slots.iter().filter(|record| {
         record.policy == policy.id.uid && record.slot == facts.target.slot && record.simulated == facts.simulated()
     });
     // An unknown field blocks actions even if its entry is left out here.
     let unknown = std::iter::once(&ledger.other)
-        .chain(ledger.seats.iter().map(|seat| &seat.other))
+        .chain(ledger.seats.iter().map(|lock| &lock.other))
         .chain(ledger.actions.iter().map(|action| &action.other))
         .chain(ledger.slots.iter().map(|slot| &slot.other))
         .find(|other| other.first().is_some());
@@ -200,7 +200,7 @@ impl Account {
 impl Record {
     fn account(&self) -> Account {
         let facts = self.facts();
-        let firing = self.target.verdict.firing().filter(|finding| !finding.evidence.is_empty());
+        let firing = self.target.health.firing().filter(|finding| !finding.evidence.is_empty());
         let evidence = firing.map(|finding| format!("{}: {}", finding.rule, finding.evidence)).collect();
         let mut before = Vec::new();
         let slot = super::current_record(&facts);

@@ -10,7 +10,7 @@ use super::ledger::{Ask, HOUR, LONGEST};
 /// The largest ledger as JSON (bytes): 64 KiB, less what the metadata of the object needs.
 const MOST_BYTES: usize = 60 * 1024;
 /// The most entries of each list, as in the schema.
-const MOST_SEATS: usize = 64;
+const MOST_LOCKS: usize = 64;
 pub(super) const MOST_ACTIONS: usize = 256;
 pub(super) const MOST_SLOTS: usize = 256;
 
@@ -27,8 +27,8 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
     let NetworkLedgerSpec { actions, seats, .. } = &mut *ledger;
     actions.retain(|action| {
         let window = if action.policy == ask.policy.id.uid { own } else { LONGEST };
-        let seated = || seats.iter().any(|seat| seat.remediation.uid == action.remediation);
-        ask.now.since(Server(action.at)) < window || seated()
+        let locked = || seats.iter().any(|lock| lock.remediation.uid == action.remediation);
+        ask.now.since(Server(action.at)) < window || locked()
     });
     while !fits(ledger) {
         let idle = |record: &SlotRecord| {
@@ -38,7 +38,7 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
         let over = |record: &SlotRecord| ask.now.since(Server(record.last_at)) >= LONGEST;
         let is_asking = |record: &SlotRecord| record.policy == ask.policy.id.uid && record.slot == ask.slot;
         let held = |record: &SlotRecord| {
-            ledger.seats.iter().any(|seat| seat.policy.uid == record.policy && seat.slot == record.slot)
+            ledger.seats.iter().any(|lock| lock.policy.uid == record.policy && lock.slot == record.slot)
         };
         let forgettable = (0..ledger.slots.len()).filter(|index| {
             let record = &ledger.slots[*index];
@@ -62,7 +62,7 @@ fn forget_simulated(ledger: &mut NetworkLedgerSpec) -> bool {
 }
 
 fn fits(ledger: &NetworkLedgerSpec) -> bool {
-    ledger.seats.len() <= MOST_SEATS
+    ledger.seats.len() <= MOST_LOCKS
         && ledger.actions.len() <= MOST_ACTIONS
         && ledger.slots.len() <= MOST_SLOTS
         && serde_json::to_vec(ledger).is_ok_and(|json| json.len() <= MOST_BYTES)

@@ -54,7 +54,7 @@ pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
         });
     }
     // Wrong answers are worse than none, if the policy says so.
-    if step.quarantine_the_last && facts.target.verdict.quarantined() {
+    if step.quarantine_the_last && facts.target.health.quarantined() {
         return None;
     }
     let last = services.iter().find(|service| service.others == 0)?;
@@ -90,7 +90,7 @@ pub(super) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
 /// One change at a time per Service, so that each decision sees settled endpoints.
 pub(super) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
     let services = rotation_of(facts).map(Rotation::services).unwrap_or_default();
-    ledger::rotation_refused(&facts.others_seats(), facts.policy, &facts.target.slot, &services)
+    ledger::rotation_refused(&facts.locks_of_others(), facts.policy, &facts.target.slot, &services)
         .and_then(Blocked::because)
 }
 
@@ -99,7 +99,7 @@ pub(super) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
 pub(super) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
     let (step, rotation) = (facts.policy.escalation.reroute?, rotation_of(facts)?);
     let ours = rotation.place == Place::Out && rotation.by == facts.policy.id.uid;
-    if !ours || rotation.since >= step.within || facts.target.verdict.quarantined() {
+    if !ours || rotation.since >= step.within || facts.target.health.quarantined() {
         return None;
     }
     let end: Mono = facts.now.mono.plus(step.within - rotation.since);
@@ -111,7 +111,7 @@ pub(super) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// Only a target that is known to be healthy returns to rotation.
 pub(super) fn is_well(facts: &Facts<'_>) -> Option<Blocked> {
-    let kind = facts.target.verdict.kind;
+    let kind = facts.target.health.kind;
     (kind != HealthState::Healthy)
         .then(|| Blocked { why: format!("the target is {} now", kind.name()), until: None })
 }

@@ -14,11 +14,11 @@ pub fn settled(ledger: &NetworkLedgerSpec, now: Server) -> NetworkLedgerSpec {
     settle(&mut next.retired_at);
     next.actions.iter_mut().for_each(|action| settle(&mut action.at));
     next.slots.iter_mut().for_each(|slot| settle(&mut slot.last_at));
-    for seat in &mut next.seats {
-        let lasts = Server(seat.deadline).since(Server(seat.since));
-        settle(&mut seat.previous_at);
-        if Server(seat.since).is_of_the_future(now) {
-            (seat.since, seat.deadline) = (now.0, now.plus(lasts).0);
+    for lock in &mut next.seats {
+        let lasts = Server(lock.deadline).since(Server(lock.since));
+        settle(&mut lock.previous_at);
+        if Server(lock.since).is_of_the_future(now) {
+            (lock.since, lock.deadline) = (now.0, now.plus(lasts).0);
         }
     }
     next
@@ -36,14 +36,14 @@ mod tests {
 
     #[test]
     fn future_times_count_from_now() {
-        let mut given = facts().budget(&[(1, HOUR)]).acted(0, false).restarted(1, 0).seat("cosmos", "p", "gaia-9");
+        let mut given = facts().budget(&[(1, HOUR)]).acted(0, false).restarted(1, 0).lock("cosmos", "p", "gaia-9");
         given.policy.limits.max_concurrent = 9;
         given.network.max_concurrent = 9;
         let ledger = &mut given.ledger;
         ledger.actions[0].at += TEN_YEARS;
         ledger.slots[0].last_at += TEN_YEARS;
-        let seat = &mut ledger.seats[0];
-        (seat.since, seat.deadline) = (SERVER + TEN_YEARS, SERVER + TEN_YEARS + 600_000);
+        let lock = &mut ledger.seats[0];
+        (lock.since, lock.deadline) = (SERVER + TEN_YEARS, SERVER + TEN_YEARS + 600_000);
         let later = |mut given: crate::core::plan::testing::Given| {
             given.now.server = Server(SERVER).plus(8 * HOUR);
             given
@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn times_within_clock_skew_are_kept() {
-        let given = facts().acted(0, false).restarted(1, MINUTE).seat("cosmos", "p", SLOT);
+        let given = facts().acted(0, false).restarted(1, MINUTE).lock("cosmos", "p", SLOT);
         for now in [SERVER, SERVER - 180_000, SERVER + TEN_YEARS] {
             assert_eq!(settled(&given.ledger, Server(now)), given.ledger);
         }

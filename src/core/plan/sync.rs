@@ -29,6 +29,6 @@ impl SyncFacts {
 pub enum Pace {
     /// Since then its head rises more slowly than the network's.
     FallsBehind(Mono),
-    /// It answers, and stands at a block that was slow for the whole network.
+    /// It answers, and is stuck at a block that was slow for the whole network.
     HeavyBlock,
 }

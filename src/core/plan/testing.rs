@@ -7,7 +7,7 @@ use crate::{
         policy::{Mode, Role, Severity},
     },
     core::{
-        health::{Finding, HealthState, Verdict},
+        health::{Finding, HealthState, TargetHealth},
         policy::{BudgetLimit, FailoverStep, JobStep, NetworkPlan, Policy, Selector, preset},
         signal::{Mono, Now, Server, Signal, Wall},
     },
@@ -60,7 +60,7 @@ pub fn facts() -> Given {
             slot: SLOT.into(),
             pod: SLOT.into(),
             uid: UID.into(),
-            verdict: Verdict {
+            health: TargetHealth {
                 kind: HealthState::Healthy,
                 since: ago(10 * MINUTE),
                 findings: Vec::new(),
@@ -175,7 +175,7 @@ pub fn remediation(uid: &str) -> RemediationRef {
 impl Given {
     /// A critical rule has fired for so many seconds; its newest sample is one second old.
     pub fn unhealthy_for(mut self, seconds: u64) -> Self {
-        self.target.verdict = Verdict {
+        self.target.health = TargetHealth {
             kind: HealthState::Unhealthy,
             since: ago(seconds * SECOND),
             findings: vec![Finding {
@@ -186,7 +186,7 @@ impl Given {
                 clearing: false,
                 breach_since: ago(seconds * SECOND),
                 observed_at: ago(SECOND),
-                evidence: "head has stood at 81204 while the network went on to 81310".into(),
+                evidence: "head stuck at 81204 while the network advanced to 81310".into(),
             }],
             unknown: String::new(),
         };
@@ -194,9 +194,9 @@ impl Given {
     }
 
     /// No critical rule fires, whatever the health state is.
-    pub fn verdict(mut self, kind: HealthState) -> Self {
-        self.target.verdict.kind = kind;
-        self.target.verdict.findings.clear();
+    pub fn health(mut self, kind: HealthState) -> Self {
+        self.target.health.kind = kind;
+        self.target.health.findings.clear();
         self
     }
 
@@ -278,7 +278,7 @@ impl Given {
     }
 
     /// A remediation holds a concurrency lock.
-    pub fn seat(mut self, namespace: &str, policy: &str, slot: &str) -> Self {
+    pub fn lock(mut self, namespace: &str, policy: &str, slot: &str) -> Self {
         self.ledger.seats.push(LedgerSeat {
             slot: slot.into(),
             remediation: remediation("another"),

@@ -67,9 +67,9 @@ pub fn entry(
         }),
         ..Action::default()
     };
-    let verdict = &facts.verdict;
+    let health = &facts.health;
     let server_of = |at: Mono| now.server.0 - i64::try_from(now.mono.since(at)).unwrap_or(0);
-    let breach = verdict.firing().map(|finding| finding.breach_since).min().unwrap_or(now.mono);
+    let breach = health.firing().map(|finding| finding.breach_since).min().unwrap_or(now.mono);
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
@@ -77,7 +77,7 @@ pub fn entry(
         action: action(policy, proposal.step, about).unwrap_or_else(page),
         attempt,
         breach_at: server_of(breach),
-        detected_at: server_of(verdict.since),
+        detected_at: server_of(health.since),
         rules: proposal.rules.clone(),
         decision: proposal.record.clone(),
         requested_by: MAINSTAY.into(),

@@ -22,5 +22,5 @@ mod transitions;
 
 pub use executor::{Executor, LOOK_MAX_AGE};
 pub use order::Order;
-pub use state::{Doubt, Effect, End, Entry, Event, Observation, Outcome, SeatOutcome, State};
+pub use state::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Outcome, State};
 pub use transitions::{LANDS_WITHIN, REJECTED};

@@ -14,7 +14,7 @@ pub enum State {
     /// `AwaitingApproval` is being written.
     Asking,
     /// The concurrency lock is being taken.
-    Seating {
+    Locking {
         /// Whether the step is a dry run.
         simulated: bool,
     },
@@ -23,7 +23,7 @@ pub enum State {
         doubt: Doubt,
     },
     /// The lock of an action that another process announced is requested again: only the ledger proves that it was taken.
-    Reseating {
+    Relocking {
         /// When the takeover began.
         now: i64,
     },
@@ -95,7 +95,7 @@ pub enum Event {
         /// By the API server's clock (milliseconds).
         now: i64,
     },
-    Seated(SeatOutcome),
+    Locked(LockOutcome),
     Written,
     Acted {
         outcome: Outcome,
@@ -114,7 +114,7 @@ pub enum Event {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SeatOutcome {
+pub enum LockOutcome {
     /// The lock is taken, or already was.
     Taken,
     Refused(Guard, String),
@@ -158,8 +158,8 @@ pub enum Observation {
 pub enum Effect {
     /// Read live and evaluate the guards; answered by `Looked`.
     Look,
-    /// Take a concurrency lock; answered by `Seated`.
-    TakeSeat {
+    /// Take a concurrency lock; answered by `Locked`.
+    TakeLock {
         /// Whether the step is a dry run.
         simulated: bool,
     },

@@ -3,7 +3,7 @@
 use crate::api::Phase;
 use crate::core::plan::{APPROVAL_AT_MOST, Approval, Guard, Place, PodFacts, Step};
 
-use super::{Doubt, Effect, End, Entry, Event, Observation, Order, Outcome, SeatOutcome, State};
+use super::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, State};
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.
 const PENDING_AT_MOST: i64 = 120_000;
@@ -55,17 +55,17 @@ pub fn step(order: &Order, state: &State, event: Event) -> (State, Effect) {
             approved(order, *asked, simulated, approval, now)
         }
         (State::Asking, Event::Written) => (State::Looking { asked: true }, Effect::Look),
-        (State::Seating { .. }, Event::Seated(SeatOutcome::Refused(guard, why))) => {
+        (State::Locking { .. }, Event::Locked(LockOutcome::Refused(guard, why))) => {
             end(Phase::Withdrawn, guard.name(), why, false)
         }
-        (State::Seating { simulated: true }, Event::Seated(SeatOutcome::Taken)) => {
+        (State::Locking { simulated: true }, Event::Locked(LockOutcome::Taken)) => {
             let message = "mode DryRun: the step would have been taken now".to_owned();
             end(Phase::DryRun, "DryRun", message, true)
         }
-        (State::Seating { simulated: false }, Event::Seated(SeatOutcome::Taken)) => announce(Doubt::None),
+        (State::Locking { simulated: false }, Event::Locked(LockOutcome::Taken)) => announce(Doubt::None),
         // Anyone may have written the entry; only the ledger proves that there is a lock.
-        (State::Reseating { .. }, Event::Seated(SeatOutcome::Taken)) => announce(Doubt::Announced),
-        (State::Reseating { now }, Event::Seated(SeatOutcome::Refused(guard, why))) => {
+        (State::Relocking { .. }, Event::Locked(LockOutcome::Taken)) => announce(Doubt::Announced),
+        (State::Relocking { now }, Event::Locked(LockOutcome::Refused(guard, why))) => {
             held_back(order, Doubt::Inherited, guard.name(), why, *now)
         }
         (State::Announcing { doubt }, Event::Written) => {
@@ -111,7 +111,7 @@ fn approved(order: &Order, asked: bool, simulated: bool, approval: Approval, now
         return end(Phase::Withdrawn, "Expired", why.into(), false);
     }
     match approval {
-        Approval::NotNeeded | Approval::Given => (State::Seating { simulated }, Effect::TakeSeat { simulated }),
+        Approval::NotNeeded | Approval::Given => (State::Locking { simulated }, Effect::TakeLock { simulated }),
         Approval::Void(why) => end(Phase::Withdrawn, Guard::Approval.name(), why, false),
         Approval::Rejected(why) => end(Phase::Withdrawn, REJECTED, why, false),
         Approval::Wanted(_) if asked => (State::Looking { asked }, Effect::Later(ASK_AGAIN)),
@@ -193,7 +193,7 @@ fn checked(
         if expired {
             return held_back(order, doubt, "Expired", "the step could not be taken in time".into(), now);
         }
-        return (State::Reseating { now }, Effect::TakeSeat { simulated: false });
+        return (State::Relocking { now }, Effect::TakeLock { simulated: false });
     }
     (State::Acting { moved, doubt }, Effect::Act { resource_version: version })
 }

@@ -3,22 +3,22 @@
 //! Health, decisions, ledger and remediations come from the operator's own code; only the cluster and the chain are
 //! replaced.
 
-mod life;
 #[cfg(test)]
 mod pace_tests;
 mod recorded;
+mod remediation;
+mod result;
 mod run;
 mod scenario;
-mod story;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 
 pub use recorded::Recording;
+pub use result::{Event, SimulationResult, Track, What};
 pub use run::run;
 pub use scenario::{Fault, Scenario};
-pub use story::{Event, Story, Track, What};
 
 use crate::core::{
     fleet::{Owner, PodView},

@@ -1,6 +1,6 @@
 //! Nodes whose head moves differently from the network's, through the whole decision logic.
 
-use super::{Recording, Story, run};
+use super::{Recording, SimulationResult, run};
 use crate::{
     api::policy::Mode,
     core::{
@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// A point every ten seconds, of the node `name` and of three others at the head of the chain.
-fn story(name: &str, minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64) -> u64) -> Story {
+fn result(name: &str, minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64) -> u64) -> SimulationResult {
     let points = (0..minutes * 6).flat_map(|at| {
         [("m-0", chain(at)), ("m-1", chain(at)), ("m-2", chain(at)), (name, own(at))].map(|(name, head)| {
             (
@@ -36,7 +36,7 @@ fn story(name: &str, minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64)
 }
 
 fn is_restarted(minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64) -> u64) -> bool {
-    story("a", minutes, chain, own).tracks["a"].count(Step::Restart) > 0
+    result("a", minutes, chain, own).tracks["a"].count(Step::Restart) > 0
 }
 
 #[test]
@@ -56,6 +56,6 @@ fn node_at_a_heavy_block_gets_more_time() {
 
 #[test]
 fn health_in_a_recording_does_not_depend_on_names() {
-    let states = |name: &str| story(name, 10, |at| 40 + at * 35, |at| at * 35).tracks[name].verdicts.clone();
+    let states = |name: &str| result(name, 10, |at| 40 + at * 35, |at| at * 35).tracks[name].health_states.clone();
     assert_eq!(states("a"), states("z"));
 }

@@ -61,12 +61,12 @@ impl Recording {
     /// The last known values. A point is valid for twice the usual interval.
     fn poll(&self, name: &str) -> Poll {
         let now = self.begins_at.saturating_add_unsigned(self.now);
-        let lives = i64::try_from(self.spacing.saturating_mul(2)).unwrap_or(i64::MAX);
+        let remediations = i64::try_from(self.spacing.saturating_mul(2)).unwrap_or(i64::MAX);
         let mut values = Vec::new();
         for (signal, points) in self.series.get(name).into_iter().flatten() {
             let next = points.partition_point(|(at, _)| *at <= now);
             let last = next.checked_sub(1).and_then(|index| points.get(index));
-            let fresh = last.filter(|(at, _)| now - at <= lives);
+            let fresh = last.filter(|(at, _)| now - at <= remediations);
             values.push((*signal, fresh.map_or(Err(Unknown::NoAnswer), |(_, value)| Ok(value.clone()))));
         }
         // A target with values was reachable. Without any it may have hung, or not have been recorded: that is unknown.

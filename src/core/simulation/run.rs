@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    LABEL, Pod, Stage, Story, What,
-    life::{Life, Surroundings},
+    LABEL, Pod, SimulationResult, Stage, What,
+    remediation::{RunningRemediation, Surroundings},
 };
 use crate::{
     api::{LedgerSeat, NetworkLedgerSpec, Phase},
@@ -37,7 +37,7 @@ pub fn run<S: Stage>(
     network: &NetworkPlan,
     mut forecast: impl FnMut(&mut Fleet, &Policy, Now),
     mut progress: impl FnMut(u64, u64),
-) -> Story {
+) -> SimulationResult {
     let mut policy = policy.clone();
     policy.selector = Selector::label(LABEL.0, LABEL.1);
     let begins_at = stage.begins_at();
@@ -54,10 +54,10 @@ pub fn run<S: Stage>(
         network: network.clone(),
         fleet: Fleet::default(),
         ledger: NetworkLedgerSpec { installation: US.into(), ..NetworkLedgerSpec::default() },
-        lives: Vec::new(),
+        remediations: Vec::new(),
         attempts: BTreeMap::new(),
         holds: BTreeMap::new(),
-        story: Story { begins_at, until: stage.until(), ..Story::default() },
+        result: SimulationResult { begins_at, until: stage.until(), ..SimulationResult::default() },
         at: 0,
         step,
         synced: (Vec::new(), 0),
@@ -73,7 +73,7 @@ pub fn run<S: Stage>(
         forecast(&mut play.fleet, &play.policy, now);
         play.at += step;
     }
-    play.story
+    play.result
 }
 
 /// The interval of the first source, but at least every ten seconds.
@@ -94,11 +94,11 @@ struct Play {
     network: NetworkPlan,
     fleet: Fleet,
     ledger: NetworkLedgerSpec,
-    lives: Vec<Life>,
+    remediations: Vec<RunningRemediation>,
     attempts: BTreeMap<String, i32>,
     /// The guard that blocks each slot now.
     holds: BTreeMap<String, Guard>,
-    story: Story,
+    result: SimulationResult,
     at: u64,
     step: u64,
     /// The pods that the fleet state knows, and since when.
@@ -107,7 +107,7 @@ struct Play {
 
 impl Play {
     fn now(&self) -> Now {
-        let wall = self.story.begins_at.saturating_add_unsigned(self.at);
+        let wall = self.result.begins_at.saturating_add_unsigned(self.at);
         Now { mono: Mono(EPOCH + self.at), wall: Wall(wall), server: Server(wall) }
     }
 
@@ -135,21 +135,21 @@ impl Play {
         self.fleet.tick(mono);
         let snapshot = self.fleet.snapshot(&self.key, mono, server)?;
         for target in &snapshot.targets {
-            let verdict = &target.facts.verdict;
-            let before = self.story.tracks.get(&target.facts.slot).and_then(|track| track.verdicts.last());
-            if before.is_none_or(|(_, kind)| *kind != verdict.kind) {
-                let why = match verdict.kind {
-                    HealthState::Unknown => verdict.unknown.clone(),
+            let health = &target.facts.health;
+            let before = self.result.tracks.get(&target.facts.slot).and_then(|track| track.health_states.last());
+            if before.is_none_or(|(_, kind)| *kind != health.kind) {
+                let why = match health.kind {
+                    HealthState::Unknown => health.unknown.clone(),
                     HealthState::Healthy => String::new(),
-                    HealthState::Suspect | HealthState::Unhealthy => verdict
+                    HealthState::Suspect | HealthState::Unhealthy => health
                         .findings
                         .first()
                         .map(|finding| format!("{}: {}", finding.rule, finding.evidence))
                         .unwrap_or_default(),
                 };
-                self.story.note(self.at, &target.facts.slot, What::Verdict(verdict.kind, why));
+                self.result.note(self.at, &target.facts.slot, What::Health(health.kind, why));
             }
-            self.story.note_warnings(self.at, &target.facts.slot, &verdict.findings);
+            self.result.note_warnings(self.at, &target.facts.slot, &health.findings);
         }
         Some(snapshot)
     }
@@ -157,12 +157,12 @@ impl Play {
     fn carry_on<S: Stage>(&mut self, stage: &mut S, snapshot: &PolicySnapshot) {
         let now = self.now();
         let hours = Hours::of(&self.policy, now);
-        let mut lives = std::mem::take(&mut self.lives);
-        for life in &mut lives {
-            if life.is_over() {
+        let mut remediations = std::mem::take(&mut self.remediations);
+        for running in &mut remediations {
+            if running.is_over() {
                 continue;
             }
-            let live = live(snapshot, &stage.pods(), &life.slot);
+            let live = live(snapshot, &stage.pods(), &running.slot);
             let (fleet, key) = (&self.fleet, &self.key);
             let mut around = Surroundings {
                 policy: &self.policy,
@@ -175,16 +175,18 @@ impl Play {
                 act: |pod: &str, step: Step| stage.act(pod, step),
                 see: |slot: &str, former: &str| fleet.observe(key, slot, former, false, now.mono),
             };
-            let before = life.phase;
-            life.go_on(&mut around);
-            if before != life.phase && life.phase.is_final() {
-                let what = What::Ended(life.order.step, life.attempt, life.phase, life.message.clone());
-                self.story.note(self.at, &life.slot, what);
+            let before = running.phase;
+            running.go_on(&mut around);
+            if before != running.phase && running.phase.is_final() {
+                let what =
+                    What::Ended(running.order.step, running.attempt, running.phase, running.message.clone());
+                self.result.note(self.at, &running.slot, what);
             }
         }
-        let recent = |life: &Life| life.ended_at.is_none_or(|at| now.server.0 - at < WITHDRAWN);
-        lives.retain(|life| !life.is_over() || recent(life));
-        self.lives = lives;
+        let recent =
+            |running: &RunningRemediation| running.ended_at.is_none_or(|at| now.server.0 - at < WITHDRAWN);
+        remediations.retain(|running| !running.is_over() || recent(running));
+        self.remediations = remediations;
     }
 
     /// Turns proposals into remediations while concurrency locks are free.
@@ -192,35 +194,43 @@ impl Play {
         let now = self.now();
         let hours = Hours::of(&self.policy, now);
         let mut record = self.ledger.clone();
-        let pending = self.lives.iter().filter(|life| life.phase == Phase::Pending);
-        record.seats.extend(pending.filter_map(|life| self.expected_seat(life)));
+        let pending = self.remediations.iter().filter(|running| running.phase == Phase::Pending);
+        record.seats.extend(pending.filter_map(|running| self.expected_lock(running)));
         let mut round = DecisionContext::new(snapshot, US, record, hours, OWN, now);
         let pods = stage.pods();
         let mut begun = false;
         for target in &snapshot.targets {
             let slot = &target.facts.slot;
-            let busy = |life: &Life| life.slot == *slot && (!life.is_over() || life.phase == Phase::Withdrawn);
-            if self.lives.iter().any(busy) {
+            let busy = |running: &RunningRemediation| {
+                running.slot == *slot && (!running.is_over() || running.phase == Phase::Withdrawn)
+            };
+            if self.remediations.iter().any(busy) {
                 continue;
             }
             let live = live(snapshot, &pods, slot);
             match propose(&round.facts(target, &live)) {
                 Decision::Nothing => drop(self.holds.remove(slot)),
                 Decision::Refused(refusal) => {
-                    let track = self.story.tracks.entry(slot.clone()).or_default();
+                    let track = self.result.tracks.entry(slot.clone()).or_default();
                     *track.held.entry(refusal.guard).or_default() += self.step;
                     if self.holds.insert(slot.clone(), refusal.guard) != Some(refusal.guard) {
-                        self.story.note(self.at, slot, What::Blocked(refusal.guard, refusal.held.why));
+                        self.result.note(self.at, slot, What::Blocked(refusal.guard, refusal.held.why));
                     }
                 }
                 Decision::Proposed(proposal) => {
                     self.holds.remove(slot);
                     let attempt = self.attempts.entry(slot.clone()).or_default();
                     *attempt += 1;
-                    let begins = Life::new(&self.policy, (slot, &target.facts.uid), *attempt, proposal.step, now);
-                    self.story.note(self.at, slot, What::Begun(begins.order.step, begins.attempt));
-                    round.seat(self.expected_seat(&begins));
-                    self.lives.push(begins);
+                    let begins = RunningRemediation::new(
+                        &self.policy,
+                        (slot, &target.facts.uid),
+                        *attempt,
+                        proposal.step,
+                        now,
+                    );
+                    self.result.note(self.at, slot, What::Begun(begins.order.step, begins.attempt));
+                    round.lock(self.expected_lock(&begins));
+                    self.remediations.push(begins);
                     begun = true;
                 }
             }
@@ -230,8 +240,8 @@ impl Play {
         }
     }
 
-    fn expected_seat(&self, life: &Life) -> Option<LedgerSeat> {
-        ledger::expected(&self.policy, &life.slot, life.order.step, life.reference(&self.policy))
+    fn expected_lock(&self, running: &RunningRemediation) -> Option<LedgerSeat> {
+        ledger::expected(&self.policy, &running.slot, running.order.step, running.reference(&self.policy))
     }
 }
 

@@ -1,6 +1,6 @@
 //! A node in its first sync beside two healthy ones, through the whole decision logic.
 
-use super::{Recording, Story, run};
+use super::{Recording, SimulationResult, run};
 use crate::{
     api::{HealthyShare, policy::Mode},
     core::{
@@ -17,7 +17,7 @@ const BEGINS_AT: i64 = 1_767_571_200_000;
 /// The interval between two polls: ten seconds.
 const LOOK: i64 = 10_000;
 
-fn recorded(points: Vec<(String, Signal, i64, Value)>, policy: &Policy) -> Story {
+fn recorded(points: Vec<(String, Signal, i64, Value)>, policy: &Policy) -> SimulationResult {
     let mut recording = Recording::of(points).unwrap();
     let mut network = network();
     let reference = |name: &str| Reference { name: name.into(), url: "recorded".into(), rest: None };
@@ -41,9 +41,9 @@ fn restarts(tells: impl Fn(i64) -> Vec<(Signal, u64)>) -> u32 {
         }
     }
     // Steps cannot change a recording, so that only dry runs make sense.
-    let story = recorded(points, &Policy { mode: Mode::DryRun, ..policy() });
-    assert_eq!(story.tracks["old-0"].count(Step::Restart), 0);
-    story.tracks["new-0"].count(Step::Restart)
+    let result = recorded(points, &Policy { mode: Mode::DryRun, ..policy() });
+    assert_eq!(result.tracks["old-0"].count(Step::Restart), 0);
+    result.tracks["new-0"].count(Step::Restart)
 }
 
 #[test]
@@ -86,8 +86,8 @@ fn nodes_that_recover_from_a_common_outage_get_no_step() {
         }
         let mut policy = Policy { mode: Mode::DryRun, ..policy() };
         policy.limits.min_healthy = HealthyShare::Count(0);
-        let story = recorded(points, &policy);
-        for (name, track) in &story.tracks {
+        let result = recorded(points, &policy);
+        for (name, track) in &result.tracks {
             assert!(track.steps.is_empty(), "{name} answers again {later} polls later: {track:?}");
         }
     }
@@ -107,8 +107,8 @@ fn warning_is_listed_when_it_fires_and_when_it_clears() {
         ]
         .map(|(signal, value)| ("a".to_owned(), signal, 1_767_607_200_000 + poll * 15_000, Value::Whole(value)))
     });
-    let story = recorded(points.collect(), &policy);
-    let fires = story.events.iter().filter_map(|event| match &event.what {
+    let result = recorded(points.collect(), &policy);
+    let fires = result.events.iter().filter_map(|event| match &event.what {
         super::What::Warning(rule, evidence) if rule == "full" => Some(evidence.is_some()),
         _ => None,
     });

@@ -1,10 +1,10 @@
 //! What the pages say, as plain data.
 
+pub mod connected_chains;
 pub mod format;
 pub mod incidents;
 mod networks;
 pub mod overview;
-pub mod paths;
 mod state;
 
 pub use networks::NetworkRow;

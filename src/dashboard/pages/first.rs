@@ -40,7 +40,7 @@ pub(super) fn page(state: &State, source: &dyn Source, filter: &Filter, links: &
         ),
         ("attention", attention(&overview, state, links)),
         ("networks", networks(&overview.networks, state, links)),
-        ("paths", super::paths::section(state, &filter.network, links)),
+        ("paths", super::connected_chains::section(state, &filter.network, links)),
         (
             "incidents",
             html! {

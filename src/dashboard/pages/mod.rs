@@ -1,9 +1,9 @@
 //! The pages. Each consists of parts with an id, so that an update replaces only what has changed.
 
+mod connected_chains;
 mod first;
 mod incident;
 mod network;
-mod paths;
 mod target;
 mod version;
 

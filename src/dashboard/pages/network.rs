@@ -53,7 +53,7 @@ pub(super) fn page(
     let parts = vec![
         ("facts", facts),
         ("attention", html! { @if !whole.matters.is_empty() { (first::attention(&whole, state, links)) } }),
-        ("paths", super::paths::section(state, name, links)),
+        ("paths", super::connected_chains::section(state, name, links)),
         ("outside", outside(state, name)),
         (
             "groups",

@@ -67,7 +67,7 @@ pub(super) async fn page(
         @match &details {
             None => { p.note { "The values of its signals are in the operator's memory, which this dashboard cannot read." } }
             Some(details) => {
-                (outlook(details))
+                (findings(details))
                 (hour(details, &steps, now.now))
                 (strip(details))
                 (signals(details))
@@ -103,7 +103,7 @@ fn guards(status: &TargetStatus) -> Markup {
 }
 
 /// Each forecast on a line that begins now, and the anomalies.
-fn outlook(details: &Details) -> Markup {
+fn findings(details: &Details) -> Markup {
     html! {
         @if !details.forecasts.is_empty() {
             h2 { "Forecasts " small { "with their 95 % range" } }

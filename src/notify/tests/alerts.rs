@@ -25,50 +25,50 @@ fn sync(notifier: &Notifier, keys: &[&str]) {
     );
 }
 
-fn firing(door: &Script) -> usize {
-    door.posts().iter().filter(|(_, firing, _)| *firing).count()
+fn firing(sink: &Script) -> usize {
+    sink.posts().iter().filter(|(_, firing, _)| *firing).count()
 }
 
 #[tokio::test(start_paused = true)]
 async fn active_alert_and_then_its_end_are_repeated() {
-    let door = Script::default();
-    let notifier = door.notifier();
+    let sink = Script::default();
+    let notifier = sink.notifier();
     sync(&notifier, &["k"]);
     sleep(Duration::from_secs(3600)).await;
-    let sent = firing(&door);
+    let sent = firing(&sink);
     assert!((59..=61).contains(&sent), "{sent}: a restarted receiver must get it again within a minute");
     sync(&notifier, &[]);
     sleep(Duration::from_secs(3600)).await;
-    let ends = door.posts().len() - sent;
-    assert_eq!(firing(&door), sent);
+    let ends = sink.posts().len() - sent;
+    assert_eq!(firing(&sink), sent);
     assert!((5..=7).contains(&ends), "{ends} times, over five minutes");
 }
 
 #[tokio::test(start_paused = true)]
 async fn alerts_reach_a_sink_after_an_hour_of_downtime() {
-    let door = Script::default();
-    door.broken.store(true, Ordering::Relaxed);
-    let notifier = door.notifier();
+    let sink = Script::default();
+    sink.broken.store(true, Ordering::Relaxed);
+    let notifier = sink.notifier();
     let keys: Vec<_> = (0..100).map(|key| format!("policy-{key}")).collect();
     let all: Vec<_> = keys.iter().map(String::as_str).collect();
     sync(&notifier, &all);
     sleep(Duration::from_secs(3600)).await;
-    let before = door.posts().len();
-    door.broken.store(false, Ordering::Relaxed);
+    let before = sink.posts().len();
+    sink.broken.store(false, Ordering::Relaxed);
     sleep(Duration::from_secs(61)).await;
-    let heard: BTreeSet<_> = door.keys().split_off(before).into_iter().collect();
+    let heard: BTreeSet<_> = sink.keys().split_off(before).into_iter().collect();
     assert_eq!(heard, keys.into_iter().collect());
 }
 
 #[tokio::test(start_paused = true)]
 async fn alert_is_delivered_only_when_a_sink_accepted_it() {
-    let door = Script::default();
-    door.broken.store(true, Ordering::Relaxed);
-    let notifier = door.notifier();
+    let sink = Script::default();
+    sink.broken.store(true, Ordering::Relaxed);
+    let notifier = sink.notifier();
     let start = Instant::now();
     assert_eq!(notifier.fire("owner", alert("k")).await, Ok(Delivery::GaveUp { why: "a: busy".into() }));
     assert!(start.elapsed() >= Duration::from_secs(60));
-    door.broken.store(false, Ordering::Relaxed);
+    sink.broken.store(false, Ordering::Relaxed);
     assert_eq!(notifier.fire("owner", alert("k")).await, Ok(Delivery::Delivered));
     let known = notifier.fire("owner", alert("k")).await;
     assert_eq!(known, Ok(Delivery::Delivered), "a sink has it already");
@@ -78,65 +78,65 @@ async fn alert_is_delivered_only_when_a_sink_accepted_it() {
 
 #[tokio::test(start_paused = true)]
 async fn end_of_an_unsent_alert_is_not_sent() {
-    let door = Script::default();
-    let notifier = door.notifier();
+    let sink = Script::default();
+    let notifier = sink.notifier();
     sync(&notifier, &["k"]);
     sync(&notifier, &[]);
     sleep(Duration::from_secs(600)).await;
-    assert_eq!(door.keys(), Vec::<String>::new());
+    assert_eq!(sink.keys(), Vec::<String>::new());
 }
 
 #[tokio::test(start_paused = true)]
 async fn end_is_sent_only_if_the_sink_may_have_the_alert() {
     for hangs in [false, true] {
-        let door = Script::default();
-        (if hangs { &door.hangs } else { &door.broken }).store(true, Ordering::Relaxed);
-        let notifier = door.notifier();
+        let sink = Script::default();
+        (if hangs { &sink.hangs } else { &sink.broken }).store(true, Ordering::Relaxed);
+        let notifier = sink.notifier();
         sync(&notifier, &["k"]);
         sleep(Duration::from_secs(601)).await;
-        door.hangs.store(false, Ordering::Relaxed);
-        door.broken.store(false, Ordering::Relaxed);
+        sink.hangs.store(false, Ordering::Relaxed);
+        sink.broken.store(false, Ordering::Relaxed);
         sync(&notifier, &[]);
         // A hanging request is aborted only at its deadline.
         sleep(Duration::from_secs(700)).await;
-        assert_eq!(door.posts().iter().any(|(_, firing, _)| !firing), hangs);
+        assert_eq!(sink.posts().iter().any(|(_, firing, _)| !firing), hangs);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn alerts_of_a_former_leader_are_ended_when_over() {
-    let (door, at) = (Script::default(), Timestamp::UNIX_EPOCH);
-    let notifier = door.notifier();
+    let (sink, at) = (Script::default(), Timestamp::UNIX_EPOCH);
+    let notifier = sink.notifier();
     notifier.sync("owner", vec![alert("stands")], vec![alert("over")], |_, _| false, at);
     sleep(Duration::from_secs(1)).await;
-    let posts: BTreeSet<_> = door.posts().into_iter().map(|(key, firing, _)| (key, firing)).collect();
+    let posts: BTreeSet<_> = sink.posts().into_iter().map(|(key, firing, _)| (key, firing)).collect();
     assert_eq!(posts, BTreeSet::from([("stands".to_owned(), true), ("over".to_owned(), false)]));
     // Another replica leads now, which repeats and ends the active alerts.
     notifier.hand_over();
     sleep(Duration::from_secs(900)).await;
-    assert_eq!(firing(&door), 1);
-    assert!(door.posts().iter().all(|(key, firing, _)| *firing || key == "over"));
+    assert_eq!(firing(&sink), 1);
+    assert!(sink.posts().iter().all(|(key, firing, _)| *firing || key == "over"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn sync_keeps_other_owners_and_undecided_alerts() {
-    let (door, at) = (Script::default(), Timestamp::UNIX_EPOCH);
-    let notifier = door.notifier();
+    let (sink, at) = (Script::default(), Timestamp::UNIX_EPOCH);
+    let notifier = sink.notifier();
     sync(&notifier, &["k"]);
     drop(notifier.fire("owner", alert("being-sent")));
     sleep(Duration::from_secs(1)).await;
     notifier.end_all("another owner", at);
     notifier.sync("owner", vec![], vec![], |key, _| key == "being-sent", at);
     sleep(Duration::from_secs(1)).await;
-    let ended: Vec<_> = door.posts().into_iter().filter(|(_, firing, _)| !firing).map(|(key, ..)| key).collect();
+    let ended: Vec<_> = sink.posts().into_iter().filter(|(_, firing, _)| !firing).map(|(key, ..)| key).collect();
     assert_eq!(ended, ["k"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn rejected_alert_is_retried_later() {
-    let door = Script::default().then(refused());
-    let notifier = door.notifier();
+    let sink = Script::default().then(refused());
+    let notifier = sink.notifier();
     assert_eq!(notifier.fire("owner", alert("k")).await, Ok(Delivery::GaveUp { why: "a: nonsense".into() }));
     sleep(Duration::from_secs(601)).await;
-    assert_eq!(door.keys(), ["k", "k"]);
+    assert_eq!(sink.keys(), ["k", "k"]);
 }

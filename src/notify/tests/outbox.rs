@@ -24,10 +24,10 @@ use crate::{
 
 #[tokio::test(start_paused = true)]
 async fn busy_sink_is_retried_with_backoff() {
-    let door = (0..8).fold(Script::default(), |door, _| door.then(later(None)));
-    let notifier = door.notifier();
+    let sink = (0..8).fold(Script::default(), |sink, _| sink.then(later(None)));
+    let notifier = sink.notifier();
     assert_eq!(notifier.send(&names(&["a"]), page("k")).await, Ok(Delivery::Delivered));
-    let asked: Vec<_> = door.posts().into_iter().map(|(_, _, at)| at).collect();
+    let asked: Vec<_> = sink.posts().into_iter().map(|(_, _, at)| at).collect();
     assert_eq!(asked.len(), 9);
     for (pair, longest) in asked.windows(2).zip([1, 2, 4, 8, 16, 32, 60, 60]) {
         let (wait, longest) = (pair[1] - pair[0], Duration::from_secs(longest) + Duration::from_millis(1));
@@ -38,8 +38,8 @@ async fn busy_sink_is_retried_with_backoff() {
 
 #[tokio::test(start_paused = true)]
 async fn retry_after_of_a_sink_delays_all_its_notices() {
-    let door = Script::default().then(later(Some(90)));
-    let notifier = door.notifier();
+    let sink = Script::default().then(later(Some(90)));
+    let notifier = sink.notifier();
     let first = notifier.send(&names(&["a"]), page("k1"));
     sleep(Duration::from_secs(1)).await;
     let second = notifier.send(&names(&["a"]), page("k2"));
@@ -50,9 +50,9 @@ async fn retry_after_of_a_sink_delays_all_its_notices() {
 
 #[tokio::test(start_paused = true)]
 async fn notice_to_a_hanging_sink_is_given_up_after_ten_minutes() {
-    let door = Script::default();
-    door.hangs.store(true, Ordering::Relaxed);
-    let notifier = door.notifier();
+    let sink = Script::default();
+    sink.hangs.store(true, Ordering::Relaxed);
+    let notifier = sink.notifier();
     let start = Instant::now();
     let delivery = notifier.send(&names(&["a"]), page("k")).await;
     assert_eq!(delivery, Ok(Delivery::GaveUp { why: "a: no answer in time".into() }));
@@ -69,31 +69,31 @@ async fn notice_with_a_too_long_retry_after_is_given_up() {
 
 #[tokio::test(start_paused = true)]
 async fn rejected_notice_is_not_repeated_and_blocks_no_other() {
-    let door = Script::default().then(refused());
-    let notifier = door.notifier();
+    let sink = Script::default().then(refused());
+    let notifier = sink.notifier();
     let first = notifier.send(&names(&["a"]), page("k1"));
     let second = notifier.send(&names(&["a"]), page("k2"));
     assert_eq!(first.await, Ok(Delivery::GaveUp { why: "a: nonsense".into() }));
     assert_eq!(second.await, Ok(Delivery::Delivered));
-    assert_eq!(door.keys(), ["k1", "k2"]);
+    assert_eq!(sink.keys(), ["k1", "k2"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn failing_notice_does_not_delay_others() {
-    let door = Script::default().then(later(None));
-    let notifier = door.notifier();
+    let sink = Script::default().then(later(None));
+    let notifier = sink.notifier();
     let sent = ["k1", "k2"].map(|key| notifier.send(&names(&["a"]), page(key)));
     for delivery in sent {
         assert_eq!(delivery.await, Ok(Delivery::Delivered));
     }
-    assert_eq!(door.keys(), ["k1", "k2", "k1"]);
+    assert_eq!(sink.keys(), ["k1", "k2", "k1"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn notice_to_a_full_queue_is_given_up_at_once() {
-    let door = Script::default();
-    door.hangs.store(true, Ordering::Relaxed);
-    let notifier = door.notifier();
+    let sink = Script::default();
+    sink.hangs.store(true, Ordering::Relaxed);
+    let notifier = sink.notifier();
     let waiting: Vec<_> = (0..MOST).map(|key| notifier.send(&names(&["a"]), page(&key.to_string()))).collect();
     let mut one_too_many = notifier.send(&names(&["a"]), page("k"));
     assert_eq!(one_too_many.try_recv(), Ok(Delivery::GaveUp { why: "a: its queue is full".into() }));
@@ -141,17 +141,17 @@ fn long_texts_are_truncated_at_character_boundaries() {
 
 #[tokio::test(start_paused = true)]
 async fn heartbeat_stops_when_the_health_check_fails_or_hangs() {
-    let door = Script::default();
-    let notifier = door.notifier();
+    let sink = Script::default();
+    let notifier = sink.notifier();
     let metrics = notifier.metrics.clone();
     // 0: works, 1: fails, 2: hangs.
-    let sight = Arc::new(AtomicU32::new(0));
+    let liveness = Arc::new(AtomicU32::new(0));
     let alive = {
-        let sight = Arc::clone(&sight);
+        let liveness = Arc::clone(&liveness);
         move || {
-            let sight = sight.load(Ordering::Relaxed);
+            let liveness = liveness.load(Ordering::Relaxed);
             async move {
-                match sight {
+                match liveness {
                     0 => Ok(()),
                     1 => Err("no pod watch for 5 min".to_owned()),
                     _ => std::future::pending().await,
@@ -162,24 +162,24 @@ async fn heartbeat_stops_when_the_health_check_fails_or_hangs() {
     let config = Heartbeat { every: Duration::from_secs(60), sinks: names(&["a"]) };
     let task = tokio::spawn(heartbeat(notifier, config, "ns/mainstay".into(), alive));
     sleep(Duration::from_secs(130)).await;
-    assert_eq!(door.keys(), ["heartbeat/ns/mainstay"; 3]);
+    assert_eq!(sink.keys(), ["heartbeat/ns/mainstay"; 3]);
     assert!(metrics.heartbeat.get() > 1.7e9);
     for blind in [1, 2] {
-        sight.store(blind, Ordering::Relaxed);
+        liveness.store(blind, Ordering::Relaxed);
         sleep(Duration::from_secs(600)).await;
-        assert_eq!(door.keys().len(), 3);
+        assert_eq!(sink.keys().len(), 3);
     }
-    sight.store(0, Ordering::Relaxed);
+    liveness.store(0, Ordering::Relaxed);
     sleep(Duration::from_secs(130)).await;
-    assert!(door.keys().len() > 3);
+    assert!(sink.keys().len() > 3);
     task.abort();
 }
 
 #[tokio::test(start_paused = true)]
 async fn late_heartbeat_is_given_up() {
-    let door = Script::default();
-    door.hangs.store(true, Ordering::Relaxed);
-    let notifier = door.notifier();
+    let sink = Script::default();
+    sink.hangs.store(true, Ordering::Relaxed);
+    let notifier = sink.notifier();
     let metrics = notifier.metrics.clone();
     let config = Heartbeat { every: Duration::from_secs(60), sinks: names(&["a"]) };
     let task = tokio::spawn(heartbeat(notifier, config, "a".into(), || async { Ok(()) }));

@@ -62,7 +62,7 @@ impl Script {
     }
 }
 
-pub fn notifier<const N: usize>(doors: [(&str, &Script); N]) -> Notifier {
+pub fn notifier<const N: usize>(scripts: [(&str, &Script); N]) -> Notifier {
     let metrics = Metrics::default();
     let pacing = Pacing {
         repeat: Duration::from_secs(60),
@@ -71,10 +71,10 @@ pub fn notifier<const N: usize>(doors: [(&str, &Script); N]) -> Notifier {
         batch: 1,
         spacing: Duration::ZERO,
     };
-    let open = |(name, door): (&str, &Script)| {
-        (name.to_owned(), OutboxHandle::open(name, "webhook", pacing, door.clone(), &metrics))
+    let open = |(name, script): (&str, &Script)| {
+        (name.to_owned(), OutboxHandle::open(name, "webhook", pacing, script.clone(), &metrics))
     };
-    let sinks: BTreeMap<_, _> = doors.into_iter().map(open).collect();
+    let sinks: BTreeMap<_, _> = scripts.into_iter().map(open).collect();
     let (selections, standing, ended) = (Arc::default(), Arc::default(), Arc::default());
     Notifier { sinks: Arc::new(sinks), selections, standing, ended, metrics }
 }

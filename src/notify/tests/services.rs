@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use super::{
-    door::{Code, Server, for_all, post_to},
+    client::{Code, Server, for_all, post_to},
     page,
     wire::at,
 };

@@ -77,7 +77,7 @@ impl Model for System {
                         actions.push(Happening::Late(process));
                     }
                 }
-                Effect::TakeSeat { .. } | Effect::Release { .. } if of.put.is_some() => {
+                Effect::TakeLock { .. } | Effect::Release { .. } if of.put.is_some() => {
                     actions.push(Happening::Lost(process));
                     if world.late.is_none() {
                         actions.push(Happening::Late(process));

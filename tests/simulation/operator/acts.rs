@@ -7,7 +7,7 @@ use mainstay::{
             Approval, Guard, Step, all,
             ledger::{self, Ask, Claim},
         },
-        remediation::{Effect, Event, Outcome, SeatOutcome},
+        remediation::{Effect, Event, LockOutcome, Outcome},
         signal::Server,
     },
 };
@@ -34,7 +34,7 @@ impl Run {
         };
         Some(match effect {
             Effect::Look => self.look(journal, &claim),
-            Effect::TakeSeat { simulated } => {
+            Effect::TakeLock { simulated } => {
                 let mut policy = self.policy_now();
                 let mut network_max = self.network.max_concurrent;
                 forget(&mut policy, &mut network_max, self.without);
@@ -46,9 +46,9 @@ impl Run {
                 match ledger::take(&self.toy.ledger, &ask) {
                     Ok(next) => {
                         self.toy.ledger = next;
-                        Event::Seated(SeatOutcome::Taken)
+                        Event::Locked(LockOutcome::Taken)
                     }
-                    Err(refused) => Event::Seated(SeatOutcome::Refused(refused.guard, refused.why)),
+                    Err(refused) => Event::Locked(LockOutcome::Refused(refused.guard, refused.why)),
                 }
             }
             Effect::Write(entry) => {

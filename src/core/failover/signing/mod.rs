@@ -13,7 +13,7 @@ mod watch;
 
 pub use decide::{Answer, Ask, Refusal, Request, decide};
 pub use launch::{Launcher, lasts};
-pub use reach::{Sight, reach};
+pub use reach::{ObservedHead, reach};
 pub use state::{Content, Disk, Entry, Gate, Hold, Hrs, Key, Known, Limits, Lockout, Me, Part, Step};
 pub use watch::{Act, Event, step};
 

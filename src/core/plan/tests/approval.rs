@@ -78,7 +78,7 @@ fn approvals_are_void_when_the_policy_or_the_rules_changed() {
     assert_eq!(said_of(&given, &asked, &yes), Approval::Given);
     let edited = given.clone().with(|given| given.policy.generation = 2);
     assert!(matches!(said_of(&edited, &asked, &yes), Approval::Void(_)));
-    let other = given.with(|given| given.target.verdict.findings[0].rule = "preset/silent".into());
+    let other = given.with(|given| given.target.health.findings[0].rule = "preset/silent".into());
     assert!(matches!(said_of(&other, &asked, &yes), Approval::Void(_)));
 }
 

@@ -34,7 +34,7 @@ fn causes_that_a_restart_may_repair_do_not_block_it() {
         and(facts(), signal).is_restarted();
     }
     let breaching =
-        and(facts(), Signal::DiskUsedRatio).with(|given| given.target.verdict.findings[1].firing = false);
+        and(facts(), Signal::DiskUsedRatio).with(|given| given.target.health.findings[1].firing = false);
     breaching.is_restarted();
 }
 

@@ -36,8 +36,8 @@ fn manual_requests_must_name_the_policy_that_acts() {
 
 #[test]
 fn a_dry_run_ignores_locks_of_other_policies_on_its_pod() {
-    facts().mode(Mode::DryRun).seat("cosmos", "another", SLOT).is_restarted();
-    facts().seat("cosmos", "another", SLOT).is_held_by(Guard::MaxConcurrent);
+    facts().mode(Mode::DryRun).lock("cosmos", "another", SLOT).is_restarted();
+    facts().lock("cosmos", "another", SLOT).is_held_by(Guard::MaxConcurrent);
     // A lock on another pod would block the real step too.
-    facts().mode(Mode::DryRun).seat("cosmos", "another", "gaia-1").is_held_by(Guard::MaxConcurrent);
+    facts().mode(Mode::DryRun).lock("cosmos", "another", "gaia-1").is_held_by(Guard::MaxConcurrent);
 }

@@ -109,7 +109,7 @@ fn alerts_are_blocked_by_schema_conflict_and_old_evidence() {
     for (given, guard) in [
         (due().with(|given| given.own.schema_current = false), Guard::OldSchema),
         (due().with(|given| given.target.contested = true), Guard::Conflict),
-        (due().with(|given| given.target.verdict.findings[0].observed_at = ago(HOUR)), Guard::Evidence),
+        (due().with(|given| given.target.health.findings[0].observed_at = ago(HOUR)), Guard::Evidence),
     ] {
         assert_eq!(given.refusal().guard, guard);
     }

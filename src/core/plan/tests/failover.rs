@@ -69,7 +69,7 @@ fn problems_of_the_key_or_the_chain_block_a_failover() {
         assert_eq!(given.holding(Step::Failover), [Guard::Cause], "{signal:?}");
         assert_eq!(step_of(&given), Some(Step::Page), "{signal:?}");
     }
-    let forked = signs().with(|given| given.target.verdict.findings[0].severity = Severity::Quarantine);
+    let forked = signs().with(|given| given.target.health.findings[0].severity = Severity::Quarantine);
     assert_eq!(step_of(&forked), Some(Step::Page), "its chain may be the right one");
 }
 
@@ -239,7 +239,7 @@ fn an_alert_is_sent_when_a_failover_waits_for_locks() {
     // A restart comes first, and may take ten minutes.
     let waits = |seconds| {
         let given = facts().failover().found(ready()).unhealthy_for(seconds);
-        given.seat("cosmos", "policy-1", "gaia-1")
+        given.lock("cosmos", "policy-1", "gaia-1")
     };
     waits(599).is_held_by(Guard::MaxConcurrent);
     let late = waits(601);
@@ -249,8 +249,8 @@ fn an_alert_is_sent_when_a_failover_waits_for_locks() {
     late.restarted(1, 10 * HOUR).record(|record| record.paged = true).is_held_by(Guard::MaxConcurrent);
 
     // The same applies if the failover itself is next. Without a failover there is no alert.
-    let next = signs().unhealthy_for(601).seat("cosmos", "policy-1", "gaia-1");
+    let next = signs().unhealthy_for(601).lock("cosmos", "policy-1", "gaia-1");
     let Decision::Proposed(page) = next.decide() else { panic!("{:?}", next.decide()) };
     assert!(page.evidence.contains("failover is blocked by MaxConcurrent"), "{}", page.evidence);
-    facts().unhealthy_for(601).seat("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
+    facts().unhealthy_for(601).lock("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
 }

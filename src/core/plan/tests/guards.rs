@@ -21,13 +21,13 @@ fn an_unhealthy_node_among_healthy_ones_is_restarted() {
 #[test]
 fn a_target_that_is_not_unhealthy_gets_no_step() {
     for kind in [HealthState::Healthy, HealthState::Suspect, HealthState::Unknown] {
-        let given = facts().verdict(kind);
+        let given = facts().health(kind);
         assert_eq!(given.decide(), Decision::Nothing);
         assert_eq!(given.held_by(), [Guard::Evidence]);
     }
-    let warned = facts().with(|given| given.target.verdict.findings[0].severity = Severity::Warning);
+    let warned = facts().with(|given| given.target.health.findings[0].severity = Severity::Warning);
     assert_eq!(warned.decide(), Decision::Nothing);
-    let breaching = facts().with(|given| given.target.verdict.findings[0].firing = false);
+    let breaching = facts().with(|given| given.target.health.findings[0].firing = false);
     assert_eq!(breaching.decide(), Decision::Nothing);
 }
 
@@ -86,9 +86,9 @@ fn a_halted_chain_blocks_restarts() {
 #[test]
 fn the_chain_must_have_moved_since_the_oldest_breach() {
     let given = facts().with(|given| {
-        let mut older = given.target.verdict.findings[0].clone();
+        let mut older = given.target.health.findings[0].clone();
         older.breach_since = ago(12 * MINUTE);
-        given.target.verdict.findings.push(older);
+        given.target.health.findings.push(older);
         given.target.head_risen_at = ago(13 * MINUTE);
     });
     assert_eq!(given.as_facts().breach_since(), ago(12 * MINUTE));
@@ -97,7 +97,7 @@ fn the_chain_must_have_moved_since_the_oldest_breach() {
 
 #[test]
 fn old_evidence_blocks_a_restart() {
-    let seen = |millis| facts().with(|given| given.target.verdict.findings[0].observed_at = ago(millis));
+    let seen = |millis| facts().with(|given| given.target.health.findings[0].observed_at = ago(millis));
     seen(30 * SECOND).is_restarted();
     seen(30 * SECOND + 1).is_held_by(Guard::Evidence);
 }
@@ -117,7 +117,7 @@ fn a_new_pod_is_not_restarted_during_warm_up() {
 
 #[test]
 fn a_target_whose_newest_sample_is_good_is_not_restarted() {
-    let recovers = |clearing| facts().with(|given| given.target.verdict.findings[0].clearing = clearing);
+    let recovers = |clearing| facts().with(|given| given.target.health.findings[0].clearing = clearing);
     let held = recovers(true).is_held_by(Guard::Evidence);
     assert_eq!(held.why, "the target recovers: its newest sample is good (preset/stalled)");
     recovers(false).is_restarted();
@@ -168,7 +168,7 @@ fn min_healthy_51_percent_of_three_blocks_with_two_unhealthy() {
 fn min_healthy_one_of_three_restarts_one_at_a_time() {
     let two = facts().min_healthy(HealthyShare::Count(1)).unhealthy(2).healthy_others(1);
     two.is_restarted();
-    let held = two.seat("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
+    let held = two.lock("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
     assert!(held.why.contains("gaia-1"), "{}", held.why);
 }
 
@@ -314,11 +314,11 @@ fn a_second_installation_on_a_network_is_a_conflict() {
 #[test]
 fn max_concurrent_counts_per_policy_and_per_network() {
     let two = facts().with(|given| given.policy.limits.max_concurrent = 2);
-    two.clone().seat("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
+    two.clone().lock("cosmos", "policy-1", "gaia-1").is_held_by(Guard::MaxConcurrent);
     let wide = two.with(|given| given.network.max_concurrent = 3);
-    let one = wide.seat("cosmos", "policy-1", "gaia-1").seat("other", "policy-2", "gaia-2");
+    let one = wide.lock("cosmos", "policy-1", "gaia-1").lock("other", "policy-2", "gaia-2");
     one.is_restarted();
-    one.seat("cosmos", "policy-1", "gaia-3").is_held_by(Guard::MaxConcurrent);
+    one.lock("cosmos", "policy-1", "gaia-3").is_held_by(Guard::MaxConcurrent);
 }
 
 #[test]
@@ -327,8 +327,8 @@ fn a_slot_is_locked_for_all_policies_of_its_namespace() {
         given.policy.limits.max_concurrent = 9;
         given.network.max_concurrent = 9;
     });
-    wide.clone().seat("cosmos", "policy-2", SLOT).is_held_by(Guard::MaxConcurrent);
-    wide.seat("other", "policy-3", SLOT).is_restarted();
+    wide.clone().lock("cosmos", "policy-2", SLOT).is_held_by(Guard::MaxConcurrent);
+    wide.lock("other", "policy-3", SLOT).is_restarted();
 }
 
 #[test]
@@ -366,7 +366,7 @@ fn the_first_guard_is_the_refusal_and_all_are_listed() {
 fn a_record_is_always_valid_json() {
     for (findings, length) in [(1, 80), (64, 400), (64, 40_000), (1, 200_000)] {
         let given = facts().with(|given| {
-            let mut finding = given.target.verdict.findings[0].clone();
+            let mut finding = given.target.health.findings[0].clone();
             finding.evidence = "é".repeat(length);
             let warning = |index| {
                 let mut warning = finding.clone();
@@ -375,8 +375,8 @@ fn a_record_is_always_valid_json() {
                 warning
             };
             let warnings: Vec<_> = (1..findings).map(warning).collect();
-            given.target.verdict.findings = vec![finding.clone()];
-            given.target.verdict.findings.extend(warnings);
+            given.target.health.findings = vec![finding.clone()];
+            given.target.health.findings.extend(warnings);
         });
         let Decision::Proposed(proposal) = given.decide() else { panic!("a restart is due") };
         assert!(proposal.record.len() <= 16_000 && proposal.evidence.len() <= 1024);

@@ -54,7 +54,7 @@ fn a_job_may_repair_what_a_restart_cannot() {
     assert_eq!(step_of(&crashes), Some(Step::Job));
     // An operator must look at a node that follows another chain.
     let forked = facts().job().with(|given| {
-        given.target.verdict.findings[0].severity = Severity::Quarantine;
+        given.target.health.findings[0].severity = Severity::Quarantine;
     });
     assert_eq!(step_of(&forked), Some(Step::Page));
 }

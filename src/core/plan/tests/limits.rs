@@ -149,14 +149,14 @@ fn sudden_growth_of_the_selection_blocks_restarts() {
 fn a_relayer_waits_while_its_node_is_remediated() {
     let relayer = || facts().with(|given| given.policy.role = Role::Relayer);
     relayer().is_restarted();
-    let seated =
-        relayer().seat("cosmos", "rpc-nodes", "gaia-0-rpc").with(|given| given.network.max_concurrent = 2);
-    seated.is_held_by(Guard::Dependency);
+    let locked =
+        relayer().lock("cosmos", "rpc-nodes", "gaia-0-rpc").with(|given| given.network.max_concurrent = 2);
+    locked.is_held_by(Guard::Dependency);
     let joined = |healing| JoinedFacts { network: "osmosis".into(), known: true, moves: true, healing };
     relayer().with(|given| given.joined = vec![joined(false)]).is_restarted();
     relayer().with(|given| given.joined = vec![joined(true)]).is_held_by(Guard::Dependency);
     // For nodes, `maxConcurrent` limits this.
-    facts().seat("cosmos", "rpc-nodes", "other").with(|given| given.network.max_concurrent = 2).is_restarted();
+    facts().lock("cosmos", "rpc-nodes", "other").with(|given| given.network.max_concurrent = 2).is_restarted();
 }
 
 #[test]

@@ -37,9 +37,9 @@ fn step_of(given: &Given) -> Option<Step> {
 /// Adds a firing warning about this signal.
 fn and(given: Given, signal: Signal) -> Given {
     given.with(|given| {
-        let mut finding = given.target.verdict.findings[0].clone();
+        let mut finding = given.target.health.findings[0].clone();
         (finding.rule, finding.signal, finding.severity) = ("also".into(), Some(signal), Severity::Warning);
-        given.target.verdict.findings.push(finding);
+        given.target.health.findings.push(finding);
     })
 }
 

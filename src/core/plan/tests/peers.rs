@@ -14,7 +14,7 @@ const SILENT: Result<PeerObservation, &str> = Ok(PeerObservation::Silent { age: 
 
 fn silent() -> Given {
     facts().with(|given| {
-        given.target.verdict.findings[0].signal = Some(Signal::Reachable);
+        given.target.health.findings[0].signal = Some(Signal::Reachable);
         given.policy.limits.evidence_max_age = 30 * SECOND;
     })
 }
@@ -88,20 +88,20 @@ fn only_silence_needs_confirmation() {
     for reported in [REACHES, Err("no answer in time"), Ok(unknown("not observed yet"))] {
         others(facts(), &[reported]).is_restarted();
     }
-    let old = silent().with(|given| given.target.verdict.findings[0].signal = None);
+    let old = silent().with(|given| given.target.health.findings[0].signal = None);
     others(old, &[REACHES]).is_restarted();
     // Silence needs confirmation even if other rules fire: without an answer, a recovery could not be seen.
     let both = silent().with(|given| {
-        let mut stalled = given.target.verdict.findings[0].clone();
+        let mut stalled = given.target.health.findings[0].clone();
         stalled.signal = Some(Signal::Head);
-        given.target.verdict.findings.insert(0, stalled);
+        given.target.health.findings.insert(0, stalled);
     });
     others(both, &[REACHES]).is_held_by(Guard::Unconfirmed);
     // A breach that does not fire yet does not count.
     let breaching = facts().with(|given| {
-        let mut silent = given.target.verdict.findings[0].clone();
+        let mut silent = given.target.health.findings[0].clone();
         (silent.signal, silent.firing) = (Some(Signal::Reachable), false);
-        given.target.verdict.findings.push(silent);
+        given.target.health.findings.push(silent);
     });
     others(breaching, &[REACHES]).is_restarted();
 }
@@ -136,7 +136,7 @@ fn a_pod_that_others_reach_stays_in_its_services() {
 fn an_alert_is_sent_when_silence_stays_unconfirmed() {
     let late = || {
         others(silent().unhealthy_for(600), &[REACHES]).with(|given| {
-            given.target.verdict.findings[0].signal = Some(Signal::Reachable);
+            given.target.health.findings[0].signal = Some(Signal::Reachable);
         })
     };
     let serving = late().pod(|pod| pod.rotation.place = Place::In);
@@ -153,7 +153,7 @@ fn an_alert_is_sent_when_silence_stays_unconfirmed() {
     }
     // If re-routing is the only step, its time limit applies.
     let gentle = serving.with(|given| given.policy.escalation.restart = None).unhealthy_for(60).with(|given| {
-        given.target.verdict.findings[0].signal = Some(Signal::Reachable);
+        given.target.health.findings[0].signal = Some(Signal::Reachable);
     });
     assert!(matches!(gentle.decide(), Decision::Proposed(proposal) if proposal.step == Step::Page));
 }

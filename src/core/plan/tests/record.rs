@@ -37,7 +37,7 @@ fn a_replay_gives_the_same_decision() {
 fn a_recorded_alert_says_what_was_tried_and_what_blocks_the_rest() {
     let decision = |given: &Given| serde_json::to_string(&written(given).expect("a proposal")).unwrap();
     let restart = Account::of(&decision(&facts()));
-    assert_eq!(restart.evidence, ["preset/stalled: head has stood at 81204 while the network went on to 81310"]);
+    assert_eq!(restart.evidence, ["preset/stalled: head stuck at 81204 while the network advanced to 81310"]);
     assert_eq!(restart.before, Vec::<String>::new());
     let attempts = facts().policy.escalation.restart.unwrap().attempts;
     let page = Account::of(&decision(&facts().restarted(attempts.cast_signed(), HOUR)));
@@ -56,7 +56,7 @@ fn a_replay_names_what_differs() {
     };
     assert!(differs(|record| record.policy.limits.pause = vec!["release".into()]).contains("Paused"));
     assert!(differs(|record| record.policy.escalation.restart = None).contains("would be page"));
-    assert!(differs(|record| record.target.verdict.findings.clear()).contains("no step"));
+    assert!(differs(|record| record.target.health.findings.clear()).contains("no step"));
     let then = |record: &mut Record| {
         record.guards[0].held = crate::core::plan::Blocked { why: "x".into(), until: None }.into();
     };
@@ -66,11 +66,11 @@ fn a_replay_names_what_differs() {
 #[test]
 fn long_sentences_are_cut_and_the_replay_stays_the_same() {
     let given = facts().with(|given| {
-        let mut finding = given.target.verdict.findings[0].clone();
+        let mut finding = given.target.health.findings[0].clone();
         finding.evidence = "é".repeat(9_000);
-        given.target.verdict.findings = vec![finding.clone(); 3];
+        given.target.health.findings = vec![finding.clone(); 3];
         finding.severity = Severity::Warning;
-        given.target.verdict.findings.extend(vec![finding; 60]);
+        given.target.health.findings.extend(vec![finding; 60]);
     });
     let record = written(&given).expect("a record");
     assert_eq!(record.replay(), Replay::Same);
@@ -80,12 +80,12 @@ fn long_sentences_are_cut_and_the_replay_stays_the_same() {
 #[test]
 fn a_warning_that_blocks_a_restart_is_not_cut() {
     let given = facts().job().with(|given| {
-        let mut finding = given.target.verdict.findings[0].clone();
+        let mut finding = given.target.health.findings[0].clone();
         finding.severity = Severity::Warning;
         finding.evidence = "x".repeat(64);
-        given.target.verdict.findings.extend(vec![finding.clone(); 60]);
+        given.target.health.findings.extend(vec![finding.clone(); 60]);
         finding.signal = Some(Signal::DiskUsedRatio);
-        given.target.verdict.findings.push(finding);
+        given.target.health.findings.push(finding);
     });
     let record = written(&given).expect("a record");
     assert_eq!((record.step, record.replay()), (Step::Job, Replay::Same));
@@ -123,7 +123,7 @@ prop_compose! {
         let mut given = if hand { given.by_hand() } else { given };
         for (namespace, policy, slot) in seats {
             let (namespace, policy) = (["cosmos", "osmosis", "x"][namespace], ["policy-1", "p2", "p3"][policy]);
-            given = given.seat(namespace, policy, [SLOT, "gaia-1", "gaia-2", "gaia-3"][slot]);
+            given = given.lock(namespace, policy, [SLOT, "gaia-1", "gaia-2", "gaia-3"][slot]);
         }
         for (hours, simulated, mine) in actions {
             given = given.acted(hours * HOUR / 2, simulated);
@@ -147,9 +147,9 @@ prop_compose! {
             given.policy.limits.pause = vec!["release".into()];
         }
         if quarantine {
-            given.target.verdict.findings[0].severity = Severity::Quarantine;
+            given.target.health.findings[0].severity = Severity::Quarantine;
         }
-        if well { given.verdict(crate::core::health::HealthState::Healthy) } else { given }
+        if well { given.health(crate::core::health::HealthState::Healthy) } else { given }
     }
 }
 

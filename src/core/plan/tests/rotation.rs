@@ -110,8 +110,8 @@ fn readiness_gate_and_label_lead_to_the_same_decisions() {
     let last = serving().pod(|pod| pod.rotation.services = Services::Read(vec![service("rpc", 0)]));
     assert_eq!(held(&gated(last), Step::Reroute), [Guard::Rotation]);
     assert_eq!(gated(out(20 * SECOND)).refusal().guard, Guard::Rerouted);
-    assert_eq!(step_of(&gated(out(MINUTE).verdict(HealthState::Healthy))), Some(Step::Rejoin));
-    let theirs = out(MINUTE).verdict(HealthState::Healthy).pod(|pod| pod.rotation.by = String::new());
+    assert_eq!(step_of(&gated(out(MINUTE).health(HealthState::Healthy))), Some(Step::Rejoin));
+    let theirs = out(MINUTE).health(HealthState::Healthy).pod(|pod| pod.rotation.by = String::new());
     assert_eq!(gated(theirs).decide(), Decision::Nothing, "only the policy that closed the gate opens it");
     let unnoticed = gated(serving()).pod(|pod| pod.rotation.services = Services::Read(Vec::new()));
     let said = all(&unnoticed.as_facts(), Step::Reroute);
@@ -129,7 +129,7 @@ fn old_records_without_a_switch_mean_the_label() {
 #[test]
 fn quarantine_re_routes_and_the_last_pod_only_if_configured() {
     let forked =
-        |given: Given| given.with(|given| given.target.verdict.findings[0].severity = Severity::Quarantine);
+        |given: Given| given.with(|given| given.target.health.findings[0].severity = Severity::Quarantine);
     assert_eq!(step_of(&forked(serving())), Some(Step::Reroute));
     assert_eq!(step_of(&forked(out(SECOND))), Some(Step::Page), "neither a restart nor time repairs it");
     let last = || forked(serving()).pod(|pod| pod.rotation.services = Services::Read(vec![service("rpc", 0)]));
@@ -150,7 +150,7 @@ fn an_outage_of_all_targets_empties_no_service() {
 #[test]
 fn a_healthy_target_returns_to_rotation_even_during_a_pause() {
     let well = |millis| {
-        out(millis).verdict(HealthState::Healthy).with(|given| {
+        out(millis).health(HealthState::Healthy).with(|given| {
             given.policy.limits.pause = vec!["release".into()];
         })
     };
@@ -158,7 +158,7 @@ fn a_healthy_target_returns_to_rotation_even_during_a_pause() {
     let soon = well(10 * SECOND).refusal();
     assert_eq!((soon.step, soon.guard), (Some(Step::Rejoin), Guard::Rotation));
     for kind in [HealthState::Unknown, HealthState::Suspect] {
-        assert_eq!(out(HOUR).verdict(kind).decide(), Decision::Nothing, "{kind:?}");
+        assert_eq!(out(HOUR).health(kind).decide(), Decision::Nothing, "{kind:?}");
     }
     let theirs = well(MINUTE).pod(|pod| pod.rotation.by = "another".into());
     assert_eq!(theirs.decide(), Decision::Nothing, "only the policy that took it out returns it");
@@ -246,8 +246,8 @@ fn only_re_routings_that_were_done_count() {
     let taken = ledger::take(&record, &back).unwrap();
     assert_eq!(taken.slots[0].reroutes, 3);
     let last = ask(&given, "r3", 3, Step::Reroute);
-    let seated = ledger::take(&given.ledger, &last).unwrap();
-    let given_back = ledger::release(&seated, &last.claim(), false, false);
+    let locked = ledger::take(&given.ledger, &last).unwrap();
+    let given_back = ledger::release(&locked, &last.claim(), false, false);
     assert_eq!((given_back.slots[0].reroutes, given_back.seats.len()), (0, 0));
 }
 

@@ -10,7 +10,7 @@ use crate::{
         },
         policy::Policy,
         remediation::{
-            Effect, End, Event, Executor, Observation, Order, Outcome, SeatOutcome,
+            Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome,
             entry::{self, About},
         },
         signal::{Now, Server},
@@ -18,7 +18,7 @@ use crate::{
 };
 
 #[derive(Clone, Debug)]
-pub(super) struct Life {
+pub(super) struct RunningRemediation {
     pub slot: String,
     pub attempt: i32,
     pub phase: Phase,
@@ -47,7 +47,7 @@ pub(super) struct Surroundings<'a, Act, See> {
     pub see: See,
 }
 
-impl Life {
+impl RunningRemediation {
     pub fn new(policy: &Policy, target: (&str, &str), attempt: i32, step: Step, now: Now) -> Self {
         let (slot, uid) = target;
         let action = entry::action(policy, step, &About::default()).unwrap_or_default();
@@ -105,7 +105,7 @@ impl Life {
         let claim = Claim { remediation: &reference.uid, policy: &policy, slot: &slot, attempt, step, acted_at };
         Some(match effect {
             Effect::Look => self.look(around, &claim),
-            Effect::TakeSeat { simulated } => self.seat(around, reference.clone(), &claim, simulated),
+            Effect::TakeLock { simulated } => self.lock(around, reference.clone(), &claim, simulated),
             Effect::Write(entry) => {
                 self.phase = entry.phase;
                 self.reason = entry.reason;
@@ -173,7 +173,7 @@ impl Life {
         Event::Looked { pod, refused: held.next(), simulated: facts.simulated(), approval, now }
     }
 
-    fn seat<Act, See>(
+    fn lock<Act, See>(
         &self,
         around: &mut Surroundings<'_, Act, See>,
         remediation: RemediationRef,
@@ -185,9 +185,9 @@ impl Life {
         match ledger::take(around.ledger, &ask) {
             Ok(next) => {
                 *around.ledger = next;
-                Event::Seated(SeatOutcome::Taken)
+                Event::Locked(LockOutcome::Taken)
             }
-            Err(refused) => Event::Seated(SeatOutcome::Refused(refused.guard, refused.why)),
+            Err(refused) => Event::Locked(LockOutcome::Refused(refused.guard, refused.why)),
         }
     }
 }

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 
 use super::{Links, state};
 use crate::dashboard::facts::{
-    Look, State, format,
-    paths::{End, paths},
+    Look, State,
+    connected_chains::{End, paths},
+    format,
 };
 
 const MOST: usize = 20;

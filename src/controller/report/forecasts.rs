@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     core::signal::Wall,
-    foresight::{Forecast, Outlook},
+    foresight::{Findings, Forecast},
 };
 
 pub(super) const RUNNING_OUT: &str = "RunningOut";
@@ -19,19 +19,19 @@ const AS_OF: &str = "; as of ";
 /// The times in a message are renewed at this interval (milliseconds), so that they do not cause a write at every sample.
 const RENEWED: i64 = 600_000;
 
-/// `outlook`: `None` before the first sample, when the conditions of the former leader stay.
-pub(super) fn conditions(outlook: Option<&Outlook>, known: &[Condition], now: Wall) -> Vec<NewCondition> {
-    let kinds = [(RUNNING_OUT, "LimitNear"), (FORECAST, "LimitInSight"), (ANOMALOUS, "UnusualValues")];
+/// `findings`: `None` before the first sample, when the conditions of the former leader stay.
+pub(super) fn conditions(findings: Option<&Findings>, known: &[Condition], now: Wall) -> Vec<NewCondition> {
+    let kinds = [(RUNNING_OUT, "LimitNear"), (FORECAST, "LimitForecast"), (ANOMALOUS, "UnusualValues")];
     let conditions = kinds.into_iter().filter_map(|(kind, reason)| {
         let before = message_of(known, kind);
-        let message = match outlook {
+        let message = match findings {
             None => before?.to_owned(),
-            Some(outlook) if kind == ANOMALOUS => listed(outlook.anomalies.iter().rev().map(|of| {
+            Some(findings) if kind == ANOMALOUS => listed(findings.anomalies.iter().rev().map(|of| {
                 format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
             }))?,
-            Some(outlook) => {
+            Some(findings) => {
                 let chosen: Vec<_> =
-                    outlook.forecasts.iter().filter(|of| of.urgent == (kind == RUNNING_OUT)).collect();
+                    findings.forecasts.iter().filter(|of| of.urgent == (kind == RUNNING_OUT)).collect();
                 forecasts(&chosen, before, now)?
             }
         };

@@ -15,7 +15,7 @@ const GROUP: &str = "mainstay.dev";
 const WIDTH: usize = 118;
 const MARGIN: usize = 10;
 
-pub(super) struct Story {
+pub(super) struct EventLog {
     server: ApiServer,
     began: Instant,
     /// The last message about each subject, to print only changes.
@@ -44,7 +44,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-impl Story {
+impl EventLog {
     pub fn new(server: ApiServer) -> Self {
         Self { server, began: Instant::now(), said: BTreeMap::new(), outcome: Outcome::default() }
     }
@@ -113,7 +113,7 @@ impl Story {
                 // Several policies may select the pod, each with its own evidence.
                 if ill.insert(pod.to_owned()) {
                     self.once(
-                        format!("verdict {pod}"),
+                        format!("health {pod}"),
                         format!("{pod} is unhealthy: {}", text(&target["evidence"])),
                     );
                 }
@@ -131,7 +131,7 @@ impl Story {
                 }
             }
         }
-        self.said.retain(|matter, _| matter.strip_prefix("verdict ").is_none_or(|pod| ill.contains(pod)));
+        self.said.retain(|matter, _| matter.strip_prefix("health ").is_none_or(|pod| ill.contains(pod)));
         for network in self.list("networks") {
             let conditions = network["status"]["conditions"].as_array().into_iter().flatten();
             let stalled = conditions.into_iter().find(|of| of["type"] == "ChainStalled" && of["status"] == "True");

@@ -11,7 +11,7 @@ use crate::{
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Story {
+pub struct SimulationResult {
     /// The wall clock at the beginning (milliseconds since the Unix epoch).
     pub begins_at: i64,
     /// The length of the simulation (milliseconds).
@@ -23,7 +23,7 @@ pub struct Story {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Track {
     /// Each health state and when it began (milliseconds from the beginning).
-    pub verdicts: Vec<(u64, HealthState)>,
+    pub health_states: Vec<(u64, HealthState)>,
     /// How often each step was taken.
     pub steps: BTreeMap<Step, u32>,
     /// How long each guard was the first that blocked a step (milliseconds).
@@ -43,7 +43,7 @@ pub struct Event {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     /// A new health state, and why.
-    Verdict(HealthState, String),
+    Health(HealthState, String),
     /// A rule of severity `Warning` fires, with its evidence, or has cleared.
     Warning(String, Option<String>),
     /// Another guard blocks a step, and why.
@@ -54,7 +54,7 @@ pub enum What {
     Ended(Step, i32, Phase, String),
 }
 
-impl Story {
+impl SimulationResult {
     pub(super) fn note_warnings(&mut self, at: u64, target: &str, findings: &[Finding]) {
         let Some(track) = self.tracks.get_mut(target) else { return };
         let firing = || findings.iter().filter(|finding| finding.firing && finding.severity == Severity::Warning);
@@ -71,7 +71,7 @@ impl Story {
     pub(super) fn note(&mut self, at: u64, target: &str, what: What) {
         let track = self.tracks.entry(target.to_owned()).or_default();
         match &what {
-            What::Verdict(kind, _) => track.verdicts.push((at, *kind)),
+            What::Health(kind, _) => track.health_states.push((at, *kind)),
             What::Ended(step, _, phase, _) if !matches!(phase, Phase::Withdrawn | Phase::Superseded) => {
                 *track.steps.entry(*step).or_default() += 1;
             }
@@ -84,8 +84,8 @@ impl Story {
 impl Track {
     /// How long (milliseconds) the target was in this health state until `until`.
     pub fn time(&self, kind: HealthState, until: u64) -> u64 {
-        let ends = self.verdicts.iter().skip(1).map(|(at, _)| *at).chain([until]);
-        let spans = self.verdicts.iter().zip(ends);
+        let ends = self.health_states.iter().skip(1).map(|(at, _)| *at).chain([until]);
+        let spans = self.health_states.iter().zip(ends);
         spans.filter(|((_, of), _)| *of == kind).map(|((from, _), to)| to.saturating_sub(*from)).sum()
     }
 
