@@ -49,6 +49,9 @@ ANVIL     := $(PROGRAMS)/@foundry-rs/anvil-linux-amd64/bin/anvil
 # Prometheus' own test inputs, from the module of the parser with which ours is compared.
 PROMPAGES  = $$(cd tests/cluster/tools/promparse && ls $$(go list -m -f '{{.Dir}}' github.com/prometheus/prometheus)/model/textparse/testdata/*.txt | grep -v om2)
 IMAGE     := mainstay:dev
+# test-all packs the binary that cargo has built beside the simulated suites. Its dependencies also have the features that tests
+# need, such as tokio's test-util; a second build without them takes ten minutes. `make lint` checks that it compiles.
+IMAGE_WITH ?=
 IMAGE_TAR := $(CACHE)/images/mainstay-dev.tar
 NODE_TAR  := $(CACHE)/images/ethereumjs.tar
 # Debian's Node.js loads some of its modules from here when it starts.
@@ -93,12 +96,11 @@ test-operator:
 
 test-all: needs ## The suites on real programs: API server, kubectl, Helm, chains, and a local cluster.
 	$(MAKE) --jobs 2 test-programs test-simulated
-	$(MAKE) e2e
+	$(MAKE) e2e IMAGE_WITH="$(SIMULATED)"
 
 # What the later suites need, built while the earlier ones wait for their programs.
 release-builds:
 	nice -n 19 $(CARGO) test --quiet --release --no-run $(SIMULATED)
-	nice -n 19 $(CARGO) build --quiet --release --bin mainstay
 
 test-simulated: release-builds
 	nice -n 19 $(MAKE) simulate
@@ -118,6 +120,7 @@ needs:
 lint: ## Checks the format and runs clippy with pedantic lints.
 	$(CARGO) fmt --check
 	$(CARGO) clippy --quiet --all-targets -- -D warnings
+	$(CARGO) check --quiet --bin mainstay
 
 deny: ## Checks licences, bans and sources of all dependencies.
 	test -x $(CACHE)/tools/bin/cargo-deny || $(CARGO) install --quiet --locked --root $(CACHE)/tools cargo-deny
@@ -297,7 +300,7 @@ crds: ## Writes the custom resource definitions, and copies them into the chart.
 	cp crds/*.yaml charts/mainstay/files/crds/
 
 image: launcher ## Builds the operator's image as an archive, without a container engine.
-	$(CARGO) build --quiet --release --bin mainstay
+	$(CARGO) build --quiet --release --bin mainstay $(IMAGE_WITH)
 	mkdir -p $(dir $(IMAGE_TAR))
 	$(CLUSTER) image program --bin $(TARGET)/release/mainstay --name $(IMAGE) --out $(IMAGE_TAR)
 	@echo "$(IMAGE) is in $(IMAGE_TAR)"
