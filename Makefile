@@ -18,8 +18,8 @@ CLUSTER   := $(TARGET)/debug/examples/cluster
 # A separate cluster with two nodes, for tests in which machines fail.
 TWO       := MAINSTAY_CLUSTER_DIR=$(CACHE)/cluster-of-two
 TWO_NODES := failover::everyday failover::naive failover::machines failover::records failover::handovers failover::story
-# Failovers on one node. They have deadlines of seconds, which four chains on two cores do not keep.
-ONE_NODE  := failover::escalation failover::switch
+# Failovers and rerouting on one node. They have deadlines of seconds, which four chains on two cores do not keep.
+ONE_NODE  := failover::escalation failover::switch readiness:: reroute::
 MEASURES  := failover::times
 # The version that upgrades are tested from.
 RELEASED  ?= 439a1b0
