@@ -244,15 +244,20 @@ async fn record_is_read_during_a_flood_of_requests() {
         });
         tokio::join!(shout, hear);
     };
-    let operator = async {
-        tokio::time::sleep(Duration::from_millis(300)).await;
-        record.offer("a");
+    let until = async |what: &str, holds: &dyn Fn() -> bool| {
         let begun = Instant::now();
-        while gate.counts.holding.get() == 0 {
-            assert!(begun.elapsed() < Duration::from_secs(10), "the record was not read");
+        while !holds() {
+            assert!(begun.elapsed() < Duration::from_secs(10), "timed out: {what}");
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        println!("record read during the flood after {:?}", begun.elapsed());
+    };
+    let refused = || counts.of(Outcome::Refused);
+    let operator = async {
+        until("1,000 refusals before the offer", &|| refused() > 1_000).await;
+        record.offer("a");
+        until("the read of the record", &|| gate.counts.holding.get() > 0).await;
+        let before = refused();
+        until("100 refusals after the read", &|| refused() > before + 100).await;
         stop.cancel();
     };
     let every = Duration::from_millis(200);
@@ -261,7 +266,6 @@ async fn record_is_read_during_a_flood_of_requests() {
         follow(&gate.guard, &record, every, &counts, &stop),
         async { tokio::join!(node, operator) }
     );
-    assert!(counts.of(Outcome::Refused) > 1_000, "{} refused", counts.of(Outcome::Refused));
     let record = record.record();
     assert!(record.lowered && record.ceiling.0 >= 100, "{record:?}");
 }
