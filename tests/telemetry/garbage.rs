@@ -8,7 +8,7 @@ use mainstay::{
 };
 
 use crate::{
-    ERROR, STATUS, clock, contracts,
+    ERROR, STATUS, client, clock, contracts,
     hostile::{Act, Server, answer, ok},
     of,
 };
@@ -60,13 +60,15 @@ fn gzip() -> Vec<u8> {
 /// Tests every row with every kind of source that polls a target.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_refusal_and_silence_make_a_node_unreachable() {
+    // Building a client parses all certificate authorities, which would block the servers while deadlines run.
+    let client = client();
     for (row, act, against) in table() {
         let mut polls = tokio::task::JoinSet::new();
         for kind in contracts::kinds() {
-            let act = act.clone();
+            let (act, client) = (act.clone(), client.clone());
             polls.spawn(async move {
                 let server = Server::start(move |_| act.clone()).await;
-                let mut source = contracts::source(&kind, server.address, TIMEOUT, None);
+                let mut source = contracts::through(&client, &kind, server.address, TIMEOUT, None);
                 let signals = source.signals().to_vec();
                 (kind.name(), signals, source.poll(&clock(), &[1, 2]).await)
             });
