@@ -116,7 +116,7 @@ fn hierarchies() -> Vec<PathBuf> {
     entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).map(|entry| entry.path()).collect()
 }
 
-/// Removes the cgroups of a stopped cluster. The kernel has removed everything else.
+/// Removes the cgroups and the link of a stopped cluster. The kernel has removed everything else.
 pub fn sweep(net: Network) -> Result<()> {
     for hierarchy in hierarchies() {
         let top = hierarchy.join(net.cgroup());
@@ -125,9 +125,14 @@ pub fn sweep(net: Network) -> Result<()> {
             wait_for("removing cgroups", Duration::from_secs(10), || remove_cgroup(&top))?;
         }
     }
-    // The kernel removes the pods' network namespaces one by one: after hundreds of pods, that takes a minute.
-    wait_for("the link's end", Duration::from_secs(120), || {
-        if Path::new("/sys/class/net").join(net.link()).exists() { Err(net.link().into()) } else { Ok(()) }
+    // The link would stay as long as the cluster's network namespace, which closing sockets keep for minutes.
+    let link = net.link();
+    wait_for("removing the link", Duration::from_secs(120), || {
+        if Path::new("/sys/class/net").join(&link).exists() {
+            run(&format!("ip link delete {link}"))
+        } else {
+            Ok(())
+        }
     })
 }
 
