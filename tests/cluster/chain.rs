@@ -102,11 +102,13 @@ pub fn up(place: &Place, state: &State, spec: &Spec) -> Result<()> {
     let mut services: Vec<Value> = members.iter().map(|member| service(spec.kind, member)).collect();
     services.extend(["val", "full"].map(governing));
     apply(state, &spec.namespace, &services)?;
-    let nodes = members.iter().filter(|member| member.role != GATED).count();
+    let created = get(state, &["services", "-n", &spec.namespace])?;
+    let created = created["items"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut addressed = Vec::new();
     for member in members {
-        let service = get(state, &["service", &member.pod(), "-n", &spec.namespace])?;
-        let address = service["spec"]["clusterIP"].as_str().unwrap_or_default().to_owned();
+        let service = created.iter().find(|service| service["metadata"]["name"] == member.pod());
+        let address = service.and_then(|service| service["spec"]["clusterIP"].as_str());
+        let address = address.ok_or_else(|| format!("Service {} has no address", member.pod()))?.to_owned();
         addressed.push((member, address));
     }
     genesis::create(&homes, spec, &addressed)?;
@@ -116,13 +118,15 @@ pub fn up(place: &Place, state: &State, spec: &Spec) -> Result<()> {
         .map(|(set, role, count)| stateful_set(spec.kind, (set, role), count, &homes.display().to_string()))
         .collect::<Result<Vec<Value>>>()?;
     apply(state, &spec.namespace, &sets)?;
+    // Through the Services: listing the pods at each attempt would keep a core busy while they start.
     wait_for("every node's second block", Duration::from_secs(120), || {
-        let found = heights(state, &spec.namespace)?;
-        match found.iter().find(|node| node.height.is_none_or(|height| height < 2)) {
-            Some(node) => Err(format!("{} {}", node.pod, node.said).into()),
-            None if found.len() < nodes => Err(format!("{} pods", found.len()).into()),
-            None => Ok(()),
+        for (member, address) in addressed.iter().filter(|(member, _)| member.role != GATED) {
+            let (height, _) = address.parse().context(address).and_then(rpc_status).context(member.pod())?;
+            if height < 2 {
+                return Err(format!("{} is at height {height}", member.pod()).into());
+            }
         }
+        Ok(())
     })?;
     say!("chain {} makes blocks after {} s", spec.chain_id(), started.elapsed().as_secs());
     status(state, &spec.namespace)
@@ -130,8 +134,14 @@ pub fn up(place: &Place, state: &State, spec: &Spec) -> Result<()> {
 
 /// Prints the height of each node.
 pub fn status(state: &State, namespace: &str) -> Result<()> {
-    for node in heights(state, namespace)? {
-        say!("{:<10} {:<15} {}", node.pod, node.address, node.said);
+    let pods = get(state, &["pods", "-n", namespace, "-l", "app=cometbft"])?;
+    for pod in pods["items"].as_array().into_iter().flatten() {
+        let address = pod["status"]["podIP"].as_str().unwrap_or_default();
+        let state = match address.parse().context("no address yet").and_then(rpc_status) {
+            Ok((height, catching_up)) => format!("{height}{}", if catching_up { " (catching up)" } else { "" }),
+            Err(error) => error.to_string(),
+        };
+        say!("{:<10} {address:<15} {state}", pod["metadata"]["name"].as_str().unwrap_or_default());
     }
     Ok(())
 }
@@ -160,33 +170,6 @@ fn apply(state: &State, namespace: &str, items: &[Value]) -> Result<()> {
     let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
     let args = ["apply", "-n", namespace, "--server-side", "-f", "-"];
     feed(kubectl(state)?.args(args), list.to_string().as_bytes()).map(drop)
-}
-
-/// The status of one node.
-struct Report {
-    pod: String,
-    address: String,
-    height: Option<u64>,
-    said: String,
-}
-
-fn heights(state: &State, namespace: &str) -> Result<Vec<Report>> {
-    let pods = get(state, &["pods", "-n", namespace, "-l", "app=cometbft"])?;
-    let pods = pods["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-    Ok(pods
-        .iter()
-        .map(|pod| {
-            let address = pod["status"]["podIP"].as_str().unwrap_or_default().to_owned();
-            let answer = address.parse().context("no address yet").and_then(rpc_status);
-            let (height, said) = match answer {
-                Ok((height, catching_up)) => {
-                    (Some(height), format!("{height}{}", if catching_up { " (catching up)" } else { "" }))
-                }
-                Err(error) => (None, error.to_string()),
-            };
-            Report { pod: pod["metadata"]["name"].as_str().unwrap_or_default().into(), address, height, said }
-        })
-        .collect())
 }
 
 /// Asks a node's RPC for its height and whether it is catching up.

@@ -6,11 +6,15 @@ use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    sync::LazyLock,
     thread,
     time::{Duration, Instant},
 };
 
 use serde_json::Value;
+
+#[path = "reader.rs"]
+mod reader;
 
 /// The launcher of the local cluster, built beside the running test or example.
 pub fn launcher() -> PathBuf {
@@ -32,10 +36,10 @@ pub fn kubectl(args: &[&str]) -> Result<String, String> {
     cluster(&[&["kubectl"], args].concat())
 }
 
-/// Runs `kubectl get … -o json`.
+/// Reads an object or a list, with the arguments of `kubectl get`. Empty if the request fails.
 pub fn get(args: &[&str]) -> Value {
-    let text = kubectl(&[&["get", "-o", "json"], args].concat()).unwrap_or_else(|_| "{}".into());
-    serde_json::from_str(&text).unwrap_or_default()
+    static KUBECONFIG: LazyLock<String> = LazyLock::new(|| cluster(&["kubeconfig"]).expect("a cluster"));
+    reader::get(Path::new(KUBECONFIG.trim()), args).unwrap_or_else(|_| serde_json::json!({}))
 }
 
 /// Applies a manifest.
@@ -134,7 +138,7 @@ pub fn wait<T>(what: &str, most: Duration, mut ask: impl FnMut() -> Option<T>) -
         if begun.elapsed() > most {
             return Err(format!("waited {} s for {what}", most.as_secs()));
         }
-        // Most polls start a process: a shorter interval would load the machine.
+        // Some polls start a process: a shorter interval would load the machine.
         thread::sleep(Duration::from_secs(2));
     }
 }
