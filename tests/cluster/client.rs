@@ -1,4 +1,5 @@
 //! Clients of the cluster of this folder, or of the user's own one.
+use crate::go_runtime;
 use crate::image;
 use crate::kind::Kind;
 use crate::node;
@@ -46,7 +47,7 @@ pub fn kubectl(state: &State) -> Result<Command> {
         None => KUBERNETES.ensure()?.join("kubectl"),
     };
     let mut command = Command::new(program);
-    command.env("KUBECONFIG", &state.kubeconfig).arg("--request-timeout=20s");
+    command.envs(go_runtime::CLIENT).env("KUBECONFIG", &state.kubeconfig).arg("--request-timeout=20s");
     Ok(command)
 }
 

@@ -15,6 +15,8 @@ mod client;
 mod control_plane;
 mod ending;
 mod genesis;
+#[path = "../go_runtime.rs"]
+mod go_runtime;
 mod host;
 mod image;
 mod kind;

@@ -56,7 +56,9 @@ pub fn stateful_set(kind: Kind, (set, role): (&str, &str), replicas: u32, homes:
                 "containers": [{
                     "name": "node", "image": image::chain_name(kind)?, "imagePullPolicy": "Never",
                     "args": kind.start(),
-                    "env": [{"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
+                    "env": [{"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+                            // CometBFT has a timer of 100 µs. Waking a second thread for it doubles a node's CPU time.
+                            {"name": "GOMAXPROCS", "value": "1"}],
                     "ports": ports,
                     // No liveness probe, and a readiness probe that also succeeds if the process hangs.
                     "readinessProbe": {"tcpSocket": {"port": "rpc"}, "periodSeconds": 2},

@@ -1,4 +1,5 @@
 //! The parent of all components: starts them in order, and restarts those that stop.
+use crate::go_runtime;
 use crate::place::{Place, Process};
 use crate::run::{Context, Result, make_dir, write};
 use serde::{Deserialize, Serialize};
@@ -72,6 +73,7 @@ fn start(place: &Place, component: &Component) -> Result<Child> {
         .args(["--pdeathsig", "KILL", "--"])
         .arg(&component.program)
         .args(&component.args)
+        .envs(go_runtime::SERVER)
         .env_remove("KUBECONFIG")
         .stdin(Stdio::null())
         .stdout(log)

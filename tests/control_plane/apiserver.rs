@@ -17,7 +17,7 @@ use ring::{rand::SystemRandom, signature};
 use tempfile::TempDir;
 use tokio::runtime::{self, Runtime};
 
-use crate::render::manifests;
+use crate::{go_runtime, render::manifests};
 
 const TOKEN: &str = "only-for-this-test";
 const OWN_TOKEN: &str = "mainstay-of-this-test";
@@ -110,7 +110,7 @@ impl ApiServer {
         let [client_port, peer_port, secure_port] = free_ports();
         let store = format!("http://127.0.0.1:{client_port}");
         let peer = format!("http://127.0.0.1:{peer_port}");
-        let etcd = spawn(
+        let etcd = component(
             assets,
             directory.path(),
             "etcd",
@@ -138,7 +138,7 @@ impl ApiServer {
             "omitStages: [RequestReceived, ResponseStarted]\nrules: [{{level: Metadata, users: ['{own}']}}]"
         );
         fs::write(&audit, format!("apiVersion: audit.k8s.io/v1\nkind: Policy\n{rules}")).unwrap();
-        let apiserver = spawn(
+        let apiserver = component(
             assets,
             directory.path(),
             "kube-apiserver",
@@ -315,11 +315,22 @@ fn connect(url: &str, token: &str) -> Client {
 
 /// Starts a program from `assets`, or else from the PATH. Its output goes to a file.
 pub fn spawn(assets: &Path, directory: &Path, name: &str, arguments: &[&str]) -> Process {
+    Process::start(logged(assets, directory, name, arguments))
+}
+
+/// Only the control plane is tuned: benchmarks compare with Prometheus at its defaults.
+fn component(assets: &Path, directory: &Path, name: &str, arguments: &[&str]) -> Process {
+    let mut command = logged(assets, directory, name, arguments);
+    command.envs(go_runtime::SERVER);
+    Process::start(command)
+}
+
+fn logged(assets: &Path, directory: &Path, name: &str, arguments: &[&str]) -> Command {
     let program = Some(assets.join(name)).filter(|path| path.exists()).unwrap_or_else(|| name.into());
     let log = fs::File::create(directory.join(format!("{name}.log"))).unwrap();
     let mut command = Command::new(program);
     command.args(arguments).stdout(log.try_clone().unwrap()).stderr(log);
-    Process::start(command)
+    command
 }
 
 pub fn free_ports<const N: usize>() -> [u16; N] {

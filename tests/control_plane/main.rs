@@ -14,6 +14,9 @@ mod crds;
 mod duplicates;
 mod failover;
 mod gate;
+#[expect(dead_code, reason = "the local cluster uses the rest")]
+#[path = "../go_runtime.rs"]
+mod go_runtime;
 mod group;
 mod groups;
 mod handovers;
