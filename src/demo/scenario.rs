@@ -1,6 +1,6 @@
 //! The scenarios of the demonstration, with their expected results.
 
-use super::{chain::Condition, machine::Machines, trials::Shortage};
+use super::{chain::Condition, machine::Machines, signer::Signature, trials::Shortage};
 
 /// Expected result of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,9 +105,9 @@ pub(super) const SCENARIOS: [Scenario; 12] = [
     },
     Scenario {
         name: "lost",
-        says: "the machine of signer-a-0 loses its connection to the cluster, and its process keeps signing",
+        says: "the machine of the active signer loses its connection to the cluster, and its process keeps signing",
         end: End::HandedOver,
-        nodes: &["signer-a-0"],
+        nodes: &[],
         fault: Fault::Lost,
     },
     Scenario {
@@ -145,11 +145,18 @@ impl Scenario {
             Fault::EthereumHalt => machines.halt_ethereum(),
             _ => {}
         }
-        for name in machines.names() {
-            if self.nodes.iter().any(|start| name.starts_with(start)) {
-                self.fault.strike(machines, &name);
-            }
+        for name in self.targets(machines.names(), &machines.signatures()) {
+            self.fault.strike(machines, &name);
         }
+    }
+
+    fn targets(&self, mut names: Vec<String>, signatures: &[Signature]) -> Vec<String> {
+        if self.fault == Fault::Lost {
+            // Either member may sign: the first term goes to the one that is known to be healthy first.
+            return signatures.last().map(|last| format!("signer-{}-0", last.member)).into_iter().collect();
+        }
+        names.retain(|name| self.nodes.iter().any(|start| name.starts_with(start)));
+        names
     }
 
     /// Whether the failure is permanent, so that a restart does not help.
@@ -230,6 +237,15 @@ mod tests {
         let (simulated, others) = SCENARIOS.split_at(Simulated::ALL.len());
         assert_eq!(others[0].name, "lost");
         assert!(Simulated::ALL.iter().map(|(name, _)| *name).eq(simulated.iter().map(|scenario| scenario.name)));
+    }
+
+    #[test]
+    fn lost_machine_is_that_of_the_active_signer() {
+        let names = vec!["signer-a-0".to_owned(), "signer-b-0".to_owned()];
+        for (member, pod) in [("a", "signer-a-0"), ("b", "signer-b-0")] {
+            let signed = [Signature { height: 1, epoch: 1, member: member.into() }];
+            assert_eq!(Scenario::find("lost").unwrap().targets(names.clone(), &signed), [pod]);
+        }
     }
 
     #[tokio::test]
