@@ -34,7 +34,9 @@ TIMED     := gate telemetry
 # They need other programs: make test-all.
 ON_PROGRAMS := chains kubectl rights
 SIMULATED := --test simulation --test decisions --test model
-OFFLINE   := $(filter-out $(ON_PROGRAMS) model,$(SUITES))
+# CI runs the simulated suites once, in `make simulate`: optimised, with more runs and with the tests that are too slow here.
+ELSEWHERE ?=
+OFFLINE   := $(filter-out $(ON_PROGRAMS) model $(ELSEWHERE),$(SUITES))
 # Runs a command, and keeps its output for the report.
 SAYING     = bash -o pipefail -c '$(2) 2>&1 | tee $(CACHE)/failover-$(1).log'
 # Loads an image with both `mainstay` and the node of a chain, as needed for launchers.
