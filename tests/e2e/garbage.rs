@@ -36,7 +36,8 @@ spec:
     spec:
       terminationGracePeriodSeconds: 1
       containers:
-      - {{name: node, image: mainstay.test/pause:1, imagePullPolicy: Never, ports: [{{name: rpc, containerPort: 26657}}]}}",
+      - {{name: node, image: mainstay.test/pause:1, imagePullPolicy: Never, ports: [{{name: rpc, containerPort: 26657}}],
+         resources: {{requests: {{cpu: 10m}}}}}}",
             stage.namespace,
             MODES.len(),
         ))

@@ -8,7 +8,7 @@ use crate::{
     stage::{LATER, SILENT, Stage},
 };
 
-/// A pod that never answers.
+/// A pod that never answers. Without a CPU request, it takes over 20 s to start beside other scenarios.
 fn deaf(namespace: &str) -> String {
     format!(
         "apiVersion: apps/v1
@@ -23,7 +23,8 @@ spec:
     spec:
       terminationGracePeriodSeconds: 1
       containers:
-      - {{name: node, image: mainstay.test/pause:1, imagePullPolicy: Never, ports: [{{name: rpc, containerPort: 26657}}]}}"
+      - {{name: node, image: mainstay.test/pause:1, imagePullPolicy: Never, ports: [{{name: rpc, containerPort: 26657}}],
+         resources: {{requests: {{cpu: 50m}}}}}}"
     )
 }
 

@@ -62,6 +62,7 @@ fn cron_job(stage: &Stage, name: &str, args: &[&str]) {
         "restartPolicy": "Never", "automountServiceAccountToken": false,
         "containers": [{
             "name": name, "image": "mainstay:dev", "imagePullPolicy": "Never", "args": args,
+            "resources": {"requests": {"cpu": "10m"}},
             "env": [{"name": "TARGET", "valueFrom": {"fieldRef": {"fieldPath": path}}}],
             "volumeMounts": [{"name": "homes", "mountPath": "/home/node", "subPathExpr": "$(TARGET)"}],
         }],

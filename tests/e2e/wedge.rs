@@ -67,7 +67,7 @@ fn node(role: &str, more: &[&str]) -> Value {
                     "terminationGracePeriodSeconds": 1, "automountServiceAccountToken": false,
                     "containers": [{
                         "name": "node", "image": "mainstay.test/ethereumjs:dev", "imagePullPolicy": "Never",
-                        "args": args,
+                        "args": args, "resources": {"requests": {"cpu": "10m"}},
                         "env": [{"name": "IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
                         "ports": [{"name": "rpc", "containerPort": RPC}],
                         "volumeMounts": [volume("chain"), volume("data")],

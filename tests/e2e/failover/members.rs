@@ -181,6 +181,7 @@ impl Members {
         let start = format!("rm -f /gate/privval.sock; exec {start}");
         let node = json!({
             "name": "node", "image": image, "imagePullPolicy": "Never", "command": ["sh", "-c", start],
+            "resources": {"requests": {"cpu": "10m"}},
             "ports": [{"name": "rpc", "containerPort": 26657}, {"name": "p2p", "containerPort": 26656}],
             "readinessProbe": {"tcpSocket": {"port": "rpc"}, "periodSeconds": 2},
             "volumeMounts": [at("socket", "/gate"), at("home", "/home/node"), at("tmp", "/tmp")],

@@ -17,6 +17,7 @@ spec:
       - name: node
         image: @image
         imagePullPolicy: Never
+        resources: {requests: {cpu: 10m}}
         command:
         - sh
         - -c

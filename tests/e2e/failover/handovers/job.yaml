@@ -17,6 +17,7 @@ spec:
           - name: handover
             image: @image-mainstay
             imagePullPolicy: Never
+            resources: {requests: {cpu: 10m}}
             command: [sh, /script/handover.sh]
             securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
             volumeMounts: [{name: shared, mountPath: /shared}, {name: script, mountPath: /script, readOnly: true}]
