@@ -137,11 +137,11 @@ pub fn status(state: &State, namespace: &str) -> Result<()> {
     let pods = get(state, &["pods", "-n", namespace, "-l", "app=cometbft"])?;
     for pod in pods["items"].as_array().into_iter().flatten() {
         let address = pod["status"]["podIP"].as_str().unwrap_or_default();
-        let state = match address.parse().context("no address yet").and_then(rpc_status) {
+        let height = match address.parse().context("no address yet").and_then(rpc_status) {
             Ok((height, catching_up)) => format!("{height}{}", if catching_up { " (catching up)" } else { "" }),
             Err(error) => error.to_string(),
         };
-        say!("{:<10} {address:<15} {state}", pod["metadata"]["name"].as_str().unwrap_or_default());
+        say!("{:<10} {address:<15} {height}", pod["metadata"]["name"].as_str().unwrap_or_default());
     }
     Ok(())
 }
