@@ -16,14 +16,12 @@ use std::{
 };
 
 use futures::StreamExt as _;
-use mainstay::{
-    apiserver::{
-        ApiServer,
-        controllers::{self, Runtime},
-    },
-    cli::crds,
-    demo::serve_node,
+use mainstay_apiserver::{
+    ApiServer,
+    controllers::{self, Runtime},
 };
+use mainstay_demo::serve_node;
+use mainstay_resources::crds;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
@@ -35,7 +33,7 @@ const MEASURED: Duration = Duration::from_secs(20);
 
 #[tokio::main]
 async fn main() {
-    mainstay::telemetry::tls::install();
+    mainstay_net::tls::install();
     let program = env::var("MAINSTAY").expect("MAINSTAY names the program: make bench-dashboard");
     let nodes = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = nodes.local_addr().unwrap().port();

@@ -13,11 +13,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use mainstay::{
-    api::policy::Exporter,
-    core::signal::{Mono, Wall},
-    telemetry::{PageParser, exposition::Format},
-};
+use mainstay_core::signal::{Mono, Wall};
+use mainstay_resources::policy::Exporter;
+use mainstay_telemetry::{PageParser, exposition::Format};
 
 const DURING: Duration = Duration::from_secs(3);
 /// Minimum results that the project promises: MB/s, and the factor over Prometheus.

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, error::Error, hint::black_box, time::Instant};
 
 use krcf::{RandomCutForest, RandomCutForestOptions};
-use mainstay::foresight::{Replicas, Seasonal, float, quantile};
+use mainstay_analysis::foresight::{Replicas, Seasonal, float, quantile};
 
 const AHEAD: usize = 48;
 const WEEK: usize = 168;

@@ -4,10 +4,6 @@
 
 #![allow(clippy::disallowed_methods)]
 
-#[expect(dead_code, reason = "the end-to-end tests use the rest of it")]
-#[path = "../tests/e2e/rig.rs"]
-mod rig;
-
 use std::{
     io::{Read, Write},
     net::TcpStream,
@@ -16,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use rig::{
+use mainstay_test_support::cluster::rig::{
     all_healthy, apply, cluster, get, install, kubectl, now, pid, remediations, removals, signal, uninstall, wait,
 };
 use serde_json::Value;

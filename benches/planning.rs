@@ -11,15 +11,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use mainstay::{
-    api::{Network, NetworkLedgerSpec, NodeHealthPolicy, RemediationRef},
-    core::{
-        fleet::{DecisionContext, Fleet, Key, PodView, TargetKey},
-        plan::{Decision, Hours, OwnFacts, ledger},
-        policy::{validate, validate_network},
-        signal::{Mono, Now, Poll, Server, Signal, Value, Wall},
-    },
+use mainstay_core::{
+    fleet::{DecisionContext, Fleet, Key, PodView, TargetKey},
+    plan::{Decision, Hours, OwnFacts, ledger},
+    policy::{validate, validate_network},
+    signal::{Mono, Now, Poll, Server, Signal, Value, Wall},
 };
+use mainstay_resources::{Network, NetworkLedgerSpec, NodeHealthPolicy, RemediationRef};
 use serde_json::json;
 
 const TARGETS: usize = 10_000;

@@ -5,22 +5,14 @@
 
 #![allow(clippy::disallowed_methods)]
 
-#[expect(dead_code, reason = "the end-to-end tests use the rest of it")]
-#[path = "../tests/e2e/rig.rs"]
-mod rig;
-#[expect(dead_code, reason = "the end-to-end tests use the rest of it")]
-#[path = "../tests/e2e/stage.rs"]
-mod stage;
-#[expect(dead_code, reason = "the end-to-end tests use the rest of it")]
-#[path = "../tests/e2e/traffic.rs"]
-mod traffic;
-
 use std::{env, net::SocketAddr, process::ExitCode, thread, time::Duration};
 
-use rig::{kubectl, now, wait};
+use mainstay_test_support::cluster::rig::{kubectl, now, wait};
+use mainstay_test_support::cluster::stage::{SOON, Stage};
+use mainstay_test_support::cluster::traffic::{
+    Client, INTERVAL, LABEL, PROPAGATION, all_three, peers, rotated, service,
+};
 use serde_json::{Value, json};
-use stage::{SOON, Stage};
-use traffic::{Client, INTERVAL, LABEL, PROPAGATION, all_three, peers, rotated, service};
 
 /// Parallel chains, each with a Service and a client of its own.
 const CHAINS: usize = 4;
@@ -67,7 +59,7 @@ fn main() -> ExitCode {
 }
 
 /// All rounds of one chain, and all answers to its client.
-fn measure(chain: usize, rounds: usize) -> (Vec<Round>, Vec<traffic::Seen>) {
+fn measure(chain: usize, rounds: usize) -> (Vec<Round>, Vec<mainstay_test_support::cluster::traffic::Seen>) {
     let name = format!("measure-{chain}");
     let stage = Stage::with(&name, &["--validators", "2", "--block-time", "500"], &[]);
     let template = json!({"metadata": {"labels": {LABEL: "true"}}});

@@ -23,18 +23,17 @@ use std::{
 };
 
 use axum::{Router, http::header, routing::get};
-use mainstay::{
-    api::{
-        Network, NodeHealthPolicy,
-        policy::{Exporter, PortName},
-    },
-    core::{
-        fleet::{Fleet, Key, PodView, TargetKey},
-        policy::{Source as Asked, SourceKind, validate, validate_network},
-        signal::{Mono, Poll, Signal, Value},
-    },
-    telemetry::{AnySource, Client, Expected, Probe, Runner, Source, SystemClock, address::Reach},
+use mainstay_core::{
+    fleet::{Fleet, Key, PodView, TargetKey},
+    policy::{Source as Asked, SourceKind, validate, validate_network},
+    signal::{Mono, Poll, Signal, Value},
 };
+use mainstay_net::{Client, SystemClock, address::Reach};
+use mainstay_resources::{
+    Network, NodeHealthPolicy,
+    policy::{Exporter, PortName},
+};
+use mainstay_telemetry::{AnySource, Expected, Probe, Runner, Source};
 use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -187,7 +186,7 @@ async fn serve(served: Arc<AtomicU64>) -> u16 {
 
 fn source(client: &Client, kind: SourceKind, base: &str) -> AnySource {
     let asked = Asked::new("x", kind, 5_000, 5_000);
-    let family = mainstay::api::Family::Other;
+    let family = mainstay_resources::Family::Other;
     AnySource::with(&asked, client, family, &[], Expected::any(), &|_: &PortName| Ok(base.to_owned())).unwrap()
 }
 
@@ -220,7 +219,7 @@ async fn probe(port: u16, way: &str) {
     let client = Client::new(Reach::Anywhere, &[]).unwrap();
     let done = Arc::new(AtomicU64::new(0));
     for index in 0..32 {
-        let pick = mainstay::core::policy::Pick::new(Signal::Head, "/height");
+        let pick = mainstay_core::policy::Pick::new(Signal::Head, "/height");
         let kind = SourceKind::HttpJson { port: PortName::Number(1), path: format!("/{way}"), picks: vec![pick] };
         let mut source = source(&client, kind, &format!("http://{}:{port}", address(index)));
         let (done, clock) = (Arc::clone(&done), SystemClock::start());
@@ -266,7 +265,7 @@ fn memory() {
             },
         }))
         .unwrap();
-        validate(&object, mainstay::api::Family::Other).unwrap()
+        validate(&object, mainstay_resources::Family::Other).unwrap()
     });
     let pods: Vec<Arc<PodView>> = (0..MANY)
         .map(|index| {

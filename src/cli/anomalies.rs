@@ -7,18 +7,16 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mainstay_analysis::{
+    foresight::{Replicas, has_default_goal, number, rounded},
+    simulation::Recording,
+};
+use mainstay_core::signal::{Signal, Unit, Value};
 use serde::Serialize;
 
 use super::{
     recording::{Repeats, recording},
     terminal::{CliError, print, warn},
-};
-use crate::{
-    core::{
-        signal::{Signal, Unit, Value},
-        simulation::Recording,
-    },
-    foresight::{Replicas, has_default_goal, number, rounded},
 };
 
 #[derive(Debug, clap::Args)]

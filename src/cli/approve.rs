@@ -7,18 +7,16 @@ use k8s_openapi::{
     apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
 };
 use kube::{Api, Client, api::PostParams};
+use mainstay_core::plan::{Step, record::Record};
+use mainstay_resources::{
+    ApprovedRemediation, FailoverAction, GROUP, JobAction, NodeRemediation, Phase, RemediationApproval,
+    RemediationApprovalSpec, RestartAction, VERSION,
+};
 use sha2::{Digest, Sha256};
 
 use super::{
     api_server::{self, Cluster},
     terminal::{CliError, block_on, in_lines, print},
-};
-use crate::{
-    api::{
-        ApprovedRemediation, FailoverAction, GROUP, JobAction, NodeRemediation, Phase, RemediationApproval,
-        RemediationApprovalSpec, RestartAction, VERSION,
-    },
-    core::plan::{Step, record::Record},
 };
 
 /// Arguments of `mainstay approve`.

@@ -3,14 +3,12 @@
 use std::{collections::BTreeMap, process::ExitCode};
 
 use jiff::Timestamp;
+use mainstay_core::{health::span, plan::Step, signal::text::line};
+use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase, policy::Mode};
 
 use super::{
     explain::live::{Found, find},
     terminal::{CliError, block_on, print},
-};
-use crate::{
-    api::{NodeHealthPolicy, NodeRemediation, Phase, policy::Mode},
-    core::{health::span, plan::Step, signal::text::line},
 };
 
 /// Decisions within this time are the same (milliseconds).

@@ -10,15 +10,15 @@ use futures::{future::BoxFuture, join};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::{Api, Client, ResourceExt, api::ListParams, core::NamespaceResourceScope};
+use mainstay_operator::{
+    cluster::STOP_ANNOTATION,
+    dashboard::{Details, Filter, Source, State, TargetRow},
+};
+use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation};
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 
 use super::{api_server, stop};
-use crate::{
-    api::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation},
-    cluster::STOP_ANNOTATION,
-    dashboard::{Details, Filter, Source, State, TargetRow},
-};
 
 /// How often the objects are read while a page is open.
 const EVERY: Duration = Duration::from_secs(3);

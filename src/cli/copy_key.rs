@@ -2,8 +2,9 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
+use mainstay_signer::{Key, process::SignerError};
+
 use super::terminal::{CliError, print};
-use crate::signer::{Key, process::SignerError};
 
 /// Arguments of `mainstay copy-key`.
 #[derive(Debug, clap::Args)]

@@ -2,6 +2,8 @@
 
 use std::{net::Ipv4Addr, process::ExitCode, sync::Arc};
 
+use mainstay_net::ServeError;
+use mainstay_operator::dashboard::{router, serve};
 use tokio::net::TcpListener;
 
 use super::{
@@ -9,10 +11,6 @@ use super::{
     cluster_reader::ClusterReader,
     status::StatusError,
     terminal::{CliError, block_on, print},
-};
-use crate::{
-    dashboard::{router, serve},
-    server::ServeError,
 };
 
 #[derive(Debug, clap::Args)]

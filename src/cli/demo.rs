@@ -3,18 +3,15 @@
 use std::{io::IsTerminal, process::ExitCode};
 
 use clap::builder::PossibleValuesParser;
+use mainstay_resources::crds;
 
-use super::{
-    crds,
-    terminal::{CliError, block_on, print},
-};
-use crate::demo;
+use super::terminal::{CliError, block_on, print};
 
 /// Arguments of `mainstay demo`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Failure to simulate
-    #[arg(long, value_parser = PossibleValuesParser::new(demo::NAMES), default_value = "hung")]
+    #[arg(long, value_parser = PossibleValuesParser::new(mainstay_demo::NAMES), default_value = "hung")]
     scenario: String,
     /// Exit after the scenario: with code 0 if it ended as expected, else 2
     #[arg(long)]
@@ -35,16 +32,16 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let spec = args.node.as_deref().map(super::spec::read).transpose()?;
     let described = spec.map(|(policy, network)| {
         let telemetry = policy.sources.iter().map(super::explain::filled::source).collect();
-        demo::Described::new(network.chain_id, policy.sources, telemetry)
+        mainstay_demo::Described::new(network.chain_id, policy.sources, telemetry)
     });
-    block_on(demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;
+    block_on(mainstay_demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;
     Ok(ExitCode::SUCCESS)
 }
 
 fn trials(scenario: &str, runs: u32) -> Result<ExitCode, CliError> {
     let shortage = match scenario {
-        "disk" => demo::Shortage::Disk,
-        "jail" => demo::Shortage::Jail,
+        "disk" => mainstay_demo::Shortage::Disk,
+        "jail" => mainstay_demo::Shortage::Jail,
         _ => return Err("--runs needs --scenario disk or --scenario jail".into()),
     };
     let tally = shortage.trials(runs, |run| {

@@ -19,10 +19,8 @@ use super::{
     check,
     terminal::{CliError, in_lines, print, warn},
 };
-use crate::{
-    api::{Family, Network, NodeHealthPolicy},
-    core::policy::{self, ChainKind},
-};
+use mainstay_core::policy::{self, ChainKind};
+use mainstay_resources::{Family, Network, NodeHealthPolicy};
 
 /// Arguments of `mainstay explain`.
 #[derive(Debug, clap::Args)]

@@ -1,6 +1,6 @@
 //! Parses the family of a network on the command line.
 
-use crate::api::Family;
+use mainstay_resources::Family;
 
 /// Accepts any spelling: `CometBFT`, `cometbft`, `ethereum-execution`.
 pub fn family(text: &str) -> Result<Family, String> {

@@ -2,12 +2,11 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
+use mainstay_core::encoding::to_hex;
+use mainstay_signer::{Key, process::SignerError};
+use mainstay_signing::identity_name;
+
 use super::terminal::{CliError, print};
-use crate::core::failover::identity_name;
-use crate::{
-    core::encoding::to_hex,
-    signer::{Key, process::SignerError},
-};
 
 /// Arguments of `mainstay identity`.
 #[derive(Debug, clap::Args)]

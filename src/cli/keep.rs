@@ -2,11 +2,12 @@
 
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
-use super::terminal::CliError;
-use crate::signer::launcher::{
+use mainstay_signer::launcher::{
     key_file::Placement,
     watchdog::{self, WatchdogConfig},
 };
+
+use super::terminal::CliError;
 
 /// Arguments of `mainstay keep`.
 #[derive(Debug, clap::Args)]

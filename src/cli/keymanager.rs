@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::signer::{keymanager::supervisor::Options, launcher::STOP, member::Member};
+use mainstay_signer::{keymanager::supervisor::Options, launcher::STOP, member::Member};
 
 /// How long a new process of the client must not list the key (milliseconds): clients may load their keys late.
 const SETTLE: u64 = 30_000;

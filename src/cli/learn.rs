@@ -5,20 +5,19 @@ mod page;
 
 use std::{collections::BTreeMap, process::ExitCode};
 
-use super::{
-    recording::{Repeats, fetch, recording},
-    terminal::{self, CliError, block_on, print, warn},
-};
-use crate::{
-    core::{
-        signal::{Signal, Unit},
-        simulation::Recording,
-    },
+use mainstay_analysis::{
     foresight::{
         has_default_goal,
         learn::{Series, learn},
         median, number,
     },
+    simulation::Recording,
+};
+use mainstay_core::signal::{Signal, Unit};
+
+use super::{
+    recording::{Repeats, fetch, recording},
+    terminal::{self, CliError, block_on, print, warn},
 };
 
 #[derive(Debug, clap::Args)]

@@ -7,7 +7,7 @@ mod canary;
 pub mod check;
 mod cluster_reader;
 mod copy_key;
-pub mod crds;
+mod crds;
 mod dashboard;
 mod demo;
 pub mod explain;

@@ -3,12 +3,12 @@
 use std::{collections::BTreeMap, path::PathBuf, process::ExitCode};
 
 use jiff::Timestamp;
-
-use super::terminal::{CliError, block_on, print, warn};
-use crate::{
+use mainstay_operator::{
     config::{Config, ConfigError, NamedSink, Sink},
     notify::{self, Notice, Severity},
 };
+
+use super::terminal::{CliError, block_on, print, warn};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {

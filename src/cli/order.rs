@@ -4,21 +4,19 @@
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 use kube::{Api, api::PostParams, core::ObjectMeta};
+use mainstay_resources::{
+    AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
+    SigningOrderSpec, SwitchOrder,
+};
+use mainstay_signing::{
+    Activation, Epoch, Record,
+    orders::{Kind, Order, Reply, fate, stands},
+};
 
 use super::{
     api_server::{self, Cluster},
     approve::who_am_i,
     terminal::{CliError, block_on, print},
-};
-use crate::{
-    api::{
-        AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
-        SigningOrderSpec, SwitchOrder,
-    },
-    core::failover::{
-        Activation, Epoch, Record,
-        orders::{Kind, Order, Reply, fate, stands},
-    },
 };
 use floor::FloorError;
 
@@ -299,7 +297,7 @@ fn describe(spec: &SigningOrderSpec) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::{SigningHolder, SigningIdentitySpec, SigningIdentityStatus, SigningPhase};
+    use mainstay_resources::{SigningHolder, SigningIdentitySpec, SigningIdentityStatus, SigningPhase};
 
     /// Term 4, whose signer is pod u1.
     fn identity(phase: SigningPhase) -> SigningIdentity {

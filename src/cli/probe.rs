@@ -7,22 +7,21 @@ mod tests;
 use std::{net::Ipv6Addr, process::ExitCode, time::Duration};
 
 use clap::ValueEnum;
+use mainstay_core::{
+    policy::{Reference, SYNC_PROGRESS, Source, SourceKind, preset},
+    signal::{LatestValues, Signal, Unknown},
+};
+use mainstay_net::{Client, Clock, SystemClock, address::Reach};
+use mainstay_resources::{
+    Family,
+    policy::{Exporter, PortName, Role},
+};
+use mainstay_telemetry::{AnySource, Expected, Source as _};
 use reqwest::Url;
 
 use super::{
     family::family,
     terminal::{CliError, block_on, clear, print},
-};
-use crate::{
-    api::{
-        Family,
-        policy::{Exporter, PortName, Role},
-    },
-    core::{
-        policy::{Reference, SYNC_PROGRESS, Source, SourceKind, preset},
-        signal::{LatestValues, Signal, Unknown},
-    },
-    telemetry::{AnySource, Client, Clock, Expected, Source as _, SystemClock, address::Reach},
 };
 
 /// Arguments of `mainstay probe`.
@@ -78,7 +77,7 @@ pub enum ProbeError {
     #[error("\"{0}\" is not an address: write http:// or https:// and a host, such as http://10.0.0.7:26657")]
     Address(String),
     #[error(transparent)]
-    Client(#[from] crate::telemetry::BuildError),
+    Client(#[from] mainstay_net::BuildError),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,18 +3,16 @@
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::ValueEnum;
+use mainstay_core::plan::{
+    GuardResult,
+    record::{Record, Replay},
+};
+use mainstay_resources::Duration;
 use serde_json::{Value, json};
 
 use super::{
     check,
     terminal::{CliError, in_lines, print},
-};
-use crate::{
-    api::Duration,
-    core::plan::{
-        GuardResult,
-        record::{Record, Replay},
-    },
 };
 
 /// Arguments of `mainstay replay`.

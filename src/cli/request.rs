@@ -5,23 +5,21 @@ use std::process::ExitCode;
 use clap::ValueEnum;
 use k8s_openapi::api::{batch::v1::CronJob, core::v1::Pod};
 use kube::{Api, Client, api::PostParams};
+use mainstay_core::{
+    fleet::PodView,
+    plan::Step,
+    policy::{self, Policy},
+    remediation::entry::{About, action},
+};
+use mainstay_resources::{
+    FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, NodeRemediationSpec, SigningIdentity,
+    TargetIdentity,
+};
 
 use super::{
     api_server::{self, Cluster},
     approve::who_am_i,
     terminal::{CliError, block_on, print},
-};
-use crate::{
-    api::{
-        FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, NodeRemediationSpec, SigningIdentity,
-        TargetIdentity,
-    },
-    core::{
-        fleet::PodView,
-        plan::Step,
-        policy::{self, Policy},
-        remediation::entry::{About, action},
-    },
 };
 
 /// Arguments of `mainstay request`.
@@ -179,10 +177,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{
-        api::Family,
-        core::{plan::TargetFacts, remediation::entry::unlawful},
-    };
+    use mainstay_core::{plan::TargetFacts, remediation::entry::unlawful};
+    use mainstay_resources::Family;
 
     fn policy(remediation: &Value) -> Policy {
         policy_of("FullNode", remediation)
@@ -209,7 +205,7 @@ mod tests {
     }
 
     fn target() -> TargetFacts {
-        let mut target = crate::core::plan::testing::facts().target;
+        let mut target = mainstay_core::plan::testing::facts().target;
         (target.slot, target.pod, target.uid) = ("full-1".into(), "full-1".into(), "u".into());
         target
     }
@@ -256,13 +252,13 @@ mod tests {
         assert!(wrong(|spec| spec.target.slot = "full-2".into()).contains("slot is full-1, and not full-2"));
         assert!(wrong(|spec| spec.policy.generation = 3).contains("generation is 4, and not 3"));
         let long = wrong(|spec| {
-            spec.action.restart.as_mut().unwrap().within = crate::api::Duration::from_millis(1);
+            spec.action.restart.as_mut().unwrap().within = mainstay_resources::Duration::from_millis(1);
         });
         assert!(long.contains("differs from the step restart"), "{long}");
         let job = wrong(|spec| {
             let clear = spec.action.restart.take().unwrap().clear;
             let (cron_job, revision) = ("mine".into(), String::new());
-            spec.action.job = Some(crate::api::JobAction { cron_job, revision, within: clear, clear });
+            spec.action.job = Some(mainstay_resources::JobAction { cron_job, revision, within: clear, clear });
         });
         assert!(job.contains("has no step job"), "{job}");
     }

@@ -6,20 +6,17 @@
 use std::process::ExitCode;
 
 use kube::{Api, Client, api::ListParams};
+use mainstay_core::{
+    plan::{Step, ledger, ownership},
+    remediation::{End, Entry},
+    signal::Server,
+};
+use mainstay_operator::cluster::{self, journal, ledger as ledgers};
+use mainstay_resources::{Network, NodeRemediation, Phase};
 
 use super::{
     api_server,
     terminal::{CliError, block_on, print},
-};
-
-use crate::{
-    api::{Network, NodeRemediation, Phase},
-    cluster::{self, journal, ledger as ledgers},
-    core::{
-        plan::{Step, ledger, ownership},
-        remediation::{End, Entry},
-        signal::Server,
-    },
 };
 
 #[derive(Debug, clap::Args)]
@@ -36,7 +33,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let namespaces: Vec<_> = args.namespaces.iter().filter(|name| !name.is_empty()).cloned().collect();
     let ended = block_on(async {
         let client = api_server::connect(None).await.map_err(RetireError::Cluster)?.client;
-        let now = crate::telemetry::Clock::wall(&crate::telemetry::SystemClock::start());
+        let now = mainstay_net::Clock::wall(&mainstay_net::SystemClock::start());
         retire(&client, &args.installation, &namespaces, Server(now.0)).await
     })??;
     print(&format!("ended {ended} remediations in progress\n"))?;
@@ -113,7 +110,7 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
                 acted_at: None,
                 replacement: String::new(),
             };
-            let status = crate::controller::report::journal_status(&object, &entry, now);
+            let status = mainstay_operator::controller::report::journal_status(&object, &entry, now);
             match journal::write_status(client, &object, status).await {
                 Ok(written) => object = written,
                 Err(cluster::Failed { outcome: cluster::Outcome::Moved(_), .. }) => {

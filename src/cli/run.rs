@@ -2,8 +2,9 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
+use mainstay_operator::controller::{Options, Shards, run as operate};
+
 use super::terminal::{CliError, block_on, log};
-use crate::controller::{Options, Shards, run as operate};
 
 /// The chart sets all of these.
 #[derive(Debug, clap::Args)]

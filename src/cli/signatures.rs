@@ -3,16 +3,14 @@
 use std::{collections::BTreeMap, io::IsTerminal, process::ExitCode, time::Duration};
 
 use futures::{StreamExt, stream};
+use mainstay_core::encoding::hex;
+use mainstay_net::{Client, SystemClock, address::Reach};
+use mainstay_telemetry::{
+    Endpoint, Expected, Source,
+    cometbft::{CometBft, commit_at, validators},
+};
 
 use super::terminal::{CliError, block_on, print, warn};
-use crate::{
-    core::encoding::hex,
-    telemetry::{
-        Client, Endpoint, Expected, Source, SystemClock,
-        address::Reach,
-        cometbft::{CometBft, commit_at, validators},
-    },
-};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {

@@ -2,16 +2,17 @@
 
 use std::{ffi::OsString, path::PathBuf, process::ExitCode, time::Duration};
 
-use super::{
-    keymanager, solana,
-    terminal::{CliError, log},
-};
-use crate::signer::{
+use mainstay_signer::{
     keymanager::supervisor as key_supervisor,
     launcher::{PAUSE, STOP, key_file::Placement, supervisor},
     member::Member,
     process::{self, Options, SignerError},
     solana::supervisor as identity_supervisor,
+};
+
+use super::{
+    keymanager, solana,
+    terminal::{CliError, log},
 };
 
 /// It runs in the pod of its node, as a native sidecar.
@@ -77,7 +78,7 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
     log(args.log_json);
     // One thread: the node sends one request at a time, and every thread costs memory.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    crate::telemetry::tls::install();
+    mainstay_net::tls::install();
     if args.keymanager.keymanager.is_some() {
         runtime.block_on(key_supervisor::run(args.keymanager()?))?;
         return Ok(ExitCode::SUCCESS);

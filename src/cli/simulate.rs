@@ -13,25 +13,25 @@ use std::{
 };
 
 use clap::{ValueEnum, builder::PossibleValuesParser};
+use mainstay_analysis::{
+    foresight::Foresight,
+    simulation::{self, Fault, Recording, Scenario, SimulationResult},
+};
+use mainstay_core::{
+    fleet::Fleet,
+    policy::{self, NetworkPlan, Policy, Reference},
+    signal::{Now, text::line},
+};
+use mainstay_resources::{
+    Duration, Family,
+    policy::{Mode, Role},
+};
 
 use super::{
     check::{self, Weight},
     explain,
     recording::{self, RecordingError, Repeats},
     terminal::{CliError, print, warn},
-};
-use crate::{
-    api::{
-        Duration, Family,
-        policy::{Mode, Role},
-    },
-    core::{
-        fleet::Fleet,
-        policy::{self, NetworkPlan, Policy, Reference},
-        signal::{Now, text::line},
-        simulation::{self, Fault, Recording, Scenario, SimulationResult},
-    },
-    foresight::Foresight,
 };
 
 /// Arguments of `mainstay simulate`.
@@ -55,7 +55,7 @@ pub struct Args {
     label: Option<String>,
     /// Instead of a policy, replay the files of `mainstay signatures` under these slashing parameters
     #[arg(long, value_name = "window=BLOCKS,min-signed=SHARE", conflicts_with_all = ["scenario", "policy", "svg"])]
-    slashing: Option<crate::core::governance::Slashing>,
+    slashing: Option<mainstay_core::governance::Slashing>,
     /// Number of targets in a scenario
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
     targets: u32,

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::signer::{launcher::STOP, member::Member, solana::supervisor::Options};
+use mainstay_signer::{launcher::STOP, member::Member, solana::supervisor::Options};
 
 /// How long the tower must not change before it counts as the last one (milliseconds): one round of the validator's replay.
 const SETTLE: u64 = 10_000;

@@ -1,15 +1,14 @@
 //! Reads the file of `probe --spec` and `demo --node`: a policy and its network.
 
+use mainstay_core::{
+    policy::{self, Policy},
+    signal::text::line,
+};
+use mainstay_resources::NetworkSpec;
+
 use super::{
     check, explain,
     terminal::{self, CliError},
-};
-use crate::{
-    api::NetworkSpec,
-    core::{
-        policy::{self, Policy},
-        signal::text::line,
-    },
 };
 
 #[derive(Debug, thiserror::Error)]

@@ -2,12 +2,13 @@
 
 use std::process::ExitCode;
 
+use mainstay_operator::dashboard::{Filter, Overview, text};
+
 use super::{
     api_server,
     cluster_reader::ClusterReader,
     terminal::{CliError, block_on, print},
 };
-use crate::dashboard::{Filter, Overview, text};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {

@@ -10,13 +10,13 @@ use kube::{
     Api, Client, ResourceExt,
     api::{ListParams, Patch, PatchParams},
 };
+use mainstay_operator::cluster::{STOP_ANNOTATION, clients::DEADLINE};
 use serde_json::json;
 
 use super::{
     api_server::{self, complain},
     terminal::{CliError, block_on, print},
 };
-use crate::cluster::{STOP_ANNOTATION, clients::DEADLINE};
 
 #[derive(Debug, clap::Args)]
 pub struct Scope {

@@ -7,14 +7,13 @@ use std::{
     io::{self, Write},
 };
 
-use serde::{Serialize, de::DeserializeOwned};
-use serde_json::Value;
-use tracing_subscriber::{EnvFilter, fmt, layer::SubscriberExt, util::SubscriberInitExt};
-
-use crate::core::{
+use mainstay_core::{
     decode::{self, TextError},
     signal::text::{is_invisible, line},
 };
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::Value;
+use tracing_subscriber::{EnvFilter, fmt, layer::SubscriberExt, util::SubscriberInitExt};
 
 /// The largest file that is read (bytes).
 const MOST_BYTES: u64 = 128 << 20;
@@ -148,7 +147,7 @@ pub fn log(json: bool) {
 }
 
 pub fn block_on<T>(task: impl Future<Output = T>) -> io::Result<T> {
-    crate::telemetry::tls::install();
+    mainstay_net::tls::install();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let done = runtime.block_on(task);
     // Do not wait for blocked threads, such as a query to a name server that does not answer.

@@ -10,6 +10,17 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mainstay_core::{
+    encoding::{hex, to_hex},
+    policy::validate_network,
+};
+use mainstay_net::{Client, SystemClock, address::Reach};
+use mainstay_operator::{
+    config::Config,
+    notify::{Alert, Notice, Notifier, Severity},
+    server::Metrics,
+};
+use mainstay_telemetry::witness::{self, Board, Observer, Statement};
 use ring::{
     rand::{SecureRandom, SystemRandom},
     signature::{Ed25519KeyPair, KeyPair},
@@ -18,17 +29,6 @@ use ring::{
 use super::{
     explain, spec,
     terminal::{self, CliError, block_on, log, print},
-};
-use crate::{
-    config::Config,
-    core::{
-        encoding::{hex, to_hex},
-        policy::validate_network,
-    },
-    notify::{Alert, Notice, Notifier, Severity},
-    server::Metrics,
-    telemetry::{Client, SystemClock, address::Reach},
-    witness::{self, Board, Observer, Statement},
 };
 
 /// Parties that start together have not read each other before this time.

@@ -2,6 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::ByteString;
+use mainstay_core::encoding::to_hex;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -10,7 +11,6 @@ use super::{
     machine::IDENTITY,
     votes::{self, Votes},
 };
-use crate::core::encoding::to_hex;
 
 /// State of a node at the time of a query.
 #[derive(Clone, Debug)]
@@ -164,7 +164,8 @@ fn hermes(node: &Node) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{core::signal::Wall, telemetry::cometbft::decode};
+    use mainstay_core::signal::Wall;
+    use mainstay_telemetry::cometbft::decode;
 
     fn node(software: Software) -> Node {
         Node {

@@ -1,8 +1,7 @@
 //! PURE. A simulated chain and its nodes. Times are milliseconds since the start of the demonstration.
 
+use mainstay_core::encoding::to_hex;
 use sha2::{Digest, Sha256};
-
-use crate::core::encoding::to_hex;
 
 /// The software of a node, by the label `app` of its pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +74,7 @@ impl Condition {
     /// The used share of what can run out.
     pub fn used(self, now: u64) -> f64 {
         let Self::RunsOut(since) = self else { return 0.05 };
-        (0.05 + crate::foresight::float(now.saturating_sub(since)) / 120_000.0).min(1.0)
+        (0.05 + mainstay_analysis::foresight::float(now.saturating_sub(since)) / 120_000.0).min(1.0)
     }
 
     /// The head of a node, and whether it catches up.

@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use serde_json::{Value, json};
-
-use super::{DemoError, answers::Node};
-use crate::core::{
+use mainstay_core::{
     policy::{Conversion, Pick, SYNC_PROGRESS, Source, SourceKind},
     signal::Signal,
 };
+use serde_json::{Value, json};
+
+use super::{DemoError, answers::Node};
 
 /// The name of their image and of their network.
 pub(super) const NAME: &str = "described";

@@ -6,9 +6,8 @@ use std::{
     time::Instant,
 };
 
+use mainstay_apiserver::{ApiServer, Object};
 use serde_json::Value;
-
-use crate::apiserver::{ApiServer, Object};
 
 const GROUP: &str = "mainstay.dev";
 /// Width of a line, and of the time before its text.

@@ -16,6 +16,9 @@ use axum::{
 };
 use jiff::{SignedDuration, Timestamp};
 use kube::Client;
+use mainstay_apiserver::controllers::Runtime;
+use mainstay_signer::registry::Identity;
+use mainstay_signing::{Boot, Pod, signing};
 use serde_json::{Value, json};
 use tokio::task::AbortHandle;
 
@@ -25,11 +28,6 @@ use super::{
     described::{self, Described},
     signer::{self, Signature},
     votes::Votes,
-};
-use crate::{
-    apiserver::controllers::Runtime,
-    core::failover::{Boot, Pod, signing},
-    signer::registry::Identity,
 };
 
 /// The key of the validator with a standby: a public one, from the test vectors of RFC 8032.

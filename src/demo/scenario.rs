@@ -230,7 +230,7 @@ pub(super) fn command(machines: &Machines, line: &str) -> Typed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::simulation::Fault as Simulated;
+    use mainstay_analysis::simulation::Fault as Simulated;
 
     #[test]
     fn every_simulated_fault_has_a_scenario() {

@@ -3,10 +3,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use crate::{
-    core::failover::{Height, Record, signing},
-    signer::registry::{Identity, Registry},
-};
+use mainstay_signer::registry::{Identity, Registry};
+use mainstay_signing::{Height, Record, signing};
 
 /// Number of signing requests between two reads of the record.
 const ASKS: u32 = 4;

@@ -11,6 +11,7 @@ use std::{
 
 use axum::{Json, Router, extract::State, routing::post};
 use kube::{Client, Config};
+use mainstay_apiserver::{ApiServer, controllers};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::{
@@ -21,7 +22,6 @@ use tokio::{
 };
 
 use super::{DemoError, Described, event_log::EventLog, machine::Machines};
-use crate::apiserver::{ApiServer, controllers};
 
 const LOG: &str = "operator.log";
 /// How often the log is read for the addresses.

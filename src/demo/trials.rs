@@ -3,11 +3,8 @@
 use std::{collections::VecDeque, f64::consts::TAU, fmt};
 
 use fastrand::Rng;
-
-use crate::{
-    core::signal::{Arrival, Signal},
-    foresight::{Forecaster, Goal, float, median},
-};
+use mainstay_analysis::foresight::{Forecaster, Goal, float, median};
+use mainstay_core::signal::{Arrival, Signal};
 
 const HOUR: f64 = 3_600_000.0;
 

@@ -15,7 +15,7 @@ use super::{
     registry::Registry,
     supervise::{Supervised, supervise},
 };
-use crate::core::failover::{Boot, LaunchedSigner, Record, signing::Launcher};
+use mainstay_signing::{Boot, LaunchedSigner, Record, signing::Launcher};
 
 /// How long a process that shuts down tries to seal its signing term, in addition to the time for removing the key.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);

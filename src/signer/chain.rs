@@ -7,6 +7,8 @@ use std::{
     time::Duration,
 };
 
+use mainstay_net::{BODY_CAP, Client, Deadline, Failure};
+use mainstay_signing::{Height, Term};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
@@ -17,10 +19,6 @@ use super::{
     first_signature::Look,
     follow::rest,
     store::Medium,
-};
-use crate::{
-    core::failover::{Height, Term},
-    telemetry::{BODY_CAP, Client, Deadline, Failure},
 };
 
 /// Timeout of a request. The node is on this machine.

@@ -1,11 +1,10 @@
 //! PURE. Reads answers of a node's RPC: its head, and the key's signature in a commit. Every signature is verified, so that
 //! a faulty node cannot lock signing out.
 
+use mainstay_core::encoding::{base64, hex, to_hex};
 use ring::signature::{ED25519, UnparsedPublicKey};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
-
-use crate::core::encoding::{base64, hex, to_hex};
 
 use super::privval::{BlockId, PartSetHeader, Timestamp, Vote, canonical, message::PRECOMMIT, request::ADDRESS};
 

@@ -1,12 +1,11 @@
 //! The signer's metrics. All labels are closed sets.
 
+use mainstay_signing::signing::{Refusal, Step};
 use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
-
-use crate::core::failover::signing::{Refusal, Step};
 
 use super::{answer::Outcome, frame::Broken, messages::kind};
 

@@ -3,18 +3,15 @@
 
 use std::{collections::VecDeque, io, process, sync::Arc};
 
-use tokio::{sync::Notify, time::Instant};
-use tracing::{error, info, warn};
-
-use crate::core::{
-    encoding::to_hex,
-    failover::{
-        self, Epoch, Height, Term,
-        signing::{
-            self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, ObservedHead, Refusal, decide,
-        },
+use mainstay_core::encoding::to_hex;
+use mainstay_signing::{
+    Epoch, Height, Term,
+    signing::{
+        self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, ObservedHead, Refusal, decide,
     },
 };
+use tokio::{sync::Notify, time::Instant};
+use tracing::{error, info, warn};
 
 use super::{
     commit::Precommit,
@@ -170,7 +167,7 @@ impl<M: Medium> DurableGuard<M> {
     }
 
     /// Takes a record that was read, and the identity's `window`. Returns what to write, with the version that was read.
-    pub fn seen(&mut self, record: failover::Record, window: u64) -> Option<failover::Record> {
+    pub fn seen(&mut self, record: mainstay_signing::Record, window: u64) -> Option<mainstay_signing::Record> {
         (self.limits.window, self.limits.jump) = (window, window.saturating_mul(JUMP));
         if self.is_idle() {
             self.begun = ObservedHead { height: record.ceiling, at: self.ticks() };
@@ -258,7 +255,7 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    fn take(&mut self, event: &Event) -> Option<failover::Record> {
+    fn take(&mut self, event: &Event) -> Option<mainstay_signing::Record> {
         let (next, acts) = signing::step(&self.gate, event, &self.limits);
         if next.part != self.gate.part {
             messages::part(&next.part);

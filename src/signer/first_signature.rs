@@ -1,7 +1,7 @@
 //! PURE. Before the first signature of a signing term, the chain's commits are checked for signatures of the key by another
 //! signer. The wait is short: an RPC that is unreachable or hangs must not stop signing.
 
-use crate::core::failover::Term;
+use mainstay_signing::Term;
 
 /// How long the first signature waits for the node's commits (milliseconds). Votes are refused until then.
 const COMMITS_WITHIN: u64 = 2_000;
@@ -53,7 +53,7 @@ impl First {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::failover::{Activation, Epoch};
+    use mainstay_signing::{Activation, Epoch};
 
     fn term(epoch: u64) -> Term {
         Term { epoch: Epoch(epoch), activation: Activation(epoch.into()) }

@@ -4,8 +4,6 @@
 //! them is not: it stays in memory for the life of the process, so a core dump or swapped memory contains the key. No error
 //! and no `Debug` shows it.
 
-use crate::core::encoding::{base64, to_hex};
-
 use std::{
     fmt,
     fs::{self, File, OpenOptions},
@@ -14,6 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mainstay_core::encoding::{base64, to_hex};
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use rustix::process::geteuid;
 use serde::Deserialize;

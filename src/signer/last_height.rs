@@ -121,14 +121,12 @@ mod tests {
 
     use super::*;
     use crate::{
-        core::failover::{
-            Activation, Boot, Epoch, Height, Term,
-            signing::{Content, Disk, Entry, Hrs, Key, Step},
-        },
-        signer::{
-            signature_log::{SignatureLog, tests::line},
-            store::{Kept, Slots, Store},
-        },
+        signature_log::{SignatureLog, tests::line},
+        store::{Kept, Slots, Store},
+    };
+    use mainstay_signing::{
+        Activation, Boot, Epoch, Height, Term,
+        signing::{Content, Disk, Entry, Hrs, Key, Step},
     };
 
     fn keep(folder: &Path, height: u64) {
@@ -181,7 +179,7 @@ mod tests {
     /// `tests/kept` has the files that released versions wrote.
     #[test]
     fn state_folder_of_every_release_is_read() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/kept/0.1.0/signer");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/kept/0.1.0/signer");
         assert_eq!(read(&folder).unwrap(), Past::Gate(5000));
         assert_eq!(read(&folder.join("slots")).unwrap(), Past::Gate(5000));
         assert_eq!(read(&folder.join("signatures.log")).unwrap(), Past::Gate(4999));

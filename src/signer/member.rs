@@ -2,6 +2,8 @@
 
 use std::{future::Future, io, sync::Arc, time::Duration};
 
+use mainstay_net::ServeError;
+use mainstay_signing::{Boot, Pod, signing::Me};
 use ring::rand::{SecureRandom, SystemRandom};
 use tokio::{
     net::TcpListener,
@@ -10,11 +12,6 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
-
-use crate::{
-    core::failover::{Boot, Pod, signing::Me},
-    server::{self, ServeError},
-};
 
 use super::{counts::Counts, registry::Identity, status_server};
 
@@ -72,7 +69,7 @@ impl Member {
     pub async fn connect(&self) -> Result<(Identity, TcpListener), StartError> {
         let config = kube::Config::infer().await?;
         let registry = Identity::new(kube::Client::try_from(config)?, &self.identity);
-        Ok((registry, server::listen(&self.listen).await?))
+        Ok((registry, mainstay_net::listen(&self.listen).await?))
     }
 }
 
@@ -95,7 +92,7 @@ impl Pages {
     /// Serves until `over` is cancelled.
     pub fn serve(listener: TcpListener, counts: &Counts, over: &CancellationToken) -> Self {
         let ended = over.clone().cancelled_owned();
-        Self(tokio::spawn(server::serve(listener, status_server::router(counts), ended)))
+        Self(tokio::spawn(mainstay_net::serve(listener, status_server::router(counts), ended)))
     }
 
     /// Waits until the server has stopped.

@@ -1,11 +1,10 @@
 //! The signer's log messages, its refusals to the node, and the names of steps.
 
-use tracing::{error, info, warn};
-
-use crate::core::failover::{
+use mainstay_signing::{
     Height,
     signing::{Lockout, Part, Refusal, Step},
 };
+use tracing::{error, info, warn};
 
 use super::privval;
 

@@ -7,14 +7,12 @@ use std::{
     time::Duration,
 };
 
+use mainstay_core::encoding::to_hex;
+use mainstay_net::{BuildError, Client, address::Reach};
+use mainstay_signing::split;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
-
-use crate::{
-    core::{encoding::to_hex, failover::split},
-    telemetry::{BuildError, Client, address::Reach},
-};
 
 use super::{
     answer::Signer,

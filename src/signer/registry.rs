@@ -4,11 +4,8 @@
 use std::{future::Future, time::Duration};
 
 use kube::{Api, Client, api::PostParams, core::ObjectMeta};
-
-use crate::{
-    api::{SigningIdentity, SigningIdentitySpec, SigningIdentityStatus},
-    core::failover::{ANSWER, Record, Unreadable},
-};
+use mainstay_resources::{SigningIdentity, SigningIdentitySpec, SigningIdentityStatus};
+use mainstay_signing::{ANSWER, Record, Unreadable};
 
 /// Timeout of a request. The node is answered meanwhile.
 const DEADLINE: Duration = Duration::from_millis(ANSWER);

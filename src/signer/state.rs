@@ -10,9 +10,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mainstay_core::encoding::{base64, hex};
 use serde::{Deserialize, Deserializer, de::IgnoredAny};
-
-use crate::core::encoding::{base64, hex};
 
 use super::{
     key::Signature,

@@ -11,10 +11,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mainstay_signing::signing::Disk;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-
-use crate::core::failover::signing::Disk;
 
 /// Size of a slot (bytes): larger than any state, and a multiple of the sector size.
 pub const SLOT: usize = 4096;
@@ -211,7 +210,7 @@ fn digest(magic: [u8; 8], number: u64, text: &[u8]) -> [u8; 16] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::failover::{
+    use mainstay_signing::{
         Activation, Boot, Epoch, Height, Term,
         signing::{Content, Entry, Hrs, Key, Lockout, Step},
     };

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use mainstay_signing::{HandOver, Record, signing::Launcher};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -13,7 +14,6 @@ use super::{
     member::StartError,
     registry::{Registry, RegistryError},
 };
-use crate::core::failover::{HandOver, Record, signing::Launcher};
 
 /// The pause before the next read after a write.
 const SOON: Duration = Duration::from_millis(20);

@@ -2,11 +2,18 @@
 
 use std::time::Duration;
 
-use super::{
+use mainstay_core::{
+    policy::{self, Reference, SourceKind},
+    signal::{Poll, Signal, Unknown},
+};
+use mainstay_net::{
+    Client, Clock,
     address::{probe_url, resolve_port},
+};
+use mainstay_resources::{Family, policy::PortName};
+
+use super::{
     ask::Endpoint,
-    client::Client,
-    clock::Clock,
     cometbft::{CometBft, Rest},
     consensus::Consensus,
     execution::Execution,
@@ -17,13 +24,6 @@ use super::{
     solana::Solana,
     source::{Expected, Source, Target},
     substrate::Substrate,
-};
-use crate::{
-    api::{Family, policy::PortName},
-    core::{
-        policy::{self, Reference, SourceKind},
-        signal::{Poll, Signal, Unknown},
-    },
 };
 
 #[derive(Clone, Debug)]

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use mainstay_core::signal::{Unknown, text::excerpt};
+use mainstay_net::{Answer, BODY_CAP, Client, Deadline, Failure};
 use serde::{
     Deserialize, Deserializer,
     de::{self, DeserializeOwned},
 };
 use serde_json::{Value as Json, json};
-
-use super::client::{Answer, BODY_CAP, Client, Deadline, Failure};
-use crate::core::signal::{Unknown, text::excerpt};
 
 /// The largest answer of which only the beginning is needed (bytes).
 const LIST_CAP: usize = 16 * BODY_CAP;

@@ -4,6 +4,10 @@
 //! A poll is four GETs. Heights are slots. `finalized` is an epoch, and `finality_lag` counts epochs: 2 is normal;
 //! above 4 the inactivity leak begins. Slots may be empty, so a lag of up to three slots is normal.
 
+use mainstay_core::{
+    policy::CONSENSUS,
+    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
+};
 use serde::Deserialize;
 
 use super::{
@@ -14,10 +18,6 @@ use super::{
     source::{Asked, Expected, Node},
     support::Support,
     validators::Validators,
-};
-use crate::core::{
-    policy::CONSENSUS,
-    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
 };
 
 #[derive(Clone, Debug)]

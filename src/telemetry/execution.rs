@@ -5,12 +5,16 @@
 //! `head` compared with the network's head shows that. During the first sync it is the reverse: the latest block stays at
 //! genesis, and only `eth_syncing` shows progress.
 
+use mainstay_core::{
+    policy::{EXECUTION, SYNC_PROGRESS},
+    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
+};
+use mainstay_net::Clock;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::{
     ask::{AskError, Endpoint, Session},
-    clock::Clock,
     forks,
     heights::Heights,
     number::{self, Hex, Quantity},
@@ -19,10 +23,6 @@ use super::{
     source::{Asked, Expected, Node},
     support::{Support, ask},
     syncing::Syncing,
-};
-use crate::core::{
-    policy::{EXECUTION, SYNC_PROGRESS},
-    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
 };
 
 #[derive(Clone, Debug)]

@@ -2,21 +2,20 @@
 
 use std::collections::HashMap;
 
+use mainstay_core::{
+    policy::{Conversion, Pick},
+    signal::{
+        Mono, Signal, Unit, Unknown, Value, Wall,
+        metrics::{How, Own, known},
+        text::excerpt,
+    },
+};
+use mainstay_resources::policy::{Combine, Exporter};
+
 use super::{
     exposition::{Series, Sink},
     number,
     source::Expected,
-};
-use crate::{
-    api::policy::{Combine, Exporter},
-    core::{
-        policy::{Conversion, Pick},
-        signal::{
-            Mono, Signal, Unit, Unknown, Value, Wall,
-            metrics::{How, Own, known},
-            text::excerpt,
-        },
-    },
 };
 
 /// The most series of one metric.

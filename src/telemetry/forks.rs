@@ -1,5 +1,6 @@
 //! The last fork that an Ethereum client knows of. A client that lacks one which others have scheduled will leave the chain.
 
+use mainstay_core::signal::{Signal, Value};
 use serde_json::{Value as Json, json};
 
 use super::{
@@ -7,7 +8,6 @@ use super::{
     number,
     report::Report,
 };
-use crate::core::signal::{Signal, Value};
 
 /// Its Unix time in seconds, from `eth_config` (EIP-7910).
 pub(super) async fn of_execution(session: &Session<'_>) -> Option<u64> {

@@ -2,18 +2,18 @@
 
 use std::{sync::Arc, time::Duration};
 
+use mainstay_core::{
+    policy::{Conversion, Options, Pick},
+    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, text::excerpt},
+};
+use mainstay_net::Clock;
 use serde_json::{Value as Json, json};
 
 use super::{
     ask::{AskError, Endpoint, Session, document},
-    clock::Clock,
     number,
     report::{Report, flag},
     source::{Expected, Source},
-};
-use crate::core::{
-    policy::{Conversion, Options, Pick},
-    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, text::excerpt},
 };
 
 /// A JSON document of one target.

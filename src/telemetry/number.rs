@@ -1,13 +1,13 @@
 //! Numbers in the formats of the node APIs. 64-bit integers are never converted through a float.
 
 use jiff::Timestamp;
-use serde::{Deserialize, Deserializer, de};
-
-use super::ask::AskError;
-use crate::core::signal::{
+use mainstay_core::signal::{
     Unit, Unknown, Value, Wall,
     metrics::{How, decimals},
 };
+use serde::{Deserialize, Deserializer, de};
+
+use super::ask::AskError;
 
 /// A non-negative int64 as Go's JSON writes it: decimal digits in a string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

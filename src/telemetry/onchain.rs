@@ -5,25 +5,22 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use mainstay_core::{
+    policy::{FEED, Reference, WALLET},
+    signal::{Mono, Poll, Signal, Unknown, Value},
+};
+use mainstay_net::{Client, Clock};
+use mainstay_resources::Family;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::{
     ask::{AskError, Endpoint, Session, encoded},
-    client::Client,
-    clock::Clock,
     cometbft::rest_chain,
     execution::{Header, contract, ratio},
     number::{self, Hex},
     report::Report,
     source::{Expected, Source},
-};
-use crate::{
-    api::Family,
-    core::{
-        policy::{FEED, Reference, WALLET},
-        signal::{Mono, Poll, Signal, Unknown, Value},
-    },
 };
 
 /// The runway is computed from the spending in this period (milliseconds).
@@ -133,7 +130,7 @@ impl OnChain {
             Family::CometBFT => rest_chain(session).await?,
             Family::EthereumConsensus | Family::Substrate | Family::Other => return Err(AskError::unsupported()),
         };
-        self.chain.check(&[&crate::core::signal::text::excerpt(chain.as_bytes())])
+        self.chain.check(&[&mainstay_core::signal::text::excerpt(chain.as_bytes())])
     }
 
     async fn balance(&self, session: &Session<'_>, address: &str, denom: &str) -> Result<u128, AskError> {
@@ -232,7 +229,7 @@ async fn feed(session: &Session<'_>, at: &str, heartbeat: u64) -> Result<Vec<(Si
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::address::Reach;
+    use mainstay_net::address::Reach;
 
     const MINUTE: u64 = 60_000;
 

@@ -12,15 +12,14 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use http::HeaderMap;
+use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value, Wall, text::excerpt};
+use mainstay_net::{BODY_CAP, Client, Clock, Deadline};
 use serde::Deserialize;
 
 use super::{
     ask::{AskError, document, encoded},
-    client::{BODY_CAP, Client, Deadline},
-    clock::Clock,
     number,
 };
-use crate::core::signal::{Mono, Poll, Signal, Unknown, Value, Wall, text::excerpt};
 
 /// A sample further in the future (milliseconds) is invalid: T21.
 const FURTHEST: i64 = 60_000;
@@ -151,7 +150,12 @@ impl Prometheus {
     }
 
     /// The response to a range query as it is. Times are Unix seconds.
-    pub async fn range(&self, query: &str, (start, end): (i64, i64), step: u64) -> Result<String, super::Failure> {
+    pub async fn range(
+        &self,
+        query: &str,
+        (start, end): (i64, i64),
+        step: u64,
+    ) -> Result<String, mainstay_net::Failure> {
         let url =
             self.url(&format!("/api/v1/query_range?query={}&start={start}&end={end}&step={step}", encoded(query)));
         let answer = self

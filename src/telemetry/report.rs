@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use super::{ask::AskError, clock::Clock};
-use crate::core::signal::{Mono, Poll, Reported, Signal, Unknown, Value};
+use mainstay_core::signal::{Mono, Poll, Reported, Signal, Unknown, Value};
+use mainstay_net::Clock;
+
+use super::ask::AskError;
 
 /// The result of one poll while it is built.
 pub(super) struct Report<'a> {

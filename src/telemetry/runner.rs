@@ -11,15 +11,16 @@ use std::{
 };
 
 use futures::FutureExt;
+use mainstay_core::signal::text::excerpt;
+use mainstay_core::signal::{Mono, Poll, Unknown};
+use mainstay_net::Clock;
 use tokio::{
     sync::{Semaphore, mpsc, watch},
     time::Instant,
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{clock::Clock, source::Source};
-use crate::core::signal::text::excerpt;
-use crate::core::signal::{Mono, Poll, Unknown};
+use super::source::Source;
 
 /// The most simultaneous polls of targets that answer soon, and of the others. Each costs a socket and at most one answer in
 /// memory.

@@ -10,21 +10,19 @@ use std::{
     time::Duration,
 };
 
+use mainstay_core::{
+    policy::Pick,
+    signal::{Mono, Poll, Signal, Unknown, Wall, text::excerpt},
+};
+use mainstay_net::{Client, Clock, Deadline, Piece};
+use mainstay_resources::policy::Exporter;
+
 use super::{
     ask::AskError,
-    client::{Client, Deadline, Piece},
-    clock::Clock,
     exposition::{self, Format, LONGEST_LINE, Reader, Sink, Summary},
     extract::{Extract, Kept},
     report::Report,
     source::{Expected, Source},
-};
-use crate::{
-    api::policy::Exporter,
-    core::{
-        policy::Pick,
-        signal::{Mono, Poll, Signal, Unknown, Wall, text::excerpt},
-    },
 };
 
 /// The most that is read of a page (bytes).
@@ -216,7 +214,7 @@ impl<'a, S: Sink> Lines<'a, S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::exposition::Series;
+    use crate::exposition::Series;
 
     fn in_pieces(page: &[u8], size: usize) -> (Vec<String>, Summary) {
         let mut reported = Vec::new();

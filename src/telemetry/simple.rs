@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use mainstay_core::{
+    policy::{CHAINLINK, FAILING_CHECKS, HERMES, WEB3SIGNER},
+    signal::{Signal, Value},
+};
+use mainstay_net::Answer;
 use serde::Deserialize;
 
 use super::{
     ask::{AskError, Endpoint, Session, document},
-    client::Answer,
     report::{Report, flag},
     source::{Asked, Node},
-};
-use crate::core::{
-    policy::{CHAINLINK, FAILING_CHECKS, HERMES, WEB3SIGNER},
-    signal::{Signal, Value},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,6 +3,10 @@
 //! A poll is five to eight small calls. `getHealth` compares the node with its own view of the cluster, so it misses a lag
 //! if that view is stale. Heights are slots, and many slots are normally empty.
 
+use mainstay_core::{
+    policy::SOLANA,
+    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
+};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -15,10 +19,6 @@ use super::{
     source::{Asked, Expected, Node},
     support::{Support, ask},
 };
-use crate::core::{
-    policy::SOLANA,
-    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
-};
 
 #[derive(Clone, Debug)]
 pub struct Solana {
@@ -29,7 +29,7 @@ pub struct Solana {
     verified: Option<String>,
     heights: Heights,
     /// The last vote, and when it was first seen.
-    voted: Option<(u64, crate::core::signal::Mono)>,
+    voted: Option<(u64, mainstay_core::signal::Mono)>,
 }
 
 #[derive(Deserialize)]

@@ -2,17 +2,16 @@
 
 use std::{future::Future, net::IpAddr};
 
+use mainstay_core::{
+    policy::Reference,
+    signal::{Poll, Signal, Unknown},
+};
+use mainstay_net::Clock;
+use mainstay_resources::Family;
+
 use super::{
     ask::{AskError, Endpoint, Session},
-    clock::Clock,
     report::Report,
-};
-use crate::{
-    api::Family,
-    core::{
-        policy::Reference,
-        signal::{Poll, Signal, Unknown},
-    },
 };
 
 /// One data source of one target.

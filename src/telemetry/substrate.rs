@@ -3,6 +3,10 @@
 //! A poll is five or six small calls. The head is the best block. `system_health` reports peers and major syncing;
 //! `isSyncing` is `false` on a stalled node too.
 
+use mainstay_core::{
+    policy::SUBSTRATE,
+    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
+};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -13,10 +17,6 @@ use super::{
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::{Support, ask},
-};
-use crate::core::{
-    policy::SUBSTRATE,
-    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
 };
 
 #[derive(Clone, Debug)]

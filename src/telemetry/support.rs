@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use mainstay_core::signal::Unknown;
+
 use super::ask::AskError;
-use crate::core::signal::Unknown;
 
 /// The version of one node and the methods that it lacks.
 #[derive(Clone, Debug)]
@@ -71,7 +72,7 @@ macro_rules! ask {
             let answer = $question.await;
             $support.learn($method, answer)
         } else {
-            Err($crate::telemetry::ask::AskError::unsupported())
+            Err($crate::ask::AskError::unsupported())
         }
     };
 }

@@ -1,12 +1,12 @@
 //! The status of Ethereum validators in the head state of a beacon node.
 
+use mainstay_core::signal::{Mono, Signal};
 use serde::Deserialize;
 
 use super::{
     ask::{AskError, Session},
     report::{Report, flag},
 };
-use crate::core::signal::{Mono, Signal};
 
 /// Reading the state is costly for the node, and a status changes rarely (milliseconds).
 const EVERY: u64 = 60_000;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{ClusterAccess, is_ending, says};
-use crate::apiserver::{kinds::PODS, select::selects};
+use crate::{kinds::PODS, select::selects};
 
 pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
     let slices = hands.kind("discovery.k8s.io", "endpointslices");

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use serde_json::Value;
 
 use super::{ClusterAccess, at, is_ending};
-use crate::apiserver::kinds::{Kind, NAMESPACES};
+use crate::kinds::{Kind, NAMESPACES};
 
 pub(super) fn collect(hands: &mut ClusterAccess<'_>) {
     let kinds: Vec<Arc<Kind>> = hands.cluster.kinds.all().cloned().collect();

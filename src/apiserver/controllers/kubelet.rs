@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{ClusterAccess, at, is_ending, says};
-use crate::apiserver::{
+use crate::{
     kinds::{Kind, PODS},
     moment::seconds,
     store::Object,

@@ -8,7 +8,7 @@ use std::{
 use serde_json::{Value, json};
 
 use super::{ClusterAccess, is_ending, says};
-use crate::apiserver::{
+use crate::{
     kinds::{Kind, PODS},
     store::Object,
 };

@@ -10,6 +10,7 @@ use std::{
 use http::{Method, Request, Response, StatusCode, header::RETRY_AFTER};
 use http_body::Body as _;
 use kube::client::{Body, DynBody};
+use mainstay_operator::cluster::clients::DEADLINE;
 use tokio::{
     sync::Mutex,
     time::{Instant, sleep, timeout_at},
@@ -17,7 +18,6 @@ use tokio::{
 use tower::{BoxError, Service, ServiceExt as _, util::BoxService};
 
 use super::announced;
-use crate::cluster::clients::DEADLINE;
 
 /// The first pause between two attempts; each is twice as long as the one before, up to `LONGEST`.
 const FIRST: Duration = Duration::from_millis(250);

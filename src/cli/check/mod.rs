@@ -10,11 +10,13 @@ use std::{
     process::ExitCode,
 };
 
+use mainstay_core::signal::text::line;
+use mainstay_resources::Family;
+
 use super::terminal::{CliError, print};
-use crate::{api::Family, core::signal::text::line};
 use object::{Kinds, Object};
 
-pub use crate::apiserver::without_nulls;
+pub use mainstay_apiserver::without_nulls;
 pub use read::{Document, SyntaxError, documents};
 
 /// Arguments of `mainstay check`.
@@ -113,7 +115,7 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
             findings.push(file_finding(
                 Weight::Note,
                 None,
-                format!("not of {}, not checked: {list}", crate::api::GROUP),
+                format!("not of {}, not checked: {list}", mainstay_resources::GROUP),
             ));
         }
     }

@@ -1,17 +1,13 @@
 //! Checks one object: its schema, then its rules, then the operator process's own validation.
 
+use mainstay_apiserver::Definition;
+use mainstay_core::policy;
+use mainstay_resources::crds;
+use mainstay_resources::{FailoverGroup, Family, GROUP, Network, NodeHealthPolicy, SigningIdentity, VERSION};
+use mainstay_signing::{plain_name, split};
 use serde_json::Value;
 
 use super::{Document, Families, Finding, Weight, without_nulls};
-use crate::{
-    api::{FailoverGroup, Family, GROUP, Network, NodeHealthPolicy, SigningIdentity, VERSION},
-    apiserver::Definition,
-    cli::crds,
-    core::{
-        failover::{plain_name, split},
-        policy,
-    },
-};
 
 /// The kinds of `mainstay.dev`.
 pub struct Kinds(Vec<Kind>);

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use mainstay_core::policy::Policy;
+use mainstay_resources::{Duration, FailoverGroup, Network, SigningIdentity};
+use mainstay_signing::split;
+
 use super::{Finding, Weight, object::Object};
-use crate::{
-    api::{Duration, FailoverGroup, Network, SigningIdentity},
-    core::{failover::split, policy::Policy},
-};
 
 pub fn find(objects: &[Object]) -> Vec<Finding> {
     let networks: Vec<&Network> = objects.iter().filter_map(|object| object.network.as_ref()).collect();

@@ -1,9 +1,8 @@
 //! Warnings about handover methods that were tested with no real client.
 
-use crate::{
-    api::{FailoverGroup, Way},
-    cli::{check, terminal::in_lines},
-};
+use mainstay_resources::{FailoverGroup, Way};
+
+use crate::cli::{check, terminal::in_lines};
 
 /// The warning about a group, if its handover is experimental.
 pub fn warning(group: FailoverGroup) -> Option<String> {

@@ -1,15 +1,12 @@
 //! The policy with every default written out; the result is a valid policy.
 
-use serde_json::{Value, json};
-
-use crate::{
-    api::{GROUP, NodeHealthPolicy, VERSION, policy::Guard},
-    core::policy::{
-        BudgetLimit, Condition, Conversion, FailoverStep, JobStep, Limits, Pick, Policy, RerouteStep, RestartStep,
-        Rule, Source, SourceKind, StormLimit, Trigger, preset,
-        words::{duration, threshold},
-    },
+use mainstay_core::policy::{
+    BudgetLimit, Condition, Conversion, FailoverStep, JobStep, Limits, Pick, Policy, RerouteStep, RestartStep,
+    Rule, Source, SourceKind, StormLimit, Trigger, preset,
+    words::{duration, threshold},
 };
+use mainstay_resources::{GROUP, NodeHealthPolicy, VERSION, policy::Guard};
+use serde_json::{Value, json};
 
 pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     let Policy {

@@ -5,15 +5,13 @@ use std::{cmp::Reverse, fmt::Write as _};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, api::ListParams};
-
-use crate::{
-    api::{
-        FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
-        policy::{NodeHealthPolicyStatus, TargetStatus},
-    },
-    cli::{api_server, terminal::in_lines},
-    core::plan::{Guard, Step, guards_of},
+use mainstay_core::plan::{Guard, Step, guards_of};
+use mainstay_resources::{
+    FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
+    policy::{NodeHealthPolicyStatus, TargetStatus},
 };
+
+use crate::cli::{api_server, terminal::in_lines};
 
 /// Number of attempts shown per target, newest first.
 const MOST_ATTEMPTS: usize = 8;
@@ -255,7 +253,7 @@ mod tests {
         let mut found = found();
         found.slots[0].paged = true;
         assert!(explain(&found, None).unwrap().contains(", an alert was delivered\n"));
-        found.policy.spec.mode = crate::api::policy::Mode::DryRun;
+        found.policy.spec.mode = mainstay_resources::policy::Mode::DryRun;
         found.slots[0].simulated = true;
         assert!(explain(&found, None).unwrap().contains(", an alert would have been sent\n"));
     }

@@ -2,15 +2,13 @@
 
 use std::fmt::Write as _;
 
-use crate::{
-    api::{
-        HealthyShare, NodeHealthPolicy,
-        policy::{Mode, PortName, Role, Severity},
-    },
-    core::policy::{
-        ChainKind, Policy, Source, SourceKind, preset, required_healthy,
-        words::{duration, sentence},
-    },
+use mainstay_core::policy::{
+    ChainKind, Policy, Source, SourceKind, preset, required_healthy,
+    words::{duration, sentence},
+};
+use mainstay_resources::{
+    HealthyShare, NodeHealthPolicy,
+    policy::{Mode, PortName, Role, Severity},
 };
 
 pub fn explain(object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) -> String {
@@ -90,7 +88,7 @@ impl Page {
             let text = format!(
                 "{name}: {}{} every {}, timeout {}; stale after {}",
                 asked(kind),
-                crate::core::signal::text::line(&format!("{}{method}", options.path)),
+                mainstay_core::signal::text::line(&format!("{}{method}", options.path)),
                 duration(*every),
                 duration(*timeout),
                 duration(source.stale_after())

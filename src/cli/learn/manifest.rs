@@ -1,15 +1,13 @@
 //! Adds learned rules to a policy.
 
+use mainstay_core::policy::Rule;
 use serde::Deserialize;
 use serde_yaml::Value;
 
-use crate::{
-    cli::{
-        explain::filled,
-        spec::checked,
-        terminal::{self, CliError},
-    },
-    core::policy::Rule,
+use crate::cli::{
+    explain::filled,
+    spec::checked,
+    terminal::{self, CliError},
 };
 
 const NEW: &str = "apiVersion: mainstay.dev/v1alpha1\nkind: NodeHealthPolicy\nmetadata: {name: learned}\n\
@@ -55,7 +53,9 @@ impl Manifest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{cli::explain, core::signal::Signal, foresight::learn::learn};
+    use crate::cli::explain;
+    use mainstay_analysis::foresight::learn::learn;
+    use mainstay_core::signal::Signal;
 
     #[test]
     fn learning_again_replaces_the_rule_and_keeps_the_network() {

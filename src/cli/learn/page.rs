@@ -2,17 +2,15 @@
 
 use std::fmt::Write as _;
 
+use mainstay_analysis::foresight::{
+    float,
+    learn::{Lesson, Range},
+    rounded,
+};
+use mainstay_core::policy::{Condition, words};
 use maud::{Markup, PreEscaped, html};
 
-use crate::{
-    cli::simulate::picture::STYLE,
-    core::policy::{Condition, words},
-    foresight::{
-        float,
-        learn::{Lesson, Range},
-        rounded,
-    },
-};
+use crate::cli::simulate::picture::STYLE;
 
 const PANEL: usize = 240;
 

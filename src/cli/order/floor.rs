@@ -1,10 +1,9 @@
 //! The floor of an adoption, from the signers' states and the chain's height that the user gives.
 
+use mainstay_signer::last_height::{self, Past, PastError};
+use mainstay_signing::{HandOver, Height, Record, above_head};
+
 use super::AdoptArgs;
-use crate::{
-    core::failover::{HandOver, Height, Record, above_head},
-    signer::last_height::{self, Past, PastError},
-};
 
 /// Why no floor can be computed.
 #[derive(Debug, thiserror::Error)]
@@ -63,10 +62,8 @@ mod tests {
     use std::{path::PathBuf, sync::Arc};
 
     use super::*;
-    use crate::{
-        cli::order::Whose,
-        core::failover::{Activation, Epoch, Event, Pod, step},
-    };
+    use crate::cli::order::Whose;
+    use mainstay_signing::{Activation, Epoch, Event, Pod, step};
 
     fn args(state: &[&PathBuf], head: Option<u64>, pod: Option<&str>) -> AdoptArgs {
         let whose = Whose { group: "val".into(), namespace: None, no_wait: false };

@@ -3,16 +3,14 @@
 use std::fmt::Write as _;
 
 use jiff::Timestamp;
+use mainstay_core::{
+    chain::NetworkView,
+    signal::{LatestValues, Mono, Poll, Reading, Signal, Value, Wall},
+};
 use serde_json::{Value as Json, json};
 
 use super::Subject;
-use crate::{
-    cli::family::FAMILIES,
-    core::{
-        chain::NetworkView,
-        signal::{LatestValues, Mono, Poll, Reading, Signal, Value, Wall},
-    },
-};
+use crate::cli::family::FAMILIES;
 
 struct Row {
     signal: Signal,
@@ -28,7 +26,7 @@ fn rows(poll: &Poll, state: &LatestValues, now: Mono) -> Vec<Row> {
     signals.sort_unstable();
     // There is no other node to confirm that the network works, so a failed poll counts as it is.
     let view = NetworkView { witness_at: Some(now), witness_within: u64::MAX, ..NetworkView::default() };
-    let read = |signal| Row { signal, reading: crate::core::health::read(signal, state, &view, now) };
+    let read = |signal| Row { signal, reading: mainstay_core::health::read(signal, state, &view, now) };
     signals.into_iter().map(read).collect()
 }
 

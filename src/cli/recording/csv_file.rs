@@ -3,13 +3,14 @@
 
 use std::{collections::BTreeMap, rc::Rc};
 
+use mainstay_core::signal::{
+    Signal,
+    text::{excerpt, line as line_of},
+};
+
 use super::{
     Point, RecordingError,
     spelling::{decimal_sign, instant, number, slashes},
-};
-use crate::core::signal::{
-    Signal,
-    text::{excerpt, line as line_of},
 };
 
 /// Rows in which the header is searched.
@@ -230,7 +231,7 @@ pub fn named(text: &str) -> Option<Signal> {
 mod tests {
     use super::*;
 
-    use crate::core::signal::Value;
+    use mainstay_core::signal::Value;
 
     const HOUR: i64 = 1_767_607_200_000;
 

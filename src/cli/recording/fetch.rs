@@ -2,14 +2,14 @@
 
 use std::{io::IsTerminal, path::PathBuf};
 
-use crate::{
-    cli::{
-        recording::{self, RecordingError},
-        terminal::CliError,
-    },
-    config::Config,
-    core::simulation::Recording,
-    telemetry::{Client, Prometheus, address::Reach},
+use mainstay_analysis::simulation::Recording;
+use mainstay_net::{Client, address::Reach};
+use mainstay_operator::config::Config;
+use mainstay_telemetry::Prometheus;
+
+use crate::cli::{
+    recording::{self, RecordingError},
+    terminal::CliError,
 };
 
 const DAY: i64 = 86_400;

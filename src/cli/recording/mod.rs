@@ -14,19 +14,14 @@ use serde::Deserialize;
 
 pub use csv_file::Repeats;
 
-use crate::{
-    api::policy::Combine,
-    cli::terminal,
-    core::{
-        signal::{
-            Signal, Unit, Value,
-            metrics::{EXPORTERS, How, Metric, known},
-            text::line,
-        },
-        simulation::Recording,
-    },
-    telemetry,
+use crate::cli::terminal;
+use mainstay_analysis::simulation::Recording;
+use mainstay_core::signal::{
+    Signal, Unit, Value,
+    metrics::{EXPORTERS, How, Metric, known},
+    text::line,
 };
+use mainstay_resources::policy::Combine;
 
 #[derive(Debug, thiserror::Error)]
 pub enum RecordingError {
@@ -180,7 +175,7 @@ pub fn answer(
         let (name, denomination) = (series.metric.get("__name__"), series.metric.get("denom").map(String::as_str));
         for &(seconds, Number(value)) in &series.values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;
-            let Some(number) = telemetry::series_value(how, value, denomination) else { continue };
+            let Some(number) = mainstay_telemetry::series_value(how, value, denomination) else { continue };
             let Some((before, named)) = values.get_mut(&at) else {
                 values.insert(at, (number, name));
                 continue;
@@ -202,7 +197,7 @@ pub fn answer(
     }
     let points = found.into_iter().flat_map(|((target, signal), values)| {
         // An invalid value, such as NaN, means unknown.
-        let valid = move |number| telemetry::signal_value(number, signal.unit()).ok();
+        let valid = move |number| mainstay_telemetry::signal_value(number, signal.unit()).ok();
         values.into_iter().filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
     });
     Ok(points.collect())

@@ -1,14 +1,12 @@
 //! PURE. Uptime, signed blocks and time in jail. Time without samples counts as neither good nor bad.
 
 use jiff::Timestamp;
+use mainstay_analysis::{foresight::float, simulation::Recording};
+use mainstay_core::signal::Value;
 use serde::Serialize;
 
 use super::Period;
-use crate::{
-    cli::recording::SIGNED,
-    core::{signal::Value, simulation::Recording},
-    foresight::float,
-};
+use crate::cli::recording::SIGNED;
 
 const BLOCKS: &str = "blocks signed";
 

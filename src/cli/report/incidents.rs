@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use mainstay_analysis::foresight::{float, median};
+use mainstay_core::plan::Step;
+use mainstay_operator::dashboard::incidents::incident;
+use mainstay_resources::{NodeRemediation, Phase};
 use serde::Serialize;
 
 use super::{Period, sources::JOURNAL};
-use crate::{
-    api::{NodeRemediation, Phase},
-    core::plan::Step,
-    dashboard::incidents::incident,
-    foresight::{float, median},
-};
 
 /// A breach this long after the last step on a replica is a new incident (seconds).
 const APART: i64 = 3_600;

@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use jiff::Timestamp;
+use mainstay_core::signal::text::line;
+use mainstay_operator::dashboard::format;
 
 use super::{Period, Report, availability::Row, incidents::Incident, sources::Source};
-use crate::{core::signal::text::line, dashboard::format};
 
 /// Periods in one list; the JSON has all.
 const MOST: usize = 20;

@@ -4,20 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use kube::{Api, ResourceExt, api::ListParams};
+use mainstay_analysis::simulation::Recording;
+use mainstay_resources::NodeRemediation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::{Args, Period};
-use crate::{
-    api::NodeRemediation,
-    cli::{
-        api_server,
-        recording::{Repeats, recording, with_signal},
-        status::StatusError,
-        terminal::{self, CliError, block_on},
-    },
-    core::simulation::Recording,
+use crate::cli::{
+    api_server,
+    recording::{Repeats, recording, with_signal},
+    status::StatusError,
+    terminal::{self, CliError, block_on},
 };
 
 pub const JOURNAL: &str = "journal";
@@ -99,7 +97,7 @@ fn exported(text: &str) -> Result<Vec<NodeRemediation>, CliError> {
         .flat_map(|of| of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(of), Vec::as_slice));
     let read =
         objects.filter(|object| !object.is_null()).map(NodeRemediation::deserialize).collect::<Result<_, _>>();
-    read.map_err(|error| crate::core::signal::text::excerpt(error.to_string().as_bytes()).into())
+    read.map_err(|error| mainstay_core::signal::text::excerpt(error.to_string().as_bytes()).into())
 }
 
 pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>, CliError> {

@@ -2,16 +2,11 @@
 
 use std::fmt::Write;
 
+use mainstay_analysis::simulation::{SimulationResult, What};
+use mainstay_core::{health::HealthState, plan::Step, signal::text::line};
+use mainstay_resources::Phase;
+
 use super::table::{clock, ratio};
-use crate::{
-    api::Phase,
-    core::{
-        health::HealthState,
-        plan::Step,
-        signal::text::line,
-        simulation::{SimulationResult, What},
-    },
-};
 
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 150.0;

@@ -3,18 +3,16 @@
 use std::{collections::BTreeSet, fmt::Write as _};
 
 use jiff::Timestamp;
+use mainstay_core::{
+    governance::{Jailing, Signatures, Slashing},
+    health::span,
+    signal::Value,
+};
 use serde_json::json;
 
-use crate::{
-    cli::{
-        recording::{Repeats, SIGNED, recording},
-        terminal::CliError,
-    },
-    core::{
-        governance::{Jailing, Signatures, Slashing},
-        health::span,
-        signal::Value,
-    },
+use crate::cli::{
+    recording::{Repeats, SIGNED, recording},
+    terminal::CliError,
 };
 
 pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<String, CliError> {

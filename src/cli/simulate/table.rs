@@ -2,17 +2,14 @@
 
 use std::fmt::Write;
 
-use serde_json::{Value, json};
-
-use crate::{
-    api::{Duration, Phase, policy::Mode},
-    core::{
-        health::HealthState,
-        plan::Step,
-        policy::{NetworkPlan, Policy},
-        simulation::{Event, SimulationResult, What},
-    },
+use mainstay_analysis::simulation::{Event, SimulationResult, What};
+use mainstay_core::{
+    health::HealthState,
+    plan::Step,
+    policy::{NetworkPlan, Policy},
 };
+use mainstay_resources::{Duration, Phase, policy::Mode};
+use serde_json::{Value, json};
 
 const HEALTH_STATES: [HealthState; 4] =
     [HealthState::Healthy, HealthState::Suspect, HealthState::Unhealthy, HealthState::Unknown];

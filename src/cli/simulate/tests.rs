@@ -1,10 +1,11 @@
 use std::{fmt::Write, fs};
 
+use mainstay_core::{health::HealthState, plan::Step};
+
 use super::{
     recording::{csv_file, merged},
     *,
 };
-use crate::core::{health::HealthState, plan::Step};
 
 const POLICY: &str = "
 apiVersion: mainstay.dev/v1alpha1
@@ -158,7 +159,7 @@ fn prometheus_metrics_are_mapped_to_signals() {
     let points = recording::answer("x.json", &body, None, None).unwrap();
     assert_eq!(points.len(), 60);
     assert!(points.iter().all(|(target, signal, ..)| target.as_ref() == "full-0" && signal.name() == "head"));
-    let named = recording::answer("x.json", &body, crate::core::signal::Signal::named("peers"), None).unwrap();
+    let named = recording::answer("x.json", &body, mainstay_core::signal::Signal::named("peers"), None).unwrap();
     assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
     let wrong = recording::answer("x.json", &body, None, Some("node")).unwrap_err().to_string();
     assert!(wrong.contains("--label"), "{wrong}");

@@ -9,12 +9,11 @@ use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
 };
 
-use crate::core::signal::{AppState, Block, Hash, Reported};
-
 use super::{
     Who,
     tally::{Side, Tally},
 };
+use crate::signal::{AppState, Block, Hash, Reported};
 
 /// Blocks kept per voter. With the one that is being added they fill a capacity of 16.
 const REMEMBERED: usize = 15;
@@ -217,7 +216,7 @@ impl Blocks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::chain::Voter;
+    use crate::chain::Voter;
 
     fn who(name: &str) -> Who {
         Who::Reference(name.into())

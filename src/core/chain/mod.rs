@@ -27,7 +27,7 @@ pub use vote::Seen;
 
 use std::sync::Arc;
 
-use crate::core::signal::{Mono, Upgrade};
+use crate::signal::{Mono, Upgrade};
 
 /// An own node as a voter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

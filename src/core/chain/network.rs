@@ -5,6 +5,8 @@ use std::{
     ops::RangeInclusive,
 };
 
+use mainstay_resources::Family;
+
 use super::{
     NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     blocks::Blocks,
@@ -15,11 +17,8 @@ use super::{
     vote::Vote,
 };
 use crate::{
-    api::Family,
-    core::{
-        policy::NetworkPlan,
-        signal::{Mono, Unknown, Upgrade},
-    },
+    policy::NetworkPlan,
+    signal::{Mono, Unknown, Upgrade},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,7 @@
 //! Which successful probes show that Mainstay can reach the nodes of a network.
 
 use super::{Voter, vote::Vote};
-use crate::core::signal::Mono;
+use crate::signal::Mono;
 
 /// A successful probe: evidence that Mainstay can reach nodes of this network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,6 +1,6 @@
 //! Records when a head last rose.
 
-use crate::core::signal::Mono;
+use crate::signal::Mono;
 
 /// The history of one quorum's head.
 ///

@@ -3,7 +3,7 @@
 use std::{cmp::Ordering, collections::BTreeMap, sync::Arc};
 
 use super::{Comparison, Who, quorum::ENOUGH_REFERENCES};
-use crate::core::signal::Hash;
+use crate::signal::Hash;
 
 /// Votes of a policy on a block, however many nodes it has: otherwise the largest fleet would decide alone. Two, so that the
 /// nodes of a single policy can be compared with each other.

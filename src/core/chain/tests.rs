@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use mainstay_resources::Family;
+
 use super::{Chain, Seen, Voter};
-use crate::api::Family;
-use crate::core::policy::{NetworkPlan, Reference};
-use crate::core::signal::{Mono, Reported, Unknown};
+use crate::policy::{NetworkPlan, Reference};
+use crate::signal::{Mono, Reported, Unknown};
 
 fn seen(head: Result<u64, Unknown>, at: u64, reported: &Reported) -> Seen<'_> {
     let answered = head.is_ok();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Voter, quorum::ENOUGH_REFERENCES, vote::Vote};
-use crate::core::signal::{Mono, Upgrade};
+use crate::signal::{Mono, Upgrade};
 
 /// Height and name, or that there is none.
 type Plan<'a> = Option<(u64, &'a str)>;

@@ -1,6 +1,6 @@
 //! One voter: its last report, and for how long that counts.
 
-use crate::core::signal::{Mono, Reported, Unknown, Upgrade};
+use crate::signal::{Mono, Reported, Unknown, Upgrade};
 
 /// The parts of a poll's result that concern the network.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
 use super::{Fleet, Key, PodView, pod_index::PodIndex};
-use crate::core::policy::Policy;
+use crate::policy::Policy;
 
 /// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. A thousand pods with one
 /// source take 68 MiB in all (`make measure-load`).
@@ -155,12 +155,10 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::{Family, policy::Mode},
-        core::{
-            fleet::{TargetKey, testing},
-            signal::{Mono, Poll, Reading, Signal, Value},
-        },
+        fleet::{TargetKey, testing},
+        signal::{Mono, Poll, Reading, Signal, Value},
     };
+    use mainstay_resources::{Family, policy::Mode};
 
     const NOW: Mono = Mono(1_000_000);
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Key, Selected};
-use crate::core::policy::Policy;
+use crate::policy::Policy;
 
 /// The policies that act on each pod (uid), with their priorities.
 pub(super) struct Claims(BTreeMap<String, Vec<(Key, i32)>>);
@@ -56,13 +56,11 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::{Family, NetworkLedgerSpec},
-        core::{
-            fleet::{DecisionContext, Fleet, testing},
-            plan::{Guard, Hours, OwnFacts, Step, all},
-            signal::{Mono, Now, Server},
-        },
+        fleet::{DecisionContext, Fleet, testing},
+        plan::{Guard, Hours, OwnFacts, Step, all},
+        signal::{Mono, Now, Server},
     };
+    use mainstay_resources::{Family, NetworkLedgerSpec};
 
     /// One pod, and these policies (name, mode, priority, network) on it.
     fn fleet(policies: &[(&str, &str, i32, &str)]) -> Fleet {

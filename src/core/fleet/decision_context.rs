@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec};
+
 use super::{PolicySnapshot, TargetSnapshot};
 use crate::{
-    api::{LedgerSeat, NetworkLedgerSpec},
-    core::{
-        health::HealthState,
-        plan::{Decision, Facts, FleetFacts, Hours, Live, OwnFacts, PodFacts, propose},
-        signal::Now,
-    },
+    health::HealthState,
+    plan::{Decision, Facts, FleetFacts, Hours, Live, OwnFacts, PodFacts, propose},
+    signal::Now,
 };
 
 /// The input of all decisions about a policy's targets, at one instant. Targets are decided one by one, in the order of

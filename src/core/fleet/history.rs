@@ -1,7 +1,7 @@
 //! Restores observations from before this process started, from Prometheus.
 
 use super::{Fleet, TargetKey, Touched, view};
-use crate::core::{
+use crate::{
     health::TargetState,
     signal::{Mono, Poll},
 };
@@ -53,12 +53,10 @@ mod tests {
         *,
     };
     use crate::{
-        api::Family,
-        core::{
-            health::HealthState,
-            signal::{Server, Signal, Value},
-        },
+        health::HealthState,
+        signal::{Server, Signal, Value},
     };
+    use mainstay_resources::Family;
 
     #[test]
     fn breach_from_before_the_start_keeps_its_duration() {

@@ -5,14 +5,13 @@ use std::{
     sync::Arc,
 };
 
+use mainstay_resources::policy::Role;
+
 use super::{Fleet, Key, TargetKey, view};
 use crate::{
-    api::policy::Role,
-    core::{
-        health::HealthState,
-        policy::{NetworkPlan, Policy, SourceKind},
-        signal::{Mono, PeerObservation, Reading, Signal, Unknown},
-    },
+    health::HealthState,
+    policy::{NetworkPlan, Policy, SourceKind},
+    signal::{Mono, PeerObservation, Reading, Signal, Unknown},
 };
 
 impl Fleet {
@@ -109,10 +108,8 @@ mod tests {
         },
         *,
     };
-    use crate::{
-        api::Family,
-        core::signal::{Poll, Value},
-    };
+    use crate::signal::{Poll, Value};
+    use mainstay_resources::Family;
 
     /// Two nodes, `u1` and `u2`, of the policy `p`.
     fn fleet(now: Mono) -> Fleet {
@@ -179,7 +176,7 @@ mod tests {
             fleet.sync(vec![network.clone()], policies.clone(), &pods, now, now);
         }
         let key = Key { namespace: "n-7".into(), name: "app-42".into() };
-        let snapshot = fleet.snapshot(&key, Mono(3000), crate::core::signal::Server(0)).unwrap();
+        let snapshot = fleet.snapshot(&key, Mono(3000), crate::signal::Server(0)).unwrap();
         let targets: Vec<&str> = snapshot.targets.iter().map(|target| target.facts.uid.as_str()).collect();
         assert_eq!(targets, ["n-7/42"]);
         assert!(!snapshot.targets[0].facts.contested);

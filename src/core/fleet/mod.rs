@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::core::{
+use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
     policy::{NetworkPlan, Policy},
@@ -24,6 +24,7 @@ mod history;
 mod lists;
 mod pod;
 mod pod_index;
+mod pod_json;
 mod probes;
 pub mod readiness;
 mod seen;
@@ -31,8 +32,9 @@ mod sizes;
 mod snapshot;
 mod standby;
 mod sync;
-#[cfg(test)]
-pub(crate) mod testing;
+#[cfg(any(test, feature = "testing"))]
+#[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
+pub mod testing;
 mod votes;
 mod watched;
 

@@ -2,13 +2,12 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
+use mainstay_resources::IN_ROTATION;
+
 use super::Gate;
 use crate::{
-    api::IN_ROTATION,
-    core::{
-        plan::{Place, Rotation, Services, Switch},
-        signal::Server,
-    },
+    plan::{Place, Rotation, Services, Switch},
+    signal::Server,
 };
 
 /// Label with the hash that ends the name of a Deployment's `ReplicaSet`.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::PodView;
-use crate::core::policy::Policy;
+use crate::policy::Policy;
 
 /// Namespace, label and value. The empty label has all pods of the namespace.
 type Label<'a> = (&'a str, &'a str, &'a str);

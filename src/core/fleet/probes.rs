@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use super::{Fleet, Key, TargetKey};
-use crate::core::{
+use crate::{
     policy::{NetworkPlan, Policy, Source},
     signal::{Mono, Poll, Unknown},
 };

@@ -2,7 +2,7 @@
 //!
 //! One condition contains the state, the policy and the time, so that a single write changes all of them or none.
 
-use crate::core::signal::Server;
+use crate::signal::Server;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Gate {

@@ -1,6 +1,6 @@
 //! Extracts the chain's state and the sync progress from polls.
 
-use crate::core::{
+use crate::{
     chain::Seen,
     plan::SyncFacts,
     policy::SYNC_PROGRESS,

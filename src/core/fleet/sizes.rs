@@ -1,6 +1,6 @@
 //! The number of targets of a policy over time, so that a selector that suddenly matches far more is noticed.
 
-use crate::core::{plan::GROWTH, signal::Mono};
+use crate::{plan::GROWTH, signal::Mono};
 
 /// Targets found within this time (milliseconds) after their policy are not new.
 const SETTLED: u64 = 60_000;

@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use mainstay_resources::RemediationRef;
+
 use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
-use crate::api::RemediationRef;
-use crate::core::{
+use crate::{
     chain::{Chain, ReferenceHead, Split, Voter},
     health::HealthState,
     plan::{
@@ -289,15 +290,13 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::Family,
-        core::{
-            fleet::{
-                TargetKey,
-                testing::{network, pod, policy},
-            },
-            signal::{Poll, Value},
+        fleet::{
+            TargetKey,
+            testing::{network, pod, policy},
         },
+        signal::{Poll, Value},
     };
+    use mainstay_resources::Family;
 
     #[test]
     fn joined_chain_needs_a_block_after_the_breach() {

@@ -1,12 +1,11 @@
 //! How likely a pod can sign next for its failover group. Safety does not depend on it: a wrong choice only costs time.
 
+use mainstay_resources::Standby;
+
 use super::{Fleet, Key, PodView, TargetKey, seen::sync};
 use crate::{
-    api::Standby,
-    core::{
-        health::HealthState,
-        signal::{Mono, Reading, Signal},
-    },
+    health::HealthState,
+    signal::{Mono, Reading, Signal},
 };
 
 impl Fleet {

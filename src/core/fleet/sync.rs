@@ -10,7 +10,7 @@ use super::{
     Fleet, NetworkEntry, OtherPolicies, PodView, PolicyEntry, Selected, Sizes, SlotHistory, TargetEntry, Wanted,
     claims::Claims, probes, slot_of, votes::voters,
 };
-use crate::core::{
+use crate::{
     chain::{Chain, Voter},
     health::TargetState,
     policy::{NetworkPlan, POD_STALE_AFTER, Policy},
@@ -180,15 +180,13 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::Family,
-        core::{
-            fleet::{
-                Key, TargetKey,
-                testing::{network, pod, policy},
-            },
-            signal::{Poll, Server, Signal, Value},
+        fleet::{
+            Key, TargetKey,
+            testing::{network, pod, policy},
         },
+        signal::{Poll, Server, Signal, Value},
     };
+    use mainstay_resources::Family;
 
     #[test]
     fn period_of_health_stays_with_its_slot_while_pods_change() {

@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
+use mainstay_resources::Family;
 use serde_json::{Value, json};
 
 use super::PodView;
-use crate::{
-    api::Family,
-    core::policy::{NetworkPlan, Policy, validate, validate_network},
-};
+use crate::policy::{NetworkPlan, Policy, validate, validate_network};
 
 pub fn network(name: &str, family: &str, admits: &[&str]) -> NetworkPlan {
     let network = json!({"apiVersion": "", "kind": "Network", "metadata": {"name": name, "uid": name},

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use super::{NetworkEntry, Selected};
-use crate::core::{
+use crate::{
     chain::{NetworkView, Voter},
     policy::Policy,
     signal::Mono,

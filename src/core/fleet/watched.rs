@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, TargetKey, slot_of, view};
-use crate::core::{
+use crate::{
     chain::{NetworkView, Voter},
     health::{HealthState, TargetHealth, TargetState},
     policy::{Limit, NetworkPlan, Policy},

@@ -2,10 +2,9 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{
-    api::{Threshold, policy::Severity},
-    core::policy::{Policy, Trigger},
-};
+use mainstay_resources::{Threshold, policy::Severity};
+
+use crate::policy::{Policy, Trigger};
 
 const ALL: u64 = 1_000_000;
 /// No rule is adapted to less (milliseconds): the parameters come from outside the cluster.

@@ -1,7 +1,7 @@
 //! `absent`: there is no reading. The only rule on missing readings; it never leads to an action.
 
 use super::{hold::RuleMatch, words};
-use crate::core::signal::{Signal, Unknown};
+use crate::signal::{Signal, Unknown};
 
 pub(super) fn rule_match(known: bool) -> RuleMatch {
     if known { RuleMatch::Clear } else { RuleMatch::Breach }

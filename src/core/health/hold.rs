@@ -1,7 +1,7 @@
 //! How long a rule has been breached, and when it fires and clears: `for`, n of m samples, and recovery.
 
-use crate::core::policy::{Rule, Trigger};
-use crate::core::signal::Mono;
+use crate::policy::{Rule, Trigger};
+use crate::signal::Mono;
 
 /// What a reading means to a rule at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

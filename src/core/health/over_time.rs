@@ -1,9 +1,7 @@
 //! What a signal shows over time: derived signals, confirmation of missing answers, and ageing.
 
-use crate::core::chain::{Comparison, NetworkView};
-use crate::core::signal::{
-    Arrival, LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value,
-};
+use crate::chain::{Comparison, NetworkView};
+use crate::signal::{Arrival, LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value};
 
 /// A sample and how time alone changes it: it goes stale, and an age grows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -154,7 +152,7 @@ fn derive(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::{
+    use crate::{
         chain::{Chain, Seen, Voter},
         policy::validate_network,
         signal::{Poll, Reported},

@@ -10,9 +10,9 @@ use super::{
     state::Finding,
     threshold,
 };
-use crate::core::chain::NetworkView;
-use crate::core::policy::{Condition, Rule, Trigger, words};
-use crate::core::signal::{Arrival, LatestValues, Mono, Signal, Unknown};
+use crate::chain::NetworkView;
+use crate::policy::{Condition, Rule, Trigger, words};
+use crate::signal::{Arrival, LatestValues, Mono, Signal, Unknown};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RuleState {
@@ -132,7 +132,7 @@ impl RuleState {
         };
         // A disk that is full tomorrow is no reason to block a restart today.
         let only_warns_ahead = matches!(self.rule.condition, Condition::Forecast(_))
-            && self.rule.severity == crate::api::policy::Severity::Warning;
+            && self.rule.severity == mainstay_resources::policy::Severity::Warning;
         Some(Finding {
             rule: self.rule.name.clone(),
             signal: Some(self.rule.signal).filter(|_| !only_warns_ahead),
@@ -199,7 +199,7 @@ impl RuleState {
 }
 
 /// The reading of any signal of a target. Derived signals are computed, and an unconfirmed missing answer is unknown.
-pub fn read(signal: Signal, seen: &LatestValues, view: &NetworkView, now: Mono) -> crate::core::signal::Reading {
+pub fn read(signal: Signal, seen: &LatestValues, view: &NetworkView, now: Mono) -> crate::signal::Reading {
     let course = AgingSample::of(signal, seen, view);
     course.unwrap_or_else(|| AgingSample::not_yet(now)).reading(now)
 }

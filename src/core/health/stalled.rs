@@ -1,7 +1,7 @@
 //! `stalled`: the head does not rise although the network's head is ahead.
 
 use super::{hold::RuleMatch, words};
-use crate::core::signal::Mono;
+use crate::signal::Mono;
 
 /// Blocks by which the network must be ahead: a single one may still be on its way.
 const AHEAD: u64 = 2;

@@ -1,9 +1,9 @@
 //! Health states and the evidence behind them.
 
+use mainstay_resources::policy::Severity;
 use serde::{Deserialize, Serialize};
 
-use crate::api::policy::Severity;
-use crate::core::signal::{Mono, Signal};
+use crate::signal::{Mono, Signal};
 
 /// The health of a target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

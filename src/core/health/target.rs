@@ -2,11 +2,12 @@
 
 use std::cmp::Reverse;
 
+use mainstay_resources::policy::Severity;
+
 use super::{Finding, HealthState, TargetHealth, hold::Phase, over_time::AgingSample, rule::RuleState};
-use crate::api::policy::Severity;
-use crate::core::chain::NetworkView;
-use crate::core::policy::{Condition, Limit, Policy, Rule};
-use crate::core::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown};
+use crate::chain::NetworkView;
+use crate::policy::{Condition, Limit, Policy, Rule};
+use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown};
 
 /// The observations and the health of one target: one pod uid under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,15 +1,15 @@
 //! Test setup for the health of a target. Times are in whole seconds; samples are valid for 15 s (every 5 s, timeout 2 s).
 
-use serde_json::json;
-
-use super::{HealthState, TargetHealth, TargetState};
-use crate::api::{
+use mainstay_resources::{
     Family,
     policy::Severity::{self, Critical},
 };
-use crate::core::chain::{NetworkView, ReferenceHead};
-use crate::core::policy::{Condition, Policy, Rule, Trigger, validate};
-use crate::core::signal::{Mono, Poll, Signal, Unknown, Value};
+use serde_json::json;
+
+use super::{HealthState, TargetHealth, TargetState};
+use crate::chain::{NetworkView, ReferenceHead};
+use crate::policy::{Condition, Policy, Rule, Trigger, validate};
+use crate::signal::{Mono, Poll, Signal, Unknown, Value};
 
 pub(super) const UNIT: i64 = 1_000_000;
 

@@ -1,11 +1,11 @@
 //! Times are in whole seconds.
 
-use super::{HealthState, testing::*};
-use crate::api::policy::Severity::{Critical, Warning};
-use crate::core::policy::{Condition, Rule, Trigger};
-use crate::core::signal::{Mono, Poll, Signal, Unknown, Value};
-
 use HealthState::{Healthy, Suspect, Unhealthy, Unknown as NotKnown};
+use mainstay_resources::policy::Severity::{Critical, Warning};
+
+use super::{HealthState, testing::*};
+use crate::policy::{Condition, Rule, Trigger};
+use crate::signal::{Mono, Poll, Signal, Unknown, Value};
 
 #[test]
 fn target_without_observations_is_unknown() {
@@ -289,18 +289,15 @@ fn derived_signals_are_unknown_without_a_head() {
     let mut scene = Scene::new(vec![]);
     let read = |scene: &Scene, signal, at| scene.target.read(signal, &scene.view, Mono(at)).clone();
     scene.head(1, 100);
-    assert_eq!(read(&scene, Signal::HeadLag, 1_000), crate::core::signal::Reading::Unknown(Unknown::NoReference));
+    assert_eq!(read(&scene, Signal::HeadLag, 1_000), crate::signal::Reading::Unknown(Unknown::NoReference));
     scene.network(90);
-    let value = |reading: crate::core::signal::Reading| reading.known().map(|sample| sample.value.clone());
+    let value = |reading: crate::signal::Reading| reading.known().map(|sample| sample.value.clone());
     assert_eq!(value(read(&scene, Signal::HeadLag, 1_000)), Some(Value::Micros(-10 * UNIT)), "ahead");
     assert_eq!(value(read(&scene, Signal::HeadAge, 4_500)), Some(Value::Micros(3_500_000)));
-    assert_eq!(
-        read(&scene, Signal::HeadAge, 20_000),
-        crate::core::signal::Reading::Unknown(Unknown::Stale(19_000))
-    );
+    assert_eq!(read(&scene, Signal::HeadAge, 20_000), crate::signal::Reading::Unknown(Unknown::Stale(19_000)));
     scene.silent(5);
     for signal in [Signal::Head, Signal::HeadAge, Signal::HeadLag] {
-        assert_eq!(read(&scene, signal, 7_000), crate::core::signal::Reading::Unknown(Unknown::NoAnswer));
+        assert_eq!(read(&scene, signal, 7_000), crate::signal::Reading::Unknown(Unknown::NoAnswer));
     }
 }
 

@@ -1,8 +1,8 @@
 //! `above` and `below`: a reading beyond a limit.
 
 use super::{hold::RuleMatch, words};
-use crate::core::policy::{Condition, Rule, Trigger};
-use crate::core::signal::{Mono, Signal, Value};
+use crate::policy::{Condition, Rule, Trigger};
+use crate::signal::{Mono, Signal, Value};
 
 /// What a value means to the rule. Only numbers can be compared.
 pub(super) fn rule_match(rule: &Rule, value: &Value) -> RuleMatch {

@@ -1,6 +1,6 @@
 //! Numbers with units, for messages.
 
-use crate::core::signal::{Signal, Unit, Value};
+use crate::signal::{Signal, Unit, Value};
 
 /// A duration in milliseconds, in a unit that suits its length.
 pub fn span(millis: u64) -> String {

@@ -3,8 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use mainstay_resources::policy::Mode;
+
 use super::{Facts, Step};
-use crate::{api::policy::Mode, core::signal::Server};
+use crate::signal::Server;
 
 /// After this time (milliseconds) an approval, and the request for it, expire.
 pub const APPROVAL_AT_MOST: u64 = 900_000;

@@ -1,14 +1,12 @@
 //! Rate limits: budgets over sliding windows, for a policy, a target and a network; and storms.
 
-use crate::{
-    api::{ActionRecord, NetworkLedgerSpec},
-    core::{
-        policy::{BudgetLimit, Policy},
-        signal::Server,
-    },
-};
+use mainstay_resources::{ActionRecord, NetworkLedgerSpec};
 
 use super::ledger::{HOUR, span};
+use crate::{
+    policy::{BudgetLimit, Policy},
+    signal::Server,
+};
 
 /// The actions that count, and the limits on them.
 #[derive(Clone, Copy, Debug)]

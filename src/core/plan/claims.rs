@@ -2,11 +2,10 @@
 
 use std::borrow::Cow;
 
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec};
+
 use super::{Facts, TargetFacts, guard::Blocked, ownership};
-use crate::{
-    api::{LedgerSeat, NetworkLedgerSpec},
-    core::policy::Policy,
-};
+use crate::policy::Policy;
 
 impl Facts<'_> {
     /// The ledger with the concurrency locks that block this step. A dry run takes none, so that the lock of another policy

@@ -1,10 +1,9 @@
 //! Concurrency locks: which remediations may be acting now.
 
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef};
+
 use super::Step;
-use crate::{
-    api::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef},
-    core::{policy::Policy, signal::Server},
-};
+use crate::{policy::Policy, signal::Server};
 
 /// Why a slot gets no concurrency lock.
 pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {

@@ -1,11 +1,7 @@
 //! The escalation: which step is next. The order is fixed, the gentlest step first.
 
+use mainstay_resources::{Action, SeatStep, SlotRecord};
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    api::{Action, SeatStep, SlotRecord},
-    core::{health::HealthState, signal::Server},
-};
 
 use super::{
     Facts, Guard, Place, PodFacts,
@@ -13,6 +9,7 @@ use super::{
     guard_checks::held_until,
     ledger::{self, Tries},
 };
+use crate::{health::HealthState, signal::Server};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -1,15 +1,7 @@
 //! Everything that a decision is based on.
 
+use mainstay_resources::NetworkLedgerSpec;
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    api::NetworkLedgerSpec,
-    core::{
-        health::TargetHealth,
-        policy::{NetworkPlan, Policy},
-        signal::{Mono, Now, Server},
-    },
-};
 
 use super::{
     Switch,
@@ -17,6 +9,11 @@ use super::{
     failover::GroupFacts,
     peers::PeerView,
     sync::{Pace, SyncFacts},
+};
+use crate::{
+    health::TargetHealth,
+    policy::{NetworkPlan, Policy},
+    signal::{Mono, Now, Server},
 };
 
 #[derive(Clone, Debug)]
@@ -316,7 +313,7 @@ impl PodFacts {
 impl Hours {
     /// Evaluates the windows by the API server's clock, because the clock of this process may be wrong.
     pub fn of(policy: &Policy, now: Now) -> Self {
-        let closed = crate::core::policy::closed(&policy.limits.windows, now.server.0);
+        let closed = crate::policy::closed(&policy.limits.windows, now.server.0);
         let until = closed
             .as_ref()
             .and_then(|(_, until)| *until)

@@ -2,9 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::core::signal::Signal;
-
 use super::{Facts, NodeFacts, PodFacts, guard::Blocked, guard_checks};
+use crate::signal::Signal;
 
 /// The `FailoverGroup` of the policy, with the signing record of its identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -3,9 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::core::signal::Mono;
-
 use super::{Facts, Step, claims, escalation, failover, guard_checks, job, peers, rotation};
+use crate::signal::Mono;
 
 type Check = fn(&Facts<'_>) -> Option<Blocked>;
 

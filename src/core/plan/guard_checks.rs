@@ -1,15 +1,13 @@
 //! What each guard checks: every function returns why it blocks the step, or nothing.
 
-use crate::{
-    api::policy::Mode,
-    core::{
-        policy::required_healthy,
-        signal::{Mono, Server, Signal},
-    },
-};
+use mainstay_resources::policy::Mode;
 
 use super::{
     Facts, Hours, NodeFacts, PodFacts, Stop, WorkloadFacts, budget::Reached, facts::GROWTH, guard::Blocked, ledger,
+};
+use crate::{
+    policy::required_healthy,
+    signal::{Mono, Server, Signal},
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.

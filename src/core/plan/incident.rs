@@ -1,12 +1,11 @@
 //! What was tried on a slot in one incident, and what is left.
 
+use mainstay_resources::SlotRecord;
+
 use super::{Step, ledger::LONGEST};
 use crate::{
-    api::SlotRecord,
-    core::{
-        policy::{Escalation, RerouteStep},
-        signal::Server,
-    },
+    policy::{Escalation, RerouteStep},
+    signal::Server,
 };
 
 /// Begins a new incident, in which every step may be tried again. Attempt numbers keep rising.

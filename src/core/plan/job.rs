@@ -1,6 +1,6 @@
 //! The guard of the step `job`.
 
-use crate::api::policy::Role;
+use mainstay_resources::policy::Role;
 
 use super::{CronJobFacts, Facts, guard::Blocked};
 

@@ -3,12 +3,13 @@
 //! Each function takes the ledger as read and returns what to write by compare-and-swap; on a conflict, the caller reads and
 //! decides again. All are idempotent by the uid of the remediation, so that a call with an unknown outcome can be repeated.
 
+use mainstay_resources::{
+    ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep, SlotRecord,
+};
+
 use crate::{
-    api::{ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep, SlotRecord},
-    core::{
-        policy::{BudgetLimit, Policy, RerouteStep},
-        signal::Server,
-    },
+    policy::{BudgetLimit, Policy, RerouteStep},
+    signal::Server,
 };
 
 pub use super::concurrency_locks::{doubtful, expected, lock_refused, rotation_refused};
@@ -334,7 +335,7 @@ pub fn record(ledger: &NetworkLedgerSpec, policy: &str, slot: &str, simulated: b
 
 /// Formats a time span in milliseconds.
 pub fn span(millis: u64) -> String {
-    crate::api::Duration::from_millis(millis).to_string()
+    mainstay_resources::Duration::from_millis(millis).to_string()
 }
 
 fn put_record(ledger: &mut NetworkLedgerSpec, record: SlotRecord) {

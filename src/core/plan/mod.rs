@@ -22,8 +22,9 @@ mod room;
 mod rotation;
 mod settle;
 mod sync;
-#[cfg(test)]
-pub(crate) mod testing;
+#[cfg(any(test, feature = "testing"))]
+#[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
+pub mod testing;
 #[cfg(test)]
 mod tests;
 

@@ -1,7 +1,9 @@
 //! Which installation a network belongs to. Two installations on one network would each keep limits of their own, so that
 //! the first one claims the network in its ledger, and others do not act on it.
 
-use crate::{api::NetworkLedgerSpec, core::signal::Server};
+use mainstay_resources::NetworkLedgerSpec;
+
+use crate::signal::Server;
 
 /// How long (milliseconds) a network stays reserved after its installation was uninstalled: longer than the last process of
 /// that installation lives.

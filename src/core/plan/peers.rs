@@ -3,9 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::core::signal::PeerObservation;
-
 use super::{Facts, guard::Blocked};
+use crate::signal::PeerObservation;
 
 /// What the other replicas report about a target.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

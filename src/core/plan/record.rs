@@ -1,19 +1,16 @@
 //! A decision, recorded so that it can be repeated exactly, and offline. The record contains only what the decision is based
 //! on: the policy without sources and rules, and the relevant part of the ledger.
 
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, PolicyRef, RemediationRef, policy::Severity};
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    api::{LedgerSeat, NetworkLedgerSpec, PolicyRef, RemediationRef, policy::Severity},
-    core::{
-        policy::{NetworkPlan, Policy},
-        signal::{Now, Server},
-    },
-};
 
 use super::{
     ChainFacts, Decision, Facts, FleetFacts, GuardResult, Hours, JoinedFacts, Live, OwnFacts, Step, TargetFacts,
     decision::bounded, guard_checks::repairs, propose,
+};
+use crate::{
+    policy::{NetworkPlan, Policy},
+    signal::{Now, Server},
 };
 
 /// The longest record (bytes), as in the schema of the journal.

@@ -1,11 +1,9 @@
 //! Keeps the ledger small: entries that no limit is based on are removed, and if that is not enough, the step is refused.
 
-use crate::{
-    api::{NetworkLedgerSpec, SlotRecord},
-    core::signal::Server,
-};
+use mainstay_resources::{NetworkLedgerSpec, SlotRecord};
 
 use super::ledger::{Ask, HOUR, LONGEST};
+use crate::signal::Server;
 
 /// The largest ledger as JSON (bytes): 64 KiB, less what the metadata of the object needs.
 const MOST_BYTES: usize = 60 * 1024;

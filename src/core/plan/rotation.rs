@@ -6,12 +6,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::core::{health::HealthState, signal::Mono};
-
 use super::{
     Facts, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Step, escalation::current_record,
     guard::Blocked, ledger,
 };
+use crate::{health::HealthState, signal::Mono};
 
 /// What decides whether a pod serves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -1,7 +1,9 @@
 //! Corrects ledger times that lie in the future. A clock that was ahead wrote them, and budgets, cooldowns and locks would
 //! count until then. They count from now instead, which is late enough for every limit.
 
-use crate::{api::NetworkLedgerSpec, core::signal::Server};
+use mainstay_resources::NetworkLedgerSpec;
+
+use crate::signal::Server;
 
 /// The ledger without times in the future.
 pub fn settled(ledger: &NetworkLedgerSpec, now: Server) -> NetworkLedgerSpec {
@@ -27,7 +29,7 @@ pub fn settled(ledger: &NetworkLedgerSpec, now: Server) -> NetworkLedgerSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::plan::{
+    use crate::plan::{
         Guard,
         testing::{HOUR, MINUTE, SERVER, SLOT, facts},
     };
@@ -44,7 +46,7 @@ mod tests {
         ledger.slots[0].last_at += TEN_YEARS;
         let lock = &mut ledger.seats[0];
         (lock.since, lock.deadline) = (SERVER + TEN_YEARS, SERVER + TEN_YEARS + 600_000);
-        let later = |mut given: crate::core::plan::testing::Given| {
+        let later = |mut given: crate::plan::testing::Given| {
             given.now.server = Server(SERVER).plus(8 * HOUR);
             given
         };

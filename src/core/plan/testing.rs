@@ -1,22 +1,20 @@
 //! Builders for tests that read like the domain: `facts().unhealthy_for(90).of(3).healthy_others(2)`.
 
-use crate::{
-    api::{
-        ActionRecord, Family, HealthyShare, LedgerSeat, NetworkLedgerSpec, OtherFields, PolicyRef, RemediationRef,
-        SeatStep, SlotRecord,
-        policy::{Mode, Role, Severity},
-    },
-    core::{
-        health::{Finding, HealthState, TargetHealth},
-        policy::{BudgetLimit, FailoverStep, JobStep, NetworkPlan, Policy, Selector, preset},
-        signal::{Mono, Now, Server, Signal, Wall},
-    },
+use mainstay_resources::{
+    ActionRecord, Family, HealthyShare, LedgerSeat, NetworkLedgerSpec, OtherFields, PolicyRef, RemediationRef,
+    SeatStep, SlotRecord,
+    policy::{Mode, Role, Severity},
 };
 
 use super::{
     Blocked, ChainFacts, CronJobFacts, Decision, Facts, FleetFacts, GroupFacts, Guard, Hours, JoinedFacts, Live,
     NodeFacts, OwnFacts, PeerView, PodFacts, PodPresent, Refusal, Rotation, Step, Stop, SyncFacts, TargetFacts,
     WorkloadFacts, all, propose,
+};
+use crate::{
+    health::{Finding, HealthState, TargetHealth},
+    policy::{BudgetLimit, FailoverStep, JobStep, NetworkPlan, Policy, Selector, preset},
+    signal::{Mono, Now, Server, Signal, Wall},
 };
 
 pub const SECOND: u64 = 1000;
@@ -126,7 +124,7 @@ pub fn facts() -> Given {
 pub fn policy() -> Policy {
     let preset = preset(Family::CometBFT, Role::FullNode);
     Policy {
-        anomalies: crate::api::policy::Anomalies::Notify,
+        anomalies: mainstay_resources::policy::Anomalies::Notify,
         id: PolicyRef { namespace: "cosmos".into(), name: "rpc".into(), uid: "policy-1".into() },
         generation: 1,
         network: "hub".into(),

@@ -23,15 +23,13 @@ pub use source::{
 pub use validate::{Problem, validate};
 pub use window::{Window, closed};
 
+use mainstay_resources::{
+    Family, HealthyShare, PolicyIdentity, PolicyRef, RestartMethod,
+    policy::{Anomalies, Mode, Role, Severity},
+};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::{
-        Family, HealthyShare, PolicyIdentity, PolicyRef, RestartMethod,
-        policy::{Anomalies, Mode, Role, Severity},
-    },
-    core::signal::Signal,
-};
+use crate::signal::Signal;
 
 /// A validated policy. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -1,8 +1,7 @@
 //! A network after validation.
 
+use mainstay_resources::{Family, Network, Upgrades, Witnesses};
 use serde::{Deserialize, Serialize};
-
-use crate::api::{Family, Network, Upgrades, Witnesses};
 
 use super::BudgetLimit;
 

@@ -1,10 +1,9 @@
 //! Validates what a policy says about the requests of a source, and about the values in the answers.
 
+use mainstay_resources::policy::{HttpJsonSource, SignalSource, TelemetrySource, ValueUnit};
+
 use super::{Call, Conversion, Options, Problem, sources::path};
-use crate::{
-    api::policy::{HttpJsonSource, SignalSource, TelemetrySource, ValueUnit},
-    core::signal::{Signal, Unit},
-};
+use crate::signal::{Signal, Unit};
 
 impl Options {
     pub(super) fn of(source: &TelemetrySource, place: &str) -> Result<Self, Problem> {

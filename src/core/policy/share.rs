@@ -1,6 +1,6 @@
 //! How many of the other targets must be healthy before Mainstay acts on one.
 
-use crate::api::HealthyShare;
+use mainstay_resources::HealthyShare;
 
 /// The number of *other* targets that must be healthy, for a policy with `targets` targets in all.
 ///

@@ -1,11 +1,9 @@
 //! Sources of telemetry, and the signals that each one provides.
 
+use mainstay_resources::policy::{Combine, Exporter, PortName};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::policy::{Combine, Exporter, PortName},
-    core::signal::{Signal, metrics},
-};
+use crate::signal::{Signal, metrics};
 
 /// A source, polled for each target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

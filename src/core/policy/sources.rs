@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Conversion, Options, Pick, Problem, Source, SourceKind};
-use crate::{
-    api::{
-        Duration, Family,
-        policy::{Exporter, Role, SignalSource, TelemetrySource},
-    },
-    core::signal::Signal,
+use mainstay_resources::{
+    Duration, Family,
+    policy::{Exporter, Role, SignalSource, TelemetrySource},
 };
+
+use super::{Conversion, Options, Pick, Problem, Source, SourceKind};
+use crate::signal::Signal;
 
 /// Highest age of a sample in Prometheus (milliseconds): two scrapes at its default interval of a minute (Prometheus 3.14,
 /// `configuration.md`), and the newest 30 seconds, which `VictoriaMetrics` hides by default (`-search.latencyOffset`).

@@ -1,6 +1,6 @@
 //! The escalation of a policy, with every default filled in.
 
-use crate::api::{
+use mainstay_resources::{
     Duration,
     policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role},
 };

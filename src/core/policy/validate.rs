@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::{
+use mainstay_resources::{
     Duration, NodeHealthPolicy, PolicyRef, Threshold,
     policy::{Budget, Forecast, Guard, HealthRule, Severity},
 };
-use crate::core::signal::{Signal, Unit, text::line};
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
     preset, selector::Term, sources, step_settings::escalation,
 };
+use crate::signal::{Signal, Unit, text::line};
 
 /// Signals from the kubelet, available for every pod.
 pub(super) const POD_SIGNALS: [Signal; 5] =

@@ -3,14 +3,11 @@
 
 use cronexpr::{Crontab, parse_crontab};
 use jiff::Timestamp;
+use mainstay_resources::policy::Schedule;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::{self, policy::Schedule},
-    core::signal::text::line,
-};
-
 use super::Problem;
+use crate::signal::text::line;
 
 /// A recurring time window.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -29,7 +26,7 @@ pub struct Window {
 const MOST_BEGINNINGS: usize = 64;
 
 impl Window {
-    pub fn of(written: &api::policy::Window, place: &str) -> Result<Self, Problem> {
+    pub fn of(written: &mainstay_resources::policy::Window, place: &str) -> Result<Self, Problem> {
         let (denies, Schedule { cron, duration, time_zone }) = match (&written.deny, &written.allow) {
             (Some(deny), None) => (true, deny),
             (None, Some(allow)) => (false, allow),
@@ -107,7 +104,7 @@ pub fn closed(windows: &[Window], wall: i64) -> Option<(String, Option<i64>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::Duration;
+    use mainstay_resources::Duration;
 
     fn window(denies: bool, cron: &str, hours: u64, zone: &str) -> Window {
         let schedule = Schedule {
@@ -116,7 +113,8 @@ mod tests {
             time_zone: zone.into(),
         };
         let (deny, allow) = if denies { (Some(schedule), None) } else { (None, Some(schedule)) };
-        Window::of(&api::policy::Window { deny, allow, reason: "release hour".into() }, "x").unwrap()
+        Window::of(&mainstay_resources::policy::Window { deny, allow, reason: "release hour".into() }, "x")
+            .unwrap()
     }
 
     fn at(text: &str) -> i64 {
@@ -165,7 +163,8 @@ mod tests {
         let wrong = |cron: &str, zone: &str| {
             let schedule =
                 Schedule { cron: cron.into(), duration: Duration::from_millis(1), time_zone: zone.into() };
-            let written = api::policy::Window { deny: Some(schedule), allow: None, reason: String::new() };
+            let written =
+                mainstay_resources::policy::Window { deny: Some(schedule), allow: None, reason: String::new() };
             Window::of(&written, "spec.guard.windows[0]").unwrap_err().to_string()
         };
         for (cron, zone) in [("0 25 * * *", "UTC"), ("0 9 * * NEVER", "UTC"), ("0 9 * * MON", "Mars/Olympus")] {

@@ -1,12 +1,10 @@
 //! Rules in words, with the numbers and durations of manifests.
 
+use mainstay_resources::{Duration, Threshold, policy::Severity};
 use serde_json::{Value, json};
 
 use super::{Condition, Limit, Rule, Trigger};
-use crate::{
-    api::{Duration, Threshold, policy::Severity},
-    core::signal::{Signal, Unit},
-};
+use crate::signal::{Signal, Unit};
 
 /// `CONDITION for 3m`.
 pub fn breach(rule: &Rule) -> String {

@@ -1,17 +1,15 @@
 //! The journal entry of an attempt, and its name, which is the same for every process that decides on the same attempt.
 
+use mainstay_resources::{
+    Action, Duration, FailoverAction, JobAction, MAINSTAY, NodeRemediation, NodeRemediationSpec, PageAction,
+    RestartAction, RotationAction, TargetIdentity,
+};
 use sha2::{Digest, Sha256};
 
 use crate::{
-    api::{
-        Action, Duration, FailoverAction, JobAction, MAINSTAY, NodeRemediation, NodeRemediationSpec, PageAction,
-        RestartAction, RotationAction, TargetIdentity,
-    },
-    core::{
-        plan::{CronJobFacts, ENDPOINTS, GroupFacts, Live, Proposal, Step, TargetFacts},
-        policy::Policy,
-        signal::{Mono, Now},
-    },
+    plan::{CronJobFacts, ENDPOINTS, GroupFacts, Live, Proposal, Step, TargetFacts},
+    policy::Policy,
+    signal::{Mono, Now},
 };
 
 /// Kubernetes' limit for names that are used as labels.

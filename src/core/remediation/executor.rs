@@ -2,11 +2,10 @@
 //! its effects. It returns each effect instead of calling that cluster, so that a model checker can copy it between a
 //! request and its answer.
 
+use mainstay_resources::Phase;
+
 use super::{Effect, End, Event, Order, State, transitions};
-use crate::{
-    api::Phase,
-    core::{plan::Step, signal::Mono},
-};
+use crate::{plan::Step, signal::Mono};
 
 /// Maximum age of the last check and of the journal entry when a step is performed (milliseconds).
 pub const LOOK_MAX_AGE: u64 = 10_000;

@@ -1,5 +1,7 @@
+use mainstay_resources::Action;
+
 use super::Observation;
-use crate::{api::Action, core::plan::Step};
+use crate::plan::Step;
 
 /// What a remediation has to do; never changed. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,8 @@
 //! The states, events and effects of the state machine.
 
-use crate::api::Phase;
-use crate::core::plan::{Approval, Guard, PodFacts};
+use mainstay_resources::Phase;
+
+use crate::plan::{Approval, Guard, PodFacts};
 
 /// The state of a remediation between two effects.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,9 +1,9 @@
 //! The transitions of the state machine.
 
-use crate::api::Phase;
-use crate::core::plan::{APPROVAL_AT_MOST, Approval, Guard, Place, PodFacts, Step};
+use mainstay_resources::Phase;
 
 use super::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, State};
+use crate::plan::{APPROVAL_AT_MOST, Approval, Guard, Place, PodFacts, Step};
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.
 const PENDING_AT_MOST: i64 = 120_000;

@@ -293,7 +293,7 @@ mod tests {
 
     #[test]
     fn names_in_the_crd_match_the_catalogue() {
-        use crate::api::policy::{SIGNAL_NAMES, TIME_SIGNALS};
+        use mainstay_resources::policy::{SIGNAL_NAMES, TIME_SIGNALS};
         let evaluated = |signal: &&Signal| {
             signal.unit() != Unit::Text || matches!(signal, Signal::BlockHash | Signal::AppHash)
         };

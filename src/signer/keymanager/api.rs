@@ -89,7 +89,7 @@ struct Status {
 impl Keymanager {
     /// The key manager at this URL. Without redirects, proxies and automatic retries.
     pub fn new(url: &str, token: &Path) -> Result<Self, reqwest::Error> {
-        crate::telemetry::tls::install();
+        mainstay_net::tls::install();
         let builder = Client::builder().redirect(redirect::Policy::none()).retry(retry::never()).no_proxy();
         let client = builder.tls_certs_only([]).timeout(TIMEOUT).build()?;
         Ok(Self {

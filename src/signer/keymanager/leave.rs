@@ -6,7 +6,7 @@ use super::{
     api::{ApiError, Deleted, TIMEOUT},
     supervisor::Supervisor,
 };
-use crate::signer::client::{Process, end, lives, processes};
+use crate::client::{Process, end, lives, processes};
 
 /// Timeout of a deletion after the client was killed. The answer has the key's whole history, which can take longer than the
 /// usual timeout in every attempt.

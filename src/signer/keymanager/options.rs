@@ -5,13 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mainstay_signing::split;
 use zeroize::Zeroizing;
 
 use super::api::Keystore;
-use crate::{
-    core::failover::split,
-    signer::member::{Member, StartError},
-};
+use crate::member::{Member, StartError};
 
 #[derive(Clone, Debug)]
 pub struct Options {

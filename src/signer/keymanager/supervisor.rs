@@ -10,10 +10,8 @@ use super::{
     leave::Removal,
     options::{key_of, keystore},
 };
-use crate::{
-    core::failover::LaunchedSigner,
-    signer::backend::{self, SigningBackend, TermState},
-};
+use crate::backend::{self, SigningBackend, TermState};
+use mainstay_signing::LaunchedSigner;
 
 /// Runs the signer for a client until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), KeymanagerError> {

@@ -38,7 +38,7 @@ impl Placement {
     /// Checks that the copy would be in memory only.
     pub fn check(&self) -> Result<(), PlaceError> {
         let folder = self.to.parent().unwrap_or(Path::new("/"));
-        match crate::signer::process::medium(folder).as_str() {
+        match crate::process::medium(folder).as_str() {
             "tmpfs" | "ramfs" => Ok(()),
             _ => Err(PlaceError::Disk { path: self.to.clone() }),
         }

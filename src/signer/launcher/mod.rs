@@ -16,6 +16,6 @@ pub mod orphans;
 pub mod supervisor;
 pub mod watchdog;
 
-pub use crate::core::failover::{PAUSE, STOP};
+pub use mainstay_signing::{PAUSE, STOP};
 
 pub use super::boot_clock::boot_time;

@@ -3,6 +3,7 @@
 
 use std::{env, ffi::OsString, io, process::Stdio, time::Duration};
 
+use mainstay_signing::{HandOver, LaunchedSigner, signing::Launcher};
 use rustix::process::Signal;
 use tokio::{
     io::AsyncWriteExt,
@@ -21,12 +22,9 @@ use super::{
     watchdog::Word,
 };
 use crate::{
-    core::failover::{HandOver, LaunchedSigner, signing::Launcher},
-    signer::{
-        counts::Counts,
-        member::{Member, Pages, StartError},
-        supervise::{Supervised, TermState, supervise},
-    },
+    counts::Counts,
+    member::{Member, Pages, StartError},
+    supervise::{Supervised, TermState, supervise},
 };
 
 /// How long a process that shuts down tries to seal its signing term after its command has ended.

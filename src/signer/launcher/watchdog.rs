@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use mainstay_signing::signing::lasts;
 use rustix::process::{Pid, Signal, getppid, kill_process_group};
 
 use super::{
@@ -20,7 +21,6 @@ use super::{
     key_file::{PlaceError, Placement},
     orphans,
 };
-use crate::core::failover::signing::lasts;
 
 /// The pause between two checks while killed processes remain (milliseconds).
 const AGAIN: u64 = 5;

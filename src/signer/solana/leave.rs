@@ -1,7 +1,7 @@
 //! Removes the staked identity from a validator: sets the unstaked one, and reads the tower once it no longer changes.
 
 use super::{memory::Files, supervisor::Supervisor};
-use crate::signer::client::{end, processes};
+use crate::client::{end, processes};
 
 impl Supervisor<'_> {
     /// The final vote state, once it is certain that the validator no longer votes with the identity.

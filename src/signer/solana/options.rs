@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use mainstay_core::encoding::to_hex;
+use mainstay_signing::split;
 use zeroize::Zeroizing;
 
 use crate::{
-    core::{encoding::to_hex, failover::split},
-    signer::{
-        key::{self, KeyError},
-        member::{Member, StartError},
-    },
+    key::{self, KeyError},
+    member::{Member, StartError},
 };
 
 #[derive(Clone, Debug)]

@@ -10,10 +10,8 @@ use super::{
     memory::{Files, MOST_CARRIED, Memory},
     options::public,
 };
-use crate::{
-    core::failover::{Carried, LaunchedSigner, Record},
-    signer::backend::{self, SigningBackend, TermState},
-};
+use crate::backend::{self, SigningBackend, TermState};
+use mainstay_signing::{Carried, LaunchedSigner, Record};
 
 /// Runs the signer for a validator until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), SolanaError> {

@@ -5,9 +5,10 @@ use std::{
     time::Duration,
 };
 
+use mainstay_net::{Client, Deadline};
 use serde::Deserialize;
 
-use crate::telemetry::{Client, ask::uri_outcome, client::Deadline};
+use crate::ask::uri_outcome;
 
 /// A commit of several hundred validators.
 const CAP: usize = 1024 * 1024;

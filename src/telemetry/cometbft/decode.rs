@@ -3,15 +3,13 @@
 //! Every 64-bit integer is a JSON string of decimal digits and is never converted through a float. Unknown fields are
 //! ignored. A known field that is missing, of another type or out of range makes the whole answer invalid.
 
+use mainstay_core::signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt};
 use serde::Deserialize;
 
 use crate::{
-    core::signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt},
-    telemetry::{
-        ask::{AskError, outcome, uri_outcome},
-        number::{self, Decimal},
-        source::Expected,
-    },
+    ask::{AskError, outcome, uri_outcome},
+    number::{self, Decimal},
+    source::Expected,
 };
 
 /// The answer of `/status`.

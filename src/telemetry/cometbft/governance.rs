@@ -4,21 +4,20 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use mainstay_core::{
+    governance::{ChainGovernance, Proposal},
+    policy::NetworkPlan,
+    signal::text::excerpt,
+};
+use mainstay_net::Client;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::rest::{self, SlashingParams};
 use crate::{
-    core::{
-        governance::{ChainGovernance, Proposal},
-        policy::NetworkPlan,
-        signal::text::excerpt,
-    },
-    telemetry::{
-        Client, Expected,
-        ask::{AskError, Endpoint, Session, document, encoded},
-        number::Decimal,
-    },
+    Expected,
+    ask::{AskError, Endpoint, Session, document, encoded},
+    number::Decimal,
 };
 
 const PROPOSALS: &str = "/cosmos/gov/v1/proposals";

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use mainstay_net::Client;
 use serde::Deserialize;
 
 use super::status::status;
-use crate::telemetry::{Client, number::Decimal};
+use crate::number::Decimal;
 
 #[derive(Deserialize)]
 struct Status {

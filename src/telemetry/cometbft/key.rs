@@ -3,10 +3,10 @@
 
 use std::net::IpAddr;
 
+use mainstay_net::Client;
 use serde::Deserialize;
 
 use super::{decode::base64, status::status};
-use crate::telemetry::Client;
 
 /// The longest public key (bytes).
 const LONGEST: usize = 256;

@@ -2,9 +2,10 @@
 
 use std::{net::IpAddr, time::Duration};
 
+use mainstay_net::{Client, Deadline};
 use serde::Deserialize;
 
-use crate::telemetry::{Client, ask::uri_outcome, client::Deadline, number::Decimal};
+use crate::{ask::uri_outcome, number::Decimal};
 
 /// Validators per page: the most that a node returns (`maxPerPage` of `rpc/core/env.go`).
 const PAGE: usize = 100;

@@ -2,19 +2,19 @@
 //! v0.50 (`x/slashing`, `x/upgrade`, `x/auth`).
 
 use bech32::{Bech32, Hrp};
+use mainstay_core::{
+    governance::Slashing,
+    signal::{Mono, Signal, Unknown, Upgrade, Value, text::excerpt},
+};
 use serde::Deserialize;
 
 use super::staking::Staking;
 use crate::{
-    core::governance::Slashing,
-    core::signal::{Mono, Signal, Unknown, Upgrade, Value, text::excerpt},
-    telemetry::{
-        ask::{AskError, Endpoint, Session},
-        execution::ratio,
-        number::{Decimal, decimal},
-        report::{Report, flag},
-        source::Expected,
-    },
+    ask::{AskError, Endpoint, Session},
+    execution::ratio,
+    number::{Decimal, decimal},
+    report::{Report, flag},
+    source::Expected,
 };
 
 /// The interval for reading the chain's parameters (milliseconds): governance may change them.
@@ -233,7 +233,7 @@ pub(super) async fn slashing(session: &Session<'_>) -> Result<Slashing, AskError
 }
 
 /// The chain ID of the node behind a REST API.
-pub(in crate::telemetry) async fn chain(session: &Session<'_>) -> Result<String, AskError> {
+pub(crate) async fn chain(session: &Session<'_>) -> Result<String, AskError> {
     let info = session.get::<NodeInfo>("/cosmos/base/tendermint/v1beta1/node_info").await?;
     Ok(info.default_node_info.network)
 }

@@ -6,24 +6,23 @@
 
 use std::time::Duration;
 
+use mainstay_core::{
+    policy::COMETBFT,
+    signal::{Identity, Mono, Signal, Unknown, Value},
+};
+use mainstay_net::Clock;
+
 use super::{
     decode::{self, Status},
     rest::{Key, Rest},
 };
 use crate::{
-    core::{
-        policy::COMETBFT,
-        signal::{Identity, Mono, Signal, Unknown, Value},
-    },
-    telemetry::{
-        ask::{AskError, Endpoint, Session},
-        clock::Clock,
-        execution::ratio,
-        heights::Heights,
-        report::{Report, flag},
-        source::{Asked, Expected, Node},
-        support::Support,
-    },
+    ask::{AskError, Endpoint, Session},
+    execution::ratio,
+    heights::Heights,
+    report::{Report, flag},
+    source::{Asked, Expected, Node},
+    support::Support,
 };
 
 /// Block interval and throughput are measured over this many blocks.

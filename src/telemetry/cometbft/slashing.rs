@@ -6,11 +6,12 @@ use std::{
     time::Duration,
 };
 
+use mainstay_core::governance::Slashing;
+use mainstay_net::{Client, Deadline};
 use serde::Deserialize;
 
 use super::decode::base64;
-use crate::core::governance::Slashing;
-use crate::telemetry::{Client, ask::uri_outcome, client::Deadline, number::decimal};
+use crate::{ask::uri_outcome, number::decimal};
 
 const PATH: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
 const CAP: usize = 16 * 1024;

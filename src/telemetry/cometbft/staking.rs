@@ -4,12 +4,10 @@
 //! low. Only the validator's record has the current state. It is stored under the operator address, which a node does not
 //! know, so the list of validators is searched once for the node's key.
 
+use mainstay_core::signal::{Mono, Unknown};
 use serde::Deserialize;
 
-use crate::{
-    core::signal::{Mono, Unknown},
-    telemetry::ask::{AskError, Session, encoded},
-};
+use crate::ask::{AskError, Session, encoded};
 
 const PATH: &str = "/cosmos/staking/v1beta1/validators";
 /// Validators per page.

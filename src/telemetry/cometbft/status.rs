@@ -5,9 +5,10 @@ use std::{
     time::Duration,
 };
 
+use mainstay_net::{Client, Deadline};
 use serde::de::DeserializeOwned;
 
-use crate::telemetry::{Client, ask::uri_outcome, client::Deadline};
+use crate::ask::uri_outcome;
 
 const CAP: usize = 64 * 1024;
 const WITHIN: Duration = Duration::from_secs(2);

@@ -14,7 +14,7 @@ mod scan;
 pub use labels::{Label, Labels};
 pub use line::Series;
 
-use crate::core::signal::text::excerpt;
+use mainstay_core::signal::text::excerpt;
 
 /// The format of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,13 +1,12 @@
 //! Explains the escalation of a policy.
 
-use super::{Page, duration, times};
-use crate::{
-    api::{
-        NodeHealthPolicy, RestartMethod,
-        policy::{Failover, Job, Remediation, Reroute},
-    },
-    core::policy::{FailoverStep, JobStep, Policy, RerouteStep, preset},
+use mainstay_core::policy::{FailoverStep, JobStep, Policy, RerouteStep, preset};
+use mainstay_resources::{
+    NodeHealthPolicy, RestartMethod,
+    policy::{Failover, Job, Remediation, Reroute},
 };
+
+use super::{Page, duration, times};
 
 impl Page {
     pub(super) fn escalation(&mut self, object: &NodeHealthPolicy, policy: &Policy) {
@@ -23,7 +22,7 @@ impl Page {
                 RestartMethod::Delete => "by a graceful delete with preconditions",
             };
             self.line(&format!("restart the pod {method}"), escalation.is_some());
-            let own = |is: fn(&crate::api::policy::Restart) -> bool| written.is_some_and(is);
+            let own = |is: fn(&mainstay_resources::policy::Restart) -> bool| written.is_some_and(is);
             let within = format!("  fails unless the target is healthy again within {}", duration(step.within));
             self.line(&within, own(|restart| restart.within.is_some()));
             let attempts = format!("  at most {} in one incident", times(step.attempts));

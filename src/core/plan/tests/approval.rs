@@ -1,11 +1,10 @@
 //! Mode `Approve`: which approvals count, and for how long.
 
+use mainstay_resources::policy::Mode;
+
 use crate::{
-    api::policy::Mode,
-    core::{
-        plan::{APPROVAL_AT_MOST, Approval, Asked, Decision, Guard, Step, approval, testing::*},
-        signal::Server,
-    },
+    plan::{APPROVAL_AT_MOST, Approval, Asked, Decision, Guard, Step, approval, testing::*},
+    signal::Server,
 };
 
 fn asks() -> Given {

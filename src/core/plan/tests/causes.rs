@@ -1,7 +1,7 @@
 //! Causes that a restart cannot repair: the target is not restarted, and an operator is alerted.
 
 use super::and;
-use crate::core::{
+use crate::{
     plan::{Decision, Guard, Place, ServiceFacts, Services, Step, testing::*},
     signal::Signal,
 };

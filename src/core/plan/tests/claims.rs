@@ -1,11 +1,10 @@
 //! Several policies on one pod.
 
-use crate::{
-    api::policy::Mode,
-    core::plan::{
-        Guard,
-        testing::{Given, SLOT, facts},
-    },
+use mainstay_resources::policy::Mode;
+
+use crate::plan::{
+    Guard,
+    testing::{Given, SLOT, facts},
 };
 
 fn rivals(names: &[&str], tied: bool) -> Given {

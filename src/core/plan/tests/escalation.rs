@@ -1,6 +1,6 @@
 //! Which step is next, how long cooldowns last, and when an incident ends.
 
-use crate::core::{
+use crate::{
     plan::{Decision, Guard, Step, Stop, testing::*},
     signal::Mono,
 };

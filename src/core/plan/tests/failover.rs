@@ -1,21 +1,20 @@
 //! The step `failover`: when it is next, and what blocks it.
 
+use mainstay_resources::{SeatStep, policy::Severity};
+
 use super::{and, ask, step_of};
 use crate::{
-    api::{SeatStep, policy::Severity},
-    core::{
-        plan::{
-            Decision,
-            GroupFacts::{
-                self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
-            },
-            Guard, NodeFacts, Step, WorkloadFacts,
-            ledger::{self, Ask, Claim},
-            record::{Record, Replay},
-            testing::*,
+    plan::{
+        Decision,
+        GroupFacts::{
+            self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
         },
-        signal::{Server, Signal},
+        Guard, NodeFacts, Step, WorkloadFacts,
+        ledger::{self, Ask, Claim},
+        record::{Record, Replay},
+        testing::*,
     },
+    signal::{Server, Signal},
 };
 
 fn ready() -> GroupFacts {
@@ -219,7 +218,7 @@ fn failover_takes_and_returns_lock_and_budget() {
     assert_eq!(Claim::of(&taken.seats[0]).step, Step::Failover);
     let simulated = Ask { simulated: true, ..ask(&given, Step::Failover, "r1", 3) };
     let written = ledger::take(&given.ledger, &simulated).unwrap();
-    let of = |ledger: &crate::api::NetworkLedgerSpec| {
+    let of = |ledger: &mainstay_resources::NetworkLedgerSpec| {
         ledger.slots.iter().find(|record| record.simulated).unwrap().failovers
     };
     assert_eq!((written.seats.len(), of(&written)), (0, 1));

@@ -1,16 +1,15 @@
 //! Each guard blocks a step when it should, and only then, up to the exact limit.
 
+use mainstay_resources::{
+    HealthyShare,
+    policy::{Mode, Severity},
+};
+
 use crate::{
-    api::{
-        HealthyShare,
-        policy::{Mode, Severity},
-    },
-    core::{
-        health::HealthState,
-        plan::{Decision, Guard, NodeFacts, PodFacts, Step, Stop, WorkloadFacts, all, testing::*},
-        policy::required_healthy,
-        signal::Mono,
-    },
+    health::HealthState,
+    plan::{Decision, Guard, NodeFacts, PodFacts, Step, Stop, WorkloadFacts, all, testing::*},
+    policy::required_healthy,
+    signal::Mono,
 };
 
 #[test]

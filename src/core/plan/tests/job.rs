@@ -1,17 +1,16 @@
 //! The step `job`, between a restart and an alert.
 
+use mainstay_resources::{SeatStep, policy::Severity};
+
 use super::{and, ask, step_of};
 use crate::{
-    api::{SeatStep, policy::Severity},
-    core::{
-        plan::{
-            CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
-            Guard, Step,
-            ledger::{self, Ask, Claim},
-            testing::*,
-        },
-        signal::{Server, Signal},
+    plan::{
+        CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
+        Guard, Step,
+        ledger::{self, Ask, Claim},
+        testing::*,
     },
+    signal::{Server, Signal},
 };
 
 #[test]

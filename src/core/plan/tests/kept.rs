@@ -1,14 +1,12 @@
 //! Ledgers that another version has written, and ledgers after the cluster was restored from a backup.
 
+use mainstay_resources::NetworkLedgerSpec;
 use serde_json::json;
 
 use super::{ask, step_of};
-use crate::{
-    api::NetworkLedgerSpec,
-    core::plan::{
-        Guard, Step, ledger, record,
-        testing::{WEEK, facts},
-    },
+use crate::plan::{
+    Guard, Step, ledger, record,
+    testing::{WEEK, facts},
 };
 
 fn stored() -> serde_json::Value {

@@ -1,17 +1,16 @@
 //! Limits in time and number: budgets, storms, windows, correlated failures and sudden growth.
 
+use mainstay_resources::policy::Role;
+
 use crate::{
-    api::policy::Role,
-    core::{
-        plan::{
-            Decision, Guard, Hours, JoinedFacts, Step,
-            budget::stands_for,
-            ledger::{self, Ask},
-            testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, ago, facts, remediation, server_ago},
-        },
-        policy::{BudgetLimit, StormLimit},
-        signal::{Mono, Server},
+    plan::{
+        Decision, Guard, Hours, JoinedFacts, Step,
+        budget::stands_for,
+        ledger::{self, Ask},
+        testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, ago, facts, remediation, server_ago},
     },
+    policy::{BudgetLimit, StormLimit},
+    signal::{Mono, Server},
 };
 
 /// An action on another slot.
@@ -161,14 +160,14 @@ fn a_relayer_waits_while_its_node_is_remediated() {
 
 #[test]
 fn windows_follow_the_clock_of_the_api_server() {
-    let schedule = crate::api::policy::Schedule {
+    let schedule = mainstay_resources::policy::Schedule {
         cron: "0 * * * *".into(),
-        duration: crate::api::Duration::from_millis(30 * MINUTE),
+        duration: mainstay_resources::Duration::from_millis(30 * MINUTE),
         time_zone: "UTC".into(),
     };
-    let window = crate::api::policy::Window { deny: Some(schedule), allow: None, reason: String::new() };
+    let window = mainstay_resources::policy::Window { deny: Some(schedule), allow: None, reason: String::new() };
     let mut given = facts();
-    given.policy.limits.windows = vec![crate::core::policy::Window::of(&window, "x").unwrap()];
+    given.policy.limits.windows = vec![crate::policy::Window::of(&window, "x").unwrap()];
     // The clock of the builders is at a full hour.
     let hours = Hours::of(&given.policy, given.now);
     assert!(hours.closed.is_some());

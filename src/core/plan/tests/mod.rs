@@ -14,16 +14,15 @@ mod progress;
 mod record;
 mod rotation;
 
+use mainstay_resources::policy::Severity;
+
 use crate::{
-    api::policy::Severity,
-    core::{
-        plan::{
-            Decision, Step,
-            ledger::Ask,
-            testing::{Given, HOUR, SERVER, SLOT, US, remediation},
-        },
-        signal::{Server, Signal},
+    plan::{
+        Decision, Step,
+        ledger::Ask,
+        testing::{Given, HOUR, SERVER, SLOT, US, remediation},
     },
+    signal::{Server, Signal},
 };
 
 /// The proposed step, if there is one.

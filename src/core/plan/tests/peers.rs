@@ -1,6 +1,6 @@
 //! Before a step on a target that does not answer, another replica must confirm that.
 
-use crate::core::{
+use crate::{
     plan::{
         Decision, Guard, PeerView, Place, Rotation, Said, ServiceFacts, Services, Step, guards_of,
         record::{Record, Replay},

@@ -1,6 +1,6 @@
 //! A first sync takes days, and its head stays at genesis until the end.
 
-use crate::core::plan::{Guard, SyncFacts, testing::*};
+use crate::plan::{Guard, SyncFacts, testing::*};
 
 /// The head has been at genesis for two days; `moved` is the time since the last progress of the sync.
 fn first_sync(moved: u64) -> Given {
@@ -40,7 +40,7 @@ fn a_first_sync_that_reports_no_progress_needs_an_operator() {
 
 #[test]
 fn heavy_block_delays_the_restart_but_not_the_alert() {
-    let heavy = facts().with(|given| given.target.pace = Some(crate::core::plan::Pace::HeavyBlock));
+    let heavy = facts().with(|given| given.target.pace = Some(crate::plan::Pace::HeavyBlock));
     heavy.is_held_by(Guard::HeavyBlock);
-    assert_eq!(super::step_of(&heavy.unhealthy_for(3_600)), Some(crate::core::plan::Step::Page));
+    assert_eq!(super::step_of(&heavy.unhealthy_for(3_600)), Some(crate::plan::Step::Page));
 }

@@ -1,20 +1,18 @@
 //! Decisions are recorded so that they can be repeated.
 
+use mainstay_resources::{
+    HealthyShare,
+    policy::{Mode, Severity},
+};
 use proptest::prelude::*;
 
 use crate::{
-    api::{
-        HealthyShare,
-        policy::{Mode, Severity},
+    plan::{
+        Decision, Facts, Place, Rotation, ServiceFacts, Services, Step, Switch, propose,
+        record::{Account, Record, Replay, narrowed},
+        testing::{Given, HOUR, MINUTE, SECOND, SLOT, facts, server_ago},
     },
-    core::{
-        plan::{
-            Decision, Facts, Place, Rotation, ServiceFacts, Services, Step, Switch, propose,
-            record::{Account, Record, Replay, narrowed},
-            testing::{Given, HOUR, MINUTE, SECOND, SLOT, facts, server_ago},
-        },
-        signal::Signal,
-    },
+    signal::Signal,
 };
 
 fn written(given: &Given) -> Option<Record> {
@@ -58,7 +56,7 @@ fn a_replay_names_what_differs() {
     assert!(differs(|record| record.policy.escalation.restart = None).contains("would be page"));
     assert!(differs(|record| record.target.health.findings.clear()).contains("no step"));
     let then = |record: &mut Record| {
-        record.guards[0].held = crate::core::plan::Blocked { why: "x".into(), until: None }.into();
+        record.guards[0].held = crate::plan::Blocked { why: "x".into(), until: None }.into();
     };
     assert!(differs(then).contains("guard EmergencyStop has changed"));
 }
@@ -94,15 +92,11 @@ fn a_warning_that_blocks_a_restart_is_not_cut() {
 #[test]
 fn a_record_that_is_too_long_stays_empty() {
     let crowded = facts().with(|given| {
-        given.joined = vec![
-            crate::core::plan::JoinedFacts {
-                network: "x".repeat(200),
-                known: true,
-                moves: true,
-                healing: false
-            };
-            100
-        ];
+        given.joined =
+            vec![
+                crate::plan::JoinedFacts { network: "x".repeat(200), known: true, moves: true, healing: false };
+                100
+            ];
     });
     let Decision::Proposed(proposal) = crowded.decide() else { panic!("a restart is due") };
     assert_eq!(proposal.record, "");
@@ -149,7 +143,7 @@ prop_compose! {
         if quarantine {
             given.target.health.findings[0].severity = Severity::Quarantine;
         }
-        if well { given.health(crate::core::health::HealthState::Healthy) } else { given }
+        if well { given.health(crate::health::HealthState::Healthy) } else { given }
     }
 }
 

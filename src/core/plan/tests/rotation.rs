@@ -1,21 +1,20 @@
 //! Re-routing: out of rotation, and back.
 
+use mainstay_resources::{
+    NetworkLedgerSpec, SeatStep,
+    policy::{Mode, Severity},
+};
+
 use super::step_of;
 use crate::{
-    api::{
-        NetworkLedgerSpec, SeatStep,
-        policy::{Mode, Severity},
+    health::HealthState,
+    plan::{
+        Decision, Guard, Place, Rotation, ServiceFacts, Services, Step, Switch, all,
+        ledger::{self, Ask},
+        testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, facts, remediation},
     },
-    core::{
-        health::HealthState,
-        plan::{
-            Decision, Guard, Place, Rotation, ServiceFacts, Services, Step, Switch, all,
-            ledger::{self, Ask},
-            testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, facts, remediation},
-        },
-        policy::RerouteStep,
-        signal::Server,
-    },
+    policy::RerouteStep,
+    signal::Server,
 };
 
 const STEP: RerouteStep =
@@ -54,7 +53,8 @@ fn held(given: &Given, step: Step) -> Vec<Guard> {
 #[test]
 fn the_preset_re_routes_full_nodes_but_no_signers() {
     assert_eq!(facts().policy.escalation.reroute, Some(STEP));
-    let preset = crate::core::policy::preset(crate::api::Family::CometBFT, crate::api::policy::Role::Validator);
+    let preset =
+        crate::policy::preset(mainstay_resources::Family::CometBFT, mainstay_resources::policy::Role::Validator);
     assert_eq!(preset.escalation.reroute, None);
 }
 
@@ -254,7 +254,7 @@ fn only_re_routings_that_were_done_count() {
 #[test]
 fn disagreeing_endpoints_name_their_service() {
     let rotation = serving().as_facts().live.pod.clone();
-    let crate::core::plan::PodFacts::Present(pod) = rotation else { panic!("a pod") };
+    let crate::plan::PodFacts::Present(pod) = rotation else { panic!("a pod") };
     assert_eq!(pod.rotation.disagrees(Step::Reroute).map(|service| service.name.as_str()), Some("rpc"));
     assert_eq!(pod.rotation.disagrees(Step::Rejoin), None);
 }

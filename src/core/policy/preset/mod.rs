@@ -5,8 +5,9 @@ mod nodes;
 mod others;
 mod pieces;
 
+use mainstay_resources::{Family, NetworkSpec, policy::Role};
+
 use super::{Escalation, Limits, NetworkPlan, Rule, Source};
-use crate::api::{Family, NetworkSpec, policy::Role};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preset {
@@ -58,7 +59,7 @@ pub fn preset(chain: impl Into<ChainKind>, role: Role) -> Preset {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::policy::{PRESET_RULES, Severity};
+    use mainstay_resources::policy::{PRESET_RULES, Severity};
 
     const FAMILIES: [Family; 6] = [
         Family::CometBFT,
@@ -125,7 +126,7 @@ mod tests {
     fn relayers_are_restarted_one_at_a_time() {
         for (family, role, preset) in all().filter(|(_, role, _)| *role == Role::Relayer) {
             let restart = preset.escalation.restart.expect("a step");
-            assert_eq!(restart.method, crate::api::RestartMethod::Eviction, "{family:?} {role:?}");
+            assert_eq!(restart.method, mainstay_resources::RestartMethod::Eviction, "{family:?} {role:?}");
             assert_eq!((preset.limits.max_concurrent, preset.escalation.job), (1, None), "{family:?} {role:?}");
         }
     }

@@ -1,18 +1,17 @@
 //! Presets for nodes: full nodes, sentries and validators of every family.
 
+use mainstay_resources::{
+    Family,
+    policy::{PortName, Role},
+};
+
 use super::{
     Preset,
     pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
 };
 use crate::{
-    api::{
-        Family,
-        policy::{PortName, Role},
-    },
-    core::{
-        policy::{Condition, Escalation, Rule, Source, SourceKind},
-        signal::Signal,
-    },
+    policy::{Condition, Escalation, Rule, Source, SourceKind},
+    signal::Signal,
 };
 
 /// What differs between families.

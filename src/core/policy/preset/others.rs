@@ -1,18 +1,17 @@
 //! Presets for roles other than nodes: signers, relayers, oracles.
 
+use mainstay_resources::{
+    Family,
+    policy::{Exporter, PortName},
+};
+
 use super::{
     Preset,
     pieces::{HOUR, MINUTE, ONE, Restarts, SECOND, rule, scrape, source},
 };
 use crate::{
-    api::{
-        Family,
-        policy::{Exporter, PortName},
-    },
-    core::{
-        policy::{Condition, SourceKind},
-        signal::Signal,
-    },
+    policy::{Condition, SourceKind},
+    signal::Signal,
 };
 
 const DAY_SECONDS: i64 = 86_400;
@@ -118,7 +117,7 @@ pub(super) fn oracle(family: Family) -> Preset {
                 "the feed's own heartbeat plus 10 %",
             ),
             (
-                rule("unwell", crate::core::policy::FAILING_CHECKS, Condition::Above(0), 5 * MINUTE).warning(),
+                rule("unwell", crate::policy::FAILING_CHECKS, Condition::Above(0), 5 * MINUTE).warning(),
                 "Chainlink's developers offer no liveness check, so this only warns",
             ),
             (

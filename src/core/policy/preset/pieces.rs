@@ -1,17 +1,16 @@
 //! Building blocks of presets.
 
+use mainstay_resources::{
+    HealthyShare, RestartMethod,
+    policy::{Exporter, PortName, Severity},
+};
+
 use crate::{
-    api::{
-        HealthyShare, RestartMethod,
-        policy::{Exporter, PortName, Severity},
+    policy::{
+        BudgetLimit, Condition, Escalation, Limits, RerouteStep, RestartStep, Rule, Source, SourceKind,
+        StormLimit, Trigger,
     },
-    core::{
-        policy::{
-            BudgetLimit, Condition, Escalation, Limits, RerouteStep, RestartStep, Rule, Source, SourceKind,
-            StormLimit, Trigger,
-        },
-        signal::Signal,
-    },
+    signal::Signal,
 };
 
 pub(super) const SECOND: u64 = 1000;

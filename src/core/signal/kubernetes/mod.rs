@@ -5,7 +5,7 @@ mod exits;
 pub use exits::{Ending, fatal};
 
 use super::text::excerpt;
-use crate::core::signal::{Mono, Poll, Signal, Value};
+use crate::signal::{Mono, Poll, Signal, Value};
 
 /// The part of a pod's status that is telemetry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

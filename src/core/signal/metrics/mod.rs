@@ -12,7 +12,7 @@ mod relayers;
 mod solana;
 mod substrate;
 
-use crate::api::policy::{Combine, Exporter};
+use mainstay_resources::policy::{Combine, Exporter};
 
 use super::Signal;
 

@@ -1,0 +1,354 @@
+//! The HTTP client of all probes. It sends no credentials to targets, follows no redirects, and limits every answer.
+
+use std::{
+    fmt,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
+
+use http::HeaderMap;
+use reqwest::{
+    Certificate,
+    dns::{Addrs, Name, Resolve, Resolving},
+    redirect, retry,
+};
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    address::{self, Forbidden, Reach},
+    failure::{no_answer, no_end},
+    tls,
+};
+
+pub use super::failure::Failure;
+
+/// How much of an answer is read, in bytes.
+pub const BODY_CAP: usize = 1024 * 1024;
+
+/// Long enough for the requests of one poll to share a connection, and shorter than the shortest interval, so that every
+/// poll also checks that the target still accepts connections.
+const IDLE: Duration = Duration::from_millis(400);
+
+/// Metrics are read over connections that are kept: a new connection costs more than reading the page.
+const KEPT: Duration = Duration::from_secs(90);
+
+/// Cloning is cheap, and clones share connections.
+#[derive(Clone)]
+pub struct Client {
+    http: reqwest::Client,
+    /// The same, with connections that are kept.
+    keeping: reqwest::Client,
+    /// Whether the connection for a page of metrics is closed after it.
+    closes: bool,
+    reach: Reach,
+    denied: Arc<[IpAddr]>,
+    canned: Option<Arc<Canned>>,
+}
+
+/// Answers without a network: takes the URL and body of a request, and returns the HTTP status and body of the answer.
+pub type Canned = dyn Fn(&str, &[u8]) -> (u16, Vec<u8>) + Send + Sync;
+
+/// The time by which an answer must be complete.
+#[derive(Clone, Copy, Debug)]
+pub struct Deadline {
+    at: Instant,
+    within: Duration,
+}
+
+/// A complete answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    /// Its HTTP status; never 3xx.
+    pub status: u16,
+    /// Its body, at most as long as the cap.
+    pub body: Vec<u8>,
+    /// From before connecting to the last byte received.
+    pub latency: Duration,
+}
+
+/// A piece of an answer.
+pub enum Piece<'a> {
+    /// Its `Content-Type`.
+    ContentType(&'a str),
+    /// A part of its body.
+    Body(&'a [u8]),
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("failed to set up the HTTP client of the probes")]
+pub struct BuildError(#[source] reqwest::Error);
+
+/// Resolves names to allowed addresses only. The client connects to the addresses that were checked, so DNS rebinding has no
+/// effect.
+struct Guard {
+    reach: Reach,
+    denied: Arc<[IpAddr]>,
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client").field("reach", &self.reach).finish_non_exhaustive()
+    }
+}
+
+impl Client {
+    /// A client for the addresses that `reach` allows, except `denied`.
+    pub fn new(reach: Reach, denied: &[IpAddr]) -> Result<Self, BuildError> {
+        Self::trusting(reach, denied, &[])
+    }
+
+    /// The same, which also trusts these certificate authorities.
+    pub fn trusting(reach: Reach, denied: &[IpAddr], authorities: &[Certificate]) -> Result<Self, BuildError> {
+        tls::install();
+        let denied: Arc<[IpAddr]> = denied.into();
+        let settings = |idle| {
+            reqwest::Client::builder()
+                .user_agent(concat!("mainstay/", env!("CARGO_PKG_VERSION")))
+                .redirect(redirect::Policy::none())
+                .referer(false)
+                .retry(retry::never())
+                .no_proxy()
+                .http1_only()
+                .pool_max_idle_per_host(1)
+                .pool_idle_timeout(idle)
+                .dns_resolver(Guard { reach, denied: Arc::clone(&denied) })
+                .tls_certs_merge(authorities.iter().cloned())
+        };
+        // A minimal image may have no certificate authorities. Then https:// references are not trusted, but pods are polled
+        // all the same.
+        let built = |idle| {
+            let http = settings(idle).build().or_else(|error| {
+                tracing::warn!(%error, "no usable certificate authorities: https:// references are not trusted");
+                settings(idle).tls_certs_only([]).build()
+            });
+            http.map_err(BuildError)
+        };
+        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, closes: false, reach, denied, canned: None })
+    }
+
+    /// A client without a network: `canned` has every answer. Tests and fuzzing use it to run the production code.
+    pub fn canned(canned: Arc<Canned>) -> Result<Self, BuildError> {
+        Ok(Self { canned: Some(canned), ..Self::new(Reach::Anywhere, &[])? })
+    }
+
+    /// For a source that is polled at this interval. A kept connection takes more memory than all else about a target, which
+    /// pays only for frequent polls.
+    pub fn polling_every(&self, every: Duration) -> Self {
+        Self { closes: every >= Duration::from_secs(15), ..self.clone() }
+    }
+
+    pub const fn reach(&self) -> Reach {
+        self.reach
+    }
+
+    pub fn denied(&self) -> &[IpAddr] {
+        &self.denied
+    }
+
+    /// Sends a GET and reads at most `cap` bytes. All of it, from connecting to the last byte, must end before the deadline.
+    pub async fn get(&self, url: &str, deadline: Deadline, cap: usize) -> Result<Answer, Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        self.send(self.http.get(url), deadline, cap).await
+    }
+
+    /// The same with further headers: credentials are for servers in Mainstay's own configuration, never for a target.
+    pub async fn get_as(
+        &self,
+        url: &str,
+        headers: &HeaderMap,
+        deadline: Deadline,
+        cap: usize,
+    ) -> Result<Answer, Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        self.send(self.http.get(url).headers(headers.clone()), deadline, cap).await
+    }
+
+    /// Sends a GET whose answer may be as large as `cap`, and keeps its first [`BODY_CAP`] bytes.
+    pub async fn get_beginning(&self, url: &str, deadline: Deadline, cap: usize) -> Result<Answer, Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        let mut body = Vec::new();
+        let mut keep = |piece: Piece<'_>| {
+            if let Piece::Body(bytes) = piece {
+                body.extend_from_slice(&bytes[..bytes.len().min(BODY_CAP - body.len())]);
+            }
+        };
+        let (status, latency) = self.receive(self.http.get(url), deadline, cap, &mut keep).await?;
+        Ok(Answer { status, body, latency })
+    }
+
+    /// Sends a POST with a JSON document.
+    pub async fn post(
+        &self,
+        url: &str,
+        question: &serde_json::Value,
+        deadline: Deadline,
+        cap: usize,
+    ) -> Result<Answer, Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        self.send(self.http.post(url).json(question), deadline, cap).await
+    }
+
+    /// Sends a GET and passes the answer on in pieces, so that a large page is never held in memory. The first piece is the
+    /// content type.
+    pub async fn stream(
+        &self,
+        url: &str,
+        accept: &str,
+        deadline: Deadline,
+        cap: usize,
+        on: &mut (impl FnMut(Piece<'_>) + Send),
+    ) -> Result<(u16, Duration), Failure> {
+        let url = address::parse(url, self.reach, &self.denied)?;
+        let ask = |client: &reqwest::Client| client.get(url.clone()).header(http::header::ACCEPT, accept);
+        if self.closes {
+            return self
+                .receive(ask(&self.http).header(http::header::CONNECTION, "close"), deadline, cap, on)
+                .await;
+        }
+        let mut begun = false;
+        let mut noting = |piece: Piece<'_>| {
+            begun = true;
+            on(piece);
+        };
+        let reported = self.receive(ask(&self.keeping), deadline, cap, &mut noting).await;
+        // A kept connection may have been closed by the server; a new one shows whether the target answers.
+        match reported {
+            Err(Failure::Refused | Failure::BrokenAnswer(_)) if !begun => {
+                self.receive(ask(&self.http), deadline, cap, on).await
+            }
+            reported => reported,
+        }
+    }
+
+    async fn send(
+        &self,
+        request: reqwest::RequestBuilder,
+        deadline: Deadline,
+        cap: usize,
+    ) -> Result<Answer, Failure> {
+        let mut body = Vec::new();
+        let mut keep = |piece: Piece<'_>| {
+            if let Piece::Body(bytes) = piece {
+                body.extend_from_slice(bytes);
+            }
+        };
+        let (status, latency) = self.receive(request, deadline, cap, &mut keep).await?;
+        Ok(Answer { status, body, latency })
+    }
+
+    async fn receive(
+        &self,
+        request: reqwest::RequestBuilder,
+        deadline: Deadline,
+        cap: usize,
+        on: &mut (impl FnMut(Piece<'_>) + Send),
+    ) -> Result<(u16, Duration), Failure> {
+        let sent = Instant::now();
+        if let Some(canned) = &self.canned {
+            let request = request.build().map_err(|error| no_answer(&error))?;
+            let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
+            let (status, body) = canned(request.url().as_str(), body);
+            on(Piece::ContentType(""));
+            on(Piece::Body(body.get(..cap).unwrap_or(&body)));
+            return Ok((status, sent.elapsed()));
+        }
+        let begun = timeout_at(deadline.at, request.send()).await;
+        let mut response = begun.map_err(|_| Failure::Silent)?.map_err(|error| no_answer(&error))?;
+        let status = response.status();
+        if status.is_redirection() {
+            return Err(Failure::Redirected);
+        }
+        let announced = response.content_length().unwrap_or(0);
+        if usize::try_from(announced).map_or(true, |announced| announced > cap) {
+            return Err(Failure::TooLarge(cap));
+        }
+        let content_type = response.headers().get(http::header::CONTENT_TYPE);
+        on(Piece::ContentType(content_type.and_then(|value| value.to_str().ok()).unwrap_or_default()));
+        let mut read = 0;
+        loop {
+            // The target has begun to answer, so a timeout is no longer silence.
+            let next = timeout_at(deadline.at, response.chunk()).await;
+            match next.map_err(|_| Failure::Unfinished(deadline))?.map_err(|error| no_end(&error))? {
+                None => break,
+                Some(chunk) if read + chunk.len() > cap => return Err(Failure::TooLarge(cap)),
+                Some(chunk) => {
+                    read += chunk.len();
+                    on(Piece::Body(&chunk));
+                }
+            }
+        }
+        Ok((status.as_u16(), sent.elapsed()))
+    }
+}
+
+impl Deadline {
+    /// A deadline that long from now.
+    pub fn within(within: Duration) -> Self {
+        Self { at: Instant::now() + within, within }
+    }
+}
+
+impl Deadline {
+    /// Whether at least half of the time is left.
+    pub fn has_half(&self) -> bool {
+        Instant::now() + self.within / 2 <= self.at
+    }
+}
+
+impl fmt::Display for Deadline {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} s", self.within.as_secs_f64())
+    }
+}
+
+impl Resolve for Guard {
+    fn resolve(&self, name: Name) -> Resolving {
+        let (reach, denied) = (self.reach, Arc::clone(&self.denied));
+        Box::pin(async move {
+            // Port 0: the caller sets the port of the URL.
+            let found: Vec<_> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
+            let allowed = permitted(name.as_str(), &found, reach, &denied)?;
+            Ok(Box::new(allowed.into_iter()) as Addrs)
+        })
+    }
+}
+
+/// The allowed addresses among those of `name`.
+fn permitted(
+    name: &str,
+    found: &[SocketAddr],
+    reach: Reach,
+    denied: &[IpAddr],
+) -> Result<Vec<SocketAddr>, Forbidden> {
+    let mut why = String::new();
+    let mut allowed = Vec::new();
+    for address in found {
+        match address::permit(address.ip(), reach, denied) {
+            Ok(()) => allowed.push(*address),
+            Err(forbidden) => why = format!(": {forbidden}"),
+        }
+    }
+    if allowed.is_empty() { Err(Forbidden::Name(name.to_owned(), why)) } else { Ok(allowed) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// T15
+    #[test]
+    fn name_resolving_to_forbidden_addresses_is_refused() {
+        let inside: Vec<SocketAddr> = vec!["127.0.0.1:0".parse().unwrap(), "169.254.169.254:0".parse().unwrap()];
+        let outside: SocketAddr = "192.0.2.7:0".parse().unwrap();
+        let refused = permitted("rebound.example", &inside, Reach::PodsOnly, &[]).unwrap_err();
+        assert_eq!(
+            refused.to_string(),
+            "rebound.example resolves to no allowed address: 169.254.169.254 is link-local: Mainstay never connects to it"
+        );
+        let mixed = [inside.as_slice(), &[outside]].concat();
+        assert_eq!(permitted("mixed.example", &mixed, Reach::PodsOnly, &[]), Ok(vec![outside]));
+        assert!(permitted("api.example", &[outside], Reach::Anywhere, &[outside.ip()]).is_err());
+        assert!(permitted("empty.example", &[], Reach::Anywhere, &[]).is_err());
+    }
+}

@@ -1,0 +1,43 @@
+//! The process's clocks. Modules without I/O take the time as an argument.
+
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use mainstay_core::signal::{Mono, Wall};
+
+pub trait Clock: Send + Sync {
+    /// This process's monotonic clock (milliseconds).
+    fn mono(&self) -> Mono;
+
+    /// This machine's wall clock (milliseconds since the Unix epoch), which may jump.
+    fn wall(&self) -> Wall;
+}
+
+/// The clocks of this machine.
+#[derive(Clone, Copy, Debug)]
+pub struct SystemClock {
+    origin: Instant,
+}
+
+/// The monotonic clock's start value (milliseconds): 24 hours, so that events of the day before the start have a time too.
+const START: u64 = 86_400_000;
+
+impl SystemClock {
+    /// Starts a monotonic clock. Instants of two such clocks cannot be compared: create one per process.
+    pub fn start() -> Self {
+        Self { origin: Instant::now() }
+    }
+}
+
+impl Clock for SystemClock {
+    fn mono(&self) -> Mono {
+        Mono(u64::try_from(self.origin.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_add(START))
+    }
+
+    fn wall(&self) -> Wall {
+        let millis = match SystemTime::now().duration_since(UNIX_EPOCH) {
+            Ok(since) => i64::try_from(since.as_millis()).unwrap_or(i64::MAX),
+            Err(before) => i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |millis| -millis),
+        };
+        Wall(millis)
+    }
+}

@@ -1,0 +1,17 @@
+//! What the operator and the signer share to reach the outside: the clock, the HTTP client with its address rules, and the
+//! HTTP server.
+
+// `clippy.toml` refuses to read the clock; only crates with I/O may.
+#![allow(clippy::disallowed_methods)]
+
+pub mod address;
+mod client;
+mod clock;
+mod failure;
+mod listener;
+mod server;
+pub mod tls;
+
+pub use client::{Answer, BODY_CAP, BuildError, Canned, Client, Deadline, Failure, Piece};
+pub use clock::{Clock, SystemClock};
+pub use server::{ServeError, listen, serve};

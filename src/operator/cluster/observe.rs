@@ -1,0 +1,22 @@
+//! Pods as a watched kind.
+
+use k8s_openapi::api::core::v1::{ObjectReference, Pod};
+use mainstay_core::fleet::PodView;
+
+use super::watch::Kind;
+
+impl Kind for PodView {
+    type Served = Pod;
+}
+
+/// A reference to a pod, for Events.
+pub fn object_ref(pod: &PodView) -> ObjectReference {
+    ObjectReference {
+        api_version: Some("v1".into()),
+        kind: Some("Pod".into()),
+        namespace: Some(pod.namespace.clone()),
+        name: Some(pod.name.clone()),
+        uid: Some(pod.uid.clone()),
+        ..ObjectReference::default()
+    }
+}

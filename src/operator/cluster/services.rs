@@ -1,0 +1,161 @@
+//! The Services that a pod belongs to, and the other ready pods of each.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::{
+    core::v1::Service,
+    discovery::v1::{Endpoint, EndpointSlice},
+};
+use kube::{Api, Client, api::ListParams};
+use mainstay_core::{
+    fleet::PodView,
+    plan::{ServiceFacts, Switch},
+};
+use mainstay_resources::IN_ROTATION;
+
+use super::{Failed, call::list};
+
+/// The most objects of a kind in a namespace, or of slices of a Service. With more, nothing is known.
+const MOST: u32 = 500;
+/// The label by which slices name their Service.
+const SERVICE: &str = "kubernetes.io/service-name";
+
+/// The Services that send requests to this pod while it is in rotation, by name.
+pub(super) async fn read(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
+    let services: Api<Service> = Api::namespaced(actuator.clone(), &pod.namespace);
+    let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
+    let all = ListParams::default().limit(MOST);
+    let services = list("read the Services", MOST, services.list(&all)).await?;
+    let mut found = Vec::new();
+    for service in services.iter().filter(|service| chooses(service, pod)) {
+        let name = service.metadata.name.clone().unwrap_or_default();
+        let its = all.clone().labels(&format!("{SERVICE}={name}"));
+        let slices = list("read the endpoints", MOST, slices.list(&its)).await?;
+        let ready = ready(&slices);
+        let others = ready.iter().filter(|uid| **uid != pod.uid).count();
+        found.push(ServiceFacts {
+            name,
+            serves: ready.contains(pod.uid.as_str()),
+            others: u32::try_from(others).unwrap_or(u32::MAX),
+        });
+    }
+    found.sort();
+    Ok(found)
+}
+
+/// Whether a Service selects the pod in rotation, and does not select it out of rotation.
+fn chooses(service: &Service, pod: &PodView) -> bool {
+    let Some(spec) = &service.spec else { return false };
+    let Some(selector) = &spec.selector else { return false };
+    let has = |(key, value): (&String, &String)| pod.labels.get(key) == Some(value);
+    match pod.switch() {
+        // A Service without the label in its selector does not follow the rotation.
+        Switch::Label => {
+            selector.get(IN_ROTATION).is_some_and(|value| value == "true")
+                && selector.iter().all(|pair| pair.0 == IN_ROTATION || has(pair))
+        }
+        // The readiness gate has no effect on a Service that publishes unready addresses, and an `ExternalName` has no
+        // endpoints.
+        Switch::Gate => {
+            let asks =
+                spec.publish_not_ready_addresses != Some(true) && spec.type_.as_deref() != Some("ExternalName");
+            asks && !selector.is_empty() && selector.iter().all(has)
+        }
+    }
+}
+
+/// The uids of the pods that receive new connections. Terminating pods do not, whatever their other conditions are.
+fn ready(slices: &[EndpointSlice]) -> BTreeSet<&str> {
+    let serves = |endpoint: &&Endpoint| {
+        let conditions = endpoint.conditions.clone().unwrap_or_default();
+        conditions.ready.unwrap_or(true) && conditions.terminating != Some(true) && !endpoint.addresses.is_empty()
+    };
+    slices
+        .iter()
+        .flat_map(|slice| slice.endpoints.iter().flatten())
+        .filter(serves)
+        .filter_map(|endpoint| endpoint.target_ref.as_ref()?.uid.as_deref())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::cluster::fake::{Answer, Fake};
+    use mainstay_core::fleet::Gate;
+
+    fn pod() -> PodView {
+        let labels = [("app", "full"), ("mainstay.dev/in-rotation", "false")];
+        PodView {
+            namespace: "cosmos".into(),
+            name: "full-1".into(),
+            uid: "u1".into(),
+            labels: labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
+            ..PodView::default()
+        }
+    }
+
+    fn service(name: &str, selector: &Value) -> Value {
+        json!({"metadata": {"name": name}, "spec": {"selector": selector}})
+    }
+
+    fn endpoint(uid: &str, conditions: &Value) -> Value {
+        json!({"addresses": ["10.0.0.1"], "conditions": conditions, "targetRef": {"kind": "Pod", "uid": uid}})
+    }
+
+    #[tokio::test]
+    async fn only_services_that_select_the_label_count() {
+        let services = [
+            service("rpc", &json!({"app": "full", "mainstay.dev/in-rotation": "true"})),
+            service("p2p", &json!({"app": "full"})),
+            service("other", &json!({"app": "validator", "mainstay.dev/in-rotation": "true"})),
+        ];
+        let slice = json!({"metadata": {}, "addressType": "IPv4", "endpoints": [
+            endpoint("u1", &json!({"ready": true})),
+            endpoint("u2", &json!({})),
+            endpoint("u3", &json!({"ready": false})),
+            endpoint("u4", &json!({"ready": true, "terminating": true})),
+        ]});
+        let (client, fake) = Fake::answering([Answer::list(&services, ""), Answer::list(&[slice], "")]);
+        let found = read(&client, &pod()).await.unwrap();
+        assert_eq!(found, [ServiceFacts { name: "rpc".into(), serves: true, others: 1 }]);
+        let requests = fake.requests();
+        assert_eq!(requests.len(), 2, "no requests for the other Services");
+        assert!(requests[1].query().contains("kubernetes.io%2Fservice-name%3Drpc"), "{}", requests[1].query());
+    }
+
+    #[tokio::test]
+    async fn gated_pod_belongs_to_services_that_require_readiness() {
+        let gated = PodView { labels: [("app".into(), "full".into())].into(), gate: Some(Gate::Open), ..pod() };
+        let mut peers = service("p2p", &json!({"app": "full"}));
+        peers["spec"]["publishNotReadyAddresses"] = json!(true);
+        let mut alias = service("alias", &json!({"app": "full"}));
+        alias["spec"]["type"] = json!("ExternalName");
+        let services = [
+            service("rpc", &json!({"app": "full"})),
+            peers,
+            alias,
+            service("labelled", &json!({"app": "full", "mainstay.dev/in-rotation": "true"})),
+            service("other", &json!({"app": "validator"})),
+            json!({"metadata": {"name": "by-hand"}, "spec": {}}),
+        ];
+        let slice = json!({"metadata": {}, "addressType": "IPv4", "endpoints": [
+            endpoint("u1", &json!({"ready": true})),
+            endpoint("u2", &json!({"ready": true})),
+        ]});
+        let (client, fake) = Fake::answering([Answer::list(&services, ""), Answer::list(&[slice], "")]);
+        let found = read(&client, &gated).await.unwrap();
+        assert_eq!(found, [ServiceFacts { name: "rpc".into(), serves: true, others: 1 }]);
+        assert_eq!(fake.requests().len(), 2);
+    }
+
+    #[tokio::test]
+    async fn incomplete_list_is_an_error() {
+        for answer in [Answer::list(&[], "x"), Answer::status(403, "Forbidden")] {
+            let (client, _) = Fake::answering([answer]);
+            assert!(read(&client, &pod()).await.is_err());
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! The state that all reconcilers share.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use mainstay_analysis::foresight::Foresight;
+use mainstay_core::{
+    fleet::{Fleet, PodView, PolicySnapshot},
+    plan::OwnFacts,
+    policy::Policy,
+    signal::{Now, Server},
+};
+use mainstay_net::Clock;
+use mainstay_resources::{
+    FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder,
+};
+
+use super::{installation::Installation, queue::Queue, witnesses_and_governance::External};
+use crate::{
+    cluster::{
+        clients::Clients,
+        event::Events,
+        ledger::Stored,
+        watch::{Key, Store, WatchState},
+    },
+    config::Config,
+    leader::Leadership,
+    notify::Notifier,
+    server::Metrics,
+};
+
+pub struct Stores {
+    pub networks: Store<Network>,
+    pub policies: Store<NodeHealthPolicy>,
+    pub remediations: Store<NodeRemediation>,
+    pub pods: Store<PodView>,
+    /// Set when failover is enabled.
+    pub failover: Option<FailoverStores>,
+}
+
+/// The caches of failover. No decision relies on them: the signing record is read live.
+pub struct FailoverStores {
+    pub groups: Store<FailoverGroup>,
+    /// Watched only to notice changes.
+    pub identities: Store<SigningIdentity>,
+    pub orders: Store<SigningOrder>,
+}
+
+/// The work queues of the controllers.
+pub struct Queues {
+    pub policies: Arc<Queue<Key>>,
+    pub remediations: Arc<Queue<Key>>,
+    pub networks: Arc<Queue<String>>,
+    /// Pods whose readiness gate is not open yet.
+    pub gates: Arc<Queue<Key>>,
+    pub groups: Arc<Queue<Key>>,
+}
+
+impl Default for Queues {
+    fn default() -> Self {
+        Self {
+            policies: Queue::new(),
+            remediations: Queue::new(),
+            networks: Queue::new(),
+            gates: Queue::new(),
+            groups: Queue::new(),
+        }
+    }
+}
+
+pub struct Context {
+    pub clients: Clients,
+    pub stores: Stores,
+    pub queues: Queues,
+    /// The fleet state as this process observes it.
+    pub fleet: Mutex<Fleet>,
+    pub foresight: Mutex<Foresight>,
+    /// The HTTP client of the probes and of requests to the other replicas.
+    pub probes: mainstay_net::Client,
+    pub lead: Leadership,
+    pub notifier: Notifier,
+    pub events: Events,
+    pub metrics: Metrics,
+    /// The clocks of this machine.
+    pub clock: Arc<dyn Clock>,
+    pub config: Config,
+    pub installation: Installation,
+    pub known: Known,
+}
+
+impl Stores {
+    /// What the first cache that is not live waits for; `None` when all are live.
+    pub fn waiting(&self) -> Option<String> {
+        let states = [self.networks.state(), self.policies.state(), self.remediations.state(), self.pods.state()];
+        let more =
+            self.failover.iter().flat_map(|of| [of.groups.state(), of.identities.state(), of.orders.state()]);
+        states.into_iter().chain(more).find_map(|state| match state {
+            WatchState::Live => None,
+            WatchState::Starting => Some("the first list".to_owned()),
+            WatchState::Waiting(what) => Some(what),
+        })
+    }
+}
+
+/// What this process has learned about the cluster since it started.
+#[derive(Debug, Default)]
+pub struct Known {
+    /// Whether the cluster's CRDs are at least as new as this build.
+    pub schema_current: AtomicBool,
+    /// Whether they are newer: a later version may have written objects that this build cannot read.
+    pub schema_later: AtomicBool,
+    /// Networks that belong to another installation.
+    pub foreign: Mutex<BTreeSet<String>>,
+    /// The ledger of each network as this process last read it.
+    ledgers: Mutex<BTreeMap<String, Stored>>,
+    external: Mutex<BTreeMap<String, External>>,
+    /// Pods for which the Event `GateNotOpened` was already sent.
+    pub left_unready: Mutex<BTreeSet<Key>>,
+    /// The ages of the objects that it works on.
+    pub ages: crate::cluster::ages::Ages,
+    /// Whether an admission policy makes approvers use their own name.
+    pub approvals_guarded: AtomicBool,
+}
+
+impl Known {
+    /// By network.
+    pub fn external(&self) -> MutexGuard<'_, BTreeMap<String, External>> {
+        self.external.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn ledger(&self, network: &str) -> Stored {
+        self.ledgers.lock().unwrap_or_else(PoisonError::into_inner).get(network).cloned().unwrap_or_default()
+    }
+
+    pub fn set_ledger(&self, network: &str, ledger: &Stored) {
+        self.ledgers.lock().unwrap_or_else(PoisonError::into_inner).insert(network.to_owned(), ledger.clone());
+    }
+}
+
+impl Context {
+    /// Now, on all three clocks. Until the API server first responds, its clock is assumed to equal this machine's.
+    pub fn now(&self) -> Now {
+        let (mono, wall) = (self.clock.mono(), self.clock.wall());
+        Now { mono, wall, server: self.clients.server.now(mono).unwrap_or(Server(wall.0)) }
+    }
+
+    /// Whether a network is known to belong to another installation or shard, so that this one must not act on it.
+    pub fn is_foreign(&self, network: &str) -> bool {
+        self.known.foreign.lock().unwrap_or_else(PoisonError::into_inner).contains(network)
+            || self.is_of_another_shard(network)
+    }
+
+    pub fn is_of_another_shard(&self, network: &str) -> bool {
+        let (shards, networks) = (&self.installation.shards, &self.stores.networks);
+        let label =
+            || networks.get("", network)?.metadata.labels.as_ref()?.get(mainstay_resources::SHARD).cloned();
+        !shards.all.is_empty()
+            && (!networks.is_ready() || label().filter(|label| shards.all.contains(label)) != shards.own)
+    }
+
+    pub fn set_foreign(&self, network: &str, foreign: bool) {
+        let mut known = self.known.foreign.lock().unwrap_or_else(PoisonError::into_inner);
+        if foreign {
+            known.insert(network.to_owned());
+        } else {
+            known.remove(network);
+        }
+    }
+
+    /// Whether this replica is the leader right now.
+    pub fn leads(&self) -> bool {
+        self.lead.leads(self.clock.mono())
+    }
+
+    /// A policy with its targets, and whether the other networks that it needs have a running remediation.
+    pub fn snapshot(&self, key: &Key, now: Now) -> Option<PolicySnapshot> {
+        let mut snapshot = self.fleet().snapshot(key, now.mono, now.server)?;
+        if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
+            // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
+            Arc::make_mut(&mut snapshot.policy).escalation.page = false;
+        }
+        let witnessed = |network| {
+            self.known.external().get(network)?.witnessed_halt().map(|halt| format!("network {network}: {halt}"))
+        };
+        let halt = [&snapshot.policy.network].into_iter().chain(&snapshot.policy.joins).find_map(witnessed);
+        for target in &mut snapshot.targets {
+            target.chain.witnessed_halt.clone_from(&halt);
+        }
+        if !snapshot.policy.joins.is_empty() {
+            let journal = self.stores.remediations.list();
+            let heals = |entry: &Arc<NodeRemediation>, network: &str| {
+                entry.spec.network == network
+                    && (entry.spec.action.restart.is_some() || entry.spec.action.job.is_some())
+                    && matches!(entry.phase(), Phase::Acting | Phase::Verifying)
+            };
+            for joined in snapshot.targets.iter_mut().flat_map(|target| &mut target.joined) {
+                joined.healing = journal.iter().any(|entry| heals(entry, &joined.network));
+            }
+        }
+        Some(snapshot)
+    }
+
+    /// The configured sinks among those that a policy names, as far as its namespace may use them.
+    pub fn sinks_of(&self, policy: &Policy) -> Vec<String> {
+        let unknown = self.notifier.unknown(&policy.id.namespace, &policy.sinks);
+        policy.sinks.iter().filter(|sink| !unknown.contains(&sink.as_str())).cloned().collect()
+    }
+
+    /// Where both locks are needed, this one is taken before that of the fleet state.
+    pub fn foresight(&self) -> MutexGuard<'_, Foresight> {
+        self.foresight.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Locks the fleet state.
+    pub fn fleet(&self) -> MutexGuard<'_, Fleet> {
+        // Every writer leaves the state consistent, so a panic elsewhere does not invalidate it.
+        self.fleet.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The facts about Mainstay itself that guards check.
+    pub fn own_facts(&self) -> OwnFacts {
+        OwnFacts {
+            cache_age: self.clients.cache_age.age("pods", self.clock.mono()).unwrap_or(u64::MAX),
+            schema_current: self.known.schema_current.load(Ordering::Relaxed),
+            approvals_guarded: self.known.approvals_guarded.load(Ordering::Relaxed),
+        }
+    }
+}

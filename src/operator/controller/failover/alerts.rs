@@ -1,0 +1,235 @@
+//! Alerts about a failover group: what an operator has to know or do, for as long as it lasts.
+
+use std::collections::BTreeMap;
+
+use mainstay_core::signal::Now;
+use mainstay_resources::FailoverGroup;
+use mainstay_signing::{
+    Phase, Record,
+    status::{State, Status, needed},
+};
+
+use super::{key_use, memory::Watched, names::own_name, state::Controller};
+use crate::{
+    cluster::{Failed, watch::Key},
+    controller::{context::Context, report::timestamp},
+    notify::{Alert, Notice, Severity},
+};
+
+/// An alert fires after so long without a member that signs (milliseconds): a whole failover takes less.
+const SILENT: u64 = 60_000;
+/// What it means that the finalizer of the active signer's pod is missing.
+pub const NO_FINALIZER: &str = "the finalizer mainstay.dev/signer was removed from the pod of the active signer: when that \
+     pod is deleted, nothing will prove that its signer has stopped. Add it again while the pod is not being deleted";
+
+/// Something that an operator has to know.
+struct FailoverAlert {
+    kind: &'static str,
+    title: &'static str,
+    text: String,
+}
+
+/// What an operator has to know now, beside the use of the key. `silent`: for how long no member could be seen to sign.
+fn matter(
+    group: &FailoverGroup,
+    record: Option<&Record>,
+    status: &Result<Status, Failed>,
+    silent: u64,
+    no_finalizer: bool,
+) -> Option<FailoverAlert> {
+    let (namespace, name) = own_name(group);
+    if let Some(record) = record
+        && let Phase::Revoking { blocked: Some(why), .. } = record.phase
+        && let Some(text) = needed(&namespace, &name, record)
+    {
+        return Some(FailoverAlert {
+            kind: why.name(),
+            title: "failover is blocked: operator action required",
+            text,
+        });
+    }
+    if let Some(why) = record.and_then(|record| record.shut) {
+        let title = "its key is disabled: operator action required";
+        return Some(FailoverAlert { kind: why.name(), title, text: why.because().into() });
+    }
+    if silent >= SILENT {
+        let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
+        let title = if is_served { "no member signs" } else { "failover is not possible" };
+        let text = match status {
+            Ok(status) => format!("{}: {}", status.state.name(), status.message),
+            Err(error) => error.to_string(),
+        };
+        return Some(FailoverAlert { kind: "Silent", title, text });
+    }
+    let title = "the pod of its active signer has lost its finalizer";
+    no_finalizer.then(|| FailoverAlert { kind: "Unlatched", title, text: NO_FINALIZER.into() })
+}
+
+/// The owner of the alerts about a group.
+pub fn owner(key: &Key) -> String {
+    format!("group/{}/{}", key.namespace, key.name)
+}
+
+/// Updates the alerts about a group: one for each signing term and reason.
+pub fn update(
+    of: &Controller,
+    key: &Key,
+    group: &FailoverGroup,
+    record: Option<&Record>,
+    status: &Result<Status, Failed>,
+    memory: &mut Watched,
+) {
+    let now = of.ctx.now();
+    let Some(notices) = firing(group, record, status, memory, now) else { return };
+    let notices = if is_foreign(of.ctx.as_ref(), key, group) { Vec::new() } else { notices };
+    memory.alerting = !notices.is_empty();
+    let alerts = notices.into_iter().map(|notice| Alert { sinks: group.spec.notify.clone(), notice });
+    if of.ctx.leads() {
+        of.ctx.notifier.sync(&owner(key), alerts.collect(), Vec::new(), |_, _| false, timestamp(now.wall));
+    }
+}
+
+/// Whether neither its network nor its identity, both written by administrators of the cluster, knows the group's namespace:
+/// such a group reaches no sink.
+fn is_foreign(ctx: &Context, key: &Key, group: &FailoverGroup) -> bool {
+    let network = ctx.stores.networks.get("", &group.spec.network);
+    let identity = ctx.stores.failover.as_ref().and_then(|of| of.identities.get("", &group.spec.identity));
+    !network.is_some_and(|of| of.spec.allowed_namespaces.contains(&key.namespace))
+        && identity.is_none_or(|of| of.spec.namespace != key.namespace)
+}
+
+/// Alerts about a group that cannot be read go to the sinks that it named before. A process that never read it knows none:
+/// the status of the group says it.
+pub fn unreadable(of: &Controller, key: &Key, why: &str) {
+    let mut memory = of.recall(key);
+    let Some(group) = memory.group.clone() else { return };
+    update(of, key, &group, None, &Ok(Status::new(State::Invalid, why)), &mut memory);
+    of.remember(key, memory);
+}
+
+/// The alerts that fire now; `None` while an error leaves unknown whether something is over.
+fn firing(
+    group: &FailoverGroup,
+    record: Option<&Record>,
+    status: &Result<Status, Failed>,
+    memory: &mut Watched,
+    now: Now,
+) -> Option<Vec<Notice>> {
+    let is_calm = status.as_ref().is_ok_and(|status| status.state.is_calm());
+    memory.silent_since = if is_calm { None } else { memory.silent_since.or(Some(now.mono)) };
+    if status.is_err() && memory.alerting {
+        return None;
+    }
+    let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
+    let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), timestamp(now.wall));
+    let key = memory.key.problem().map(|why| {
+        let title = "its key is used by another pod, or a member uses another key";
+        FailoverAlert { kind: key_use::KIND, title, text: why.to_owned() }
+    });
+    let matters = matter(group, record, status, silent, memory.finalizer_removed).into_iter().chain(key);
+    Some(matters.map(|matter| notice(group, epoch, &matter, at)).collect())
+}
+
+fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at: jiff::Timestamp) -> Notice {
+    let (namespace, name) = own_name(group);
+    let labels = [("network", &group.spec.network), ("namespace", &namespace), ("group", &name)];
+    let labels: BTreeMap<_, _> = labels.into_iter().map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
+    Notice {
+        dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind),
+        severity: Severity::Page,
+        title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
+        text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
+        labels,
+        starts_at: at,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::cluster::Outcome;
+    use mainstay_core::signal::{Mono, Server, Wall};
+    use mainstay_signing::{Activation, Epoch, Event, HandOver, Height, Missing, Pod, key_use::KeyUse, step};
+
+    fn group() -> FailoverGroup {
+        let mut group = super::super::names::group(&json!({"gate": {}}));
+        group.metadata.namespace = Some("cosmos".into());
+        group
+    }
+
+    /// Signing term 2 of `a`, and how its failover is blocked.
+    fn blocked() -> (Record, Record) {
+        let pod = Arc::new(Pod { member: "a".into(), uid: "u1".into(), node: "n1".into() });
+        let offer = Event::Offered { pod, activation: Activation(3), hand_over: HandOver::Gate };
+        let active = step(&Record::adopted(Epoch(1), Activation(2), Height(3)), offer);
+        let mut blocked = step(&active, Event::Wanted { epoch: Epoch(2) });
+        let Phase::Revoking { blocked: why, .. } = &mut blocked.phase else { panic!("not revoked") };
+        *why = Some(Missing::ChainNeedsUs);
+        (active, blocked)
+    }
+
+    #[test]
+    fn silence_fires_after_a_minute_and_a_missing_finalizer_at_once() {
+        let (group, record) = (group(), Record::adopted(Epoch(1), Activation(2), Height(3)));
+        let found = |state, silent, no_finalizer| {
+            let matter = matter(&group, Some(&record), &Ok(Status::new(state, "")), silent, no_finalizer)?;
+            Some((matter.kind, matter.text))
+        };
+        for state in [State::NoneFit, State::NotUp, State::Ahead, State::RecordGone] {
+            assert!(!state.is_calm(), "{state:?} is an alert after a minute");
+        }
+        assert_eq!(found(State::NoneFit, SILENT - 1, false), None);
+        assert_eq!(found(State::NoneFit, SILENT, true), Some(("Silent", "NobodyFit: ".into())));
+        assert_eq!(found(State::Held, 0, true), Some(("Unlatched", NO_FINALIZER.into())));
+    }
+
+    fn keys(notices: Option<Vec<Notice>>) -> Option<Vec<String>> {
+        notices.map(|all| all.into_iter().map(|notice| notice.dedupe_key).collect())
+    }
+
+    #[test]
+    fn alert_lasts_as_long_as_its_reason_also_after_an_error() {
+        let (group, (active, blocked)) = (group(), blocked());
+        let mut memory = Watched::default();
+        memory.note(&blocked, Mono(0));
+        let mut look = |record: Option<&Record>, status: Result<Status, Failed>, at: u64| {
+            let wall = i64::try_from(at).unwrap();
+            let now = Now { mono: Mono(at), wall: Wall(wall), server: Server(wall) };
+            let found = keys(firing(&group, record, &status, &mut memory, now));
+            memory.alerting = found.as_ref().map_or(memory.alerting, |keys| !keys.is_empty());
+            found
+        };
+        let key = vec!["failover/hub-1.k/2/ChainNeedsUs".to_owned()];
+        let waits = || Ok(Status::new(State::Blocked(Missing::ChainNeedsUs), ""));
+        assert_eq!(look(Some(&blocked), waits(), 1), Some(key.clone()));
+        let error = Failed { doing: "read", outcome: Outcome::Unknown(String::new()) };
+        assert_eq!(look(None, Err(error), 3 * SILENT), None);
+        assert_eq!(look(Some(&blocked), waits(), 4 * SILENT), Some(key));
+        assert_eq!(look(Some(&active), Ok(Status::new(State::Held, "")), 5 * SILENT), Some(vec![]));
+    }
+
+    #[test]
+    fn wrong_use_of_the_key_has_an_alert_of_its_own() {
+        let (group, (active, blocked)) = (group(), blocked());
+        let mut memory = Watched::default();
+        memory.note(&blocked, Mono(0));
+        memory.key = KeyUse::Wrong { reason: "Elsewhere", why: "the pod old-0 has it".into(), unfit: Vec::new() };
+        let now = Now { mono: Mono(1), wall: Wall(1), server: Server(1) };
+        let [one, other] = ["ChainNeedsUs", "DuplicateKey"].map(|kind| format!("failover/hub-1.k/2/{kind}"));
+        let waits = Ok(Status::new(State::Blocked(Missing::ChainNeedsUs), ""));
+        let found = keys(firing(&group, Some(&blocked), &waits, &mut memory, now));
+        assert_eq!(found, Some(vec![one, other.clone()]));
+        let found = keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now));
+        assert_eq!(found, Some(vec![other]));
+        memory.key = KeyUse::InGroup;
+        assert_eq!(
+            keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now)),
+            Some(vec![])
+        );
+    }
+}

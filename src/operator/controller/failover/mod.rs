@@ -1,0 +1,115 @@
+//! Failover of signers: for each group, everything is observed, a pure function decides, and the decision is applied and
+//! shown. Operator processes share no state but the record: if two act at once, each writes it with the version that it
+//! read.
+
+mod alerts;
+mod apply;
+mod key_use;
+mod memory;
+mod names;
+mod observe;
+mod orphans;
+mod state;
+mod status;
+mod triggers;
+
+use std::sync::Arc;
+
+use mainstay_resources::FailoverGroup;
+use mainstay_signing::{
+    Next, decide,
+    status::{RETRY, State, Status, TICK},
+};
+
+use super::report;
+use crate::cluster::{Failed, Outcome, watch::Key};
+use apply::Applied;
+use observe::Observation;
+pub use state::Controller;
+
+/// Writes in one reconcile. A whole failover takes four, and up to three more where a Service or a job has to follow.
+const STEPS: usize = 10;
+
+impl Controller {
+    /// Reconciles one group. Returns when it wants to be reconciled again (milliseconds).
+    pub async fn reconcile(self: Arc<Self>, key: Key) -> Option<u64> {
+        let ctx = &self.ctx;
+        if !ctx.leads() {
+            // The memory would be outdated: it misses what happens until this process leads again.
+            self.forget(&key);
+            return None;
+        }
+        if key.name == orphans::NO_GROUP {
+            return orphans::answer_orders(&self, &key.namespace).await;
+        }
+        let groups = &ctx.stores.failover.as_ref()?.groups;
+        let Some(group) = groups.get(&key.namespace, &key.name) else {
+            if let Some(invalid) = groups.unreadable(&key.namespace, &key.name) {
+                report::unreadable_group(ctx, &invalid, ctx.now()).await;
+                alerts::unreadable(&self, &key, &invalid.why);
+                return Some(TICK);
+            }
+            return orphans::clean_up(&self, &key).await;
+        };
+        // The installation that owns the network shows the status and answers the orders.
+        if ctx.is_foreign(&group.spec.network) {
+            return Some(TICK);
+        }
+        let mut memory = self.recall(&key);
+        memory.group = Some(Arc::clone(&group));
+        key_use::ask(ctx, &self.keys, &group, &mut memory).await;
+        let known = memory.key.clone();
+        let mut seen = None;
+        let status = self.advance(&group, &mut memory, &mut seen).await;
+        key_use::warn(ctx, &group, &known, &memory.key).await;
+        // Only while no failover is in progress: nodes may take their time to answer.
+        if group.spec.handover.gate.is_some() && status.as_ref().is_ok_and(|status| status.state == State::Held) {
+            observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
+        }
+        let record = seen.as_ref().and_then(Observation::record);
+        alerts::update(&self, &key, &group, record, &status, &mut memory);
+        self.remember(&key, memory.clone());
+        status::show(&self, &group, seen.as_ref(), &memory, &status).await;
+        let (pause, problem) = match status {
+            Ok(Status { state, message }) => (state.pause(), state.is_invalid().then_some(message)),
+            // Another writer was faster: its record is read at once.
+            Err(Failed { outcome: Outcome::Moved(_), .. }) => (State::Changing.pause(), None),
+            Err(error) => (RETRY, Some(error.to_string())),
+        };
+        if let Some(why) = problem {
+            tracing::warn!(
+                group = key.name,
+                namespace = key.namespace,
+                why,
+                "failed to reconcile a failover group"
+            );
+            report::reconcile_error(&ctx.metrics, "failover", "read");
+        }
+        Some(pause)
+    }
+
+    /// Observes, decides and applies until there is nothing to do now. `seen` is what was observed last.
+    async fn advance(
+        &self,
+        group: &FailoverGroup,
+        memory: &mut memory::Watched,
+        seen: &mut Option<Observation>,
+    ) -> Result<Status, Failed> {
+        let mut written = None;
+        for _ in 0..STEPS {
+            let observed = seen.insert(observe::observe(self, group, memory, written.take()).await?);
+            let mut decision = decide(&observed.facts);
+            // Nodes may take their time to answer, so they are asked only where nothing else decides.
+            if matches!(&decision.next, Next::Wait(status) if status.state == State::HeadUnknown) {
+                observed.facts.head = observe::head(&self.ctx, &observed.pods).await;
+                decision = decide(&observed.facts);
+            }
+            apply::release_pods(self, group, observed, memory).await?;
+            match apply::apply(self, group, observed, decision).await? {
+                Applied::Rest(status) => return Ok(status),
+                Applied::Again(identity) => written = identity,
+            }
+        }
+        Ok(Status::new(State::Changing, ""))
+    }
+}

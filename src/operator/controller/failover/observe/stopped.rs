@@ -1,0 +1,89 @@
+//! What proves that the pod of a launcher has ended.
+
+use mainstay_resources::FailoverGroup;
+use mainstay_signing::{
+    HandOver, Holder, Proof, Record,
+    finalizer::{SignerPod, confirmed},
+    node_off::{Machine, Watch, is_off},
+};
+
+use super::super::{
+    memory::Watched,
+    names::{own_name, pod_of},
+    state::Controller,
+};
+use crate::cluster::{
+    Failed,
+    signer_node::read_machine,
+    signer_pod::{read_renewed, read_signer_pod},
+};
+
+/// The Kubernetes node of the active signer, as it was read last; of launchers only.
+pub type Machines = Option<Machine>;
+
+impl Controller {
+    /// Observes the Kubernetes node of the active signer, also while no failover is in progress: a taint counts only if it
+    /// was seen to appear.
+    pub async fn watch_machine(&self, record: &Record, memory: &mut Watched) -> Result<Machines, Failed> {
+        let launched = matches!(record.hand_over, HandOver::Launcher(..));
+        let Some(holder) = record.holder().filter(|_| launched && self.node_off) else {
+            memory.machine = Default::default();
+            return Ok(None);
+        };
+        let node = &holder.pod.node;
+        let machine = read_machine(&self.ctx.clients.actuator, node).await?;
+        let (of, watch) = &memory.machine;
+        let before = if of == node { watch.clone() } else { Watch::default() };
+        memory.machine = (node.clone(), before.saw(machine.as_ref(), self.ctx.clock.mono().0));
+        Ok(machine)
+    }
+}
+
+/// What proves that the pod of a member has ended; else what is missing, as the end of a sentence. Only launchers need a
+/// proof.
+pub async fn proof_of(
+    of: &Controller,
+    group: &FailoverGroup,
+    memory: &Watched,
+    record: &Record,
+    holder: &Holder,
+    machine: &Machines,
+) -> Result<(Option<Proof>, String), Failed> {
+    if !matches!(record.hand_over, HandOver::Launcher(..)) || record.sealed.is_some() {
+        return Ok((None, String::new()));
+    }
+    let Some(member) = group.spec.members.iter().find(|member| member.name == holder.pod.member) else {
+        return Ok((None, missing(&format!("{} is no member of this group any more", holder.pod.member))));
+    };
+    let signer_pod = read_signer_pod(&of.ctx.clients.actuator, &own_name(group).0, &pod_of(member)).await?;
+    proof(of, memory, record, holder, signer_pod.as_ref(), machine).await
+}
+
+/// The same, by what is left of the pod.
+pub async fn proof(
+    of: &Controller,
+    memory: &Watched,
+    record: &Record,
+    holder: &Holder,
+    signer_pod: Option<&SignerPod>,
+    machine: &Machines,
+) -> Result<(Option<Proof>, String), Failed> {
+    // After the pod was read: the renewal counts only if it is later.
+    let renewed = read_renewed(&of.ctx.clients.actuator, &holder.pod.node).await?;
+    let why = match confirmed(&holder.pod, signer_pod, renewed) {
+        Ok(proof) => return Ok((Some(proof), String::new())),
+        Err(why) => why,
+    };
+    let (HandOver::Launcher(_, timing), true) = (record.hand_over, of.node_off) else {
+        return Ok((None, missing(&why)));
+    };
+    let (watch, now) = (&memory.machine.1, of.ctx.clock.mono().0);
+    match is_off(&holder.pod, signer_pod, machine.as_ref(), watch, now, timing.wait()) {
+        Ok(proof) => Ok((Some(proof), String::new())),
+        Err(off) => Ok((None, missing(&format!("{why}; nor that its machine is off: {off}")))),
+    }
+}
+
+fn missing(why: &str) -> String {
+    format!(" (no proof yet that its pod has ended: {why})")
+}

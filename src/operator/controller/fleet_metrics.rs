@@ -1,0 +1,331 @@
+//! The metrics of networks, policies and targets. Only the leader writes them, so that each series exists once.
+
+use std::sync::Arc;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_core::{
+    fleet::Watched,
+    health::HealthState,
+    plan::Step,
+    signal::{Arrival, Mono, Signal},
+};
+use mainstay_resources::NodeHealthPolicy;
+
+use super::context::Context;
+use crate::{cluster::watch::Key, config::TargetMetrics, server::Families};
+
+/// The signals that are exported for each target, as far as it has them.
+pub const SIGNALS: [Signal; 15] = [
+    Signal::HeadLag,
+    Signal::FinalityLag,
+    Signal::Syncing,
+    Signal::Outdated,
+    Signal::Peers,
+    Signal::MissedRatio,
+    Signal::Jailed,
+    Signal::LastSignedAge,
+    Signal::DiskUsedRatio,
+    Signal::ClockOffset,
+    Signal::RelayBacklog,
+    Signal::ClientExpiry,
+    Signal::WalletBalance,
+    Signal::WalletRunway,
+    Signal::FeedOverdue,
+];
+
+/// Network, namespace, policy and pod.
+type Labels<'a> = [(&'a str, &'a str); 4];
+
+/// Lets each scrape include these metrics.
+pub fn register(ctx: &Arc<Context>) {
+    let weak = Arc::downgrade(ctx);
+    ctx.metrics.fleet(move |families| {
+        if let Some(ctx) = weak.upgrade().filter(|ctx| ctx.leads()) {
+            let now = ctx.clock.mono();
+            shards(&ctx, families);
+            networks(&ctx, families, now);
+            policies(&ctx, families);
+            remediations(&ctx, families);
+            forecasts_and_anomalies(&ctx, families);
+            targets(&ctx, families, now);
+        }
+    });
+}
+
+/// Names the other shards too, because one without any replica has no metrics.
+fn shards(ctx: &Context, families: &mut Families<'_>) {
+    let shards = &ctx.installation.shards;
+    families.gauge(
+        "mainstay_shard_leader",
+        "1 for the shard that this replica leads, 0 for the others",
+        |family| {
+            for shard in shards.all.iter().map(String::as_str).chain([""]) {
+                family.sample(&[("shard", shard)], u8::from(shards.own.as_deref().unwrap_or_default() == shard));
+            }
+        },
+    );
+}
+
+fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {
+    let plans = ctx.fleet().networks();
+    let known: Vec<_> = plans
+        .iter()
+        .filter(|plan| !ctx.is_foreign(&plan.name))
+        .filter_map(|plan| ctx.fleet().network(&plan.name, now))
+        .collect();
+    families.gauge("mainstay_network_height", "Height of the network by a quorum of votes", |family| {
+        for network in &known {
+            if let Some(head) = network.head {
+                family.sample(&[("network", &network.plan.name)], head.height);
+            }
+        }
+    });
+    families.gauge(
+        "mainstay_network_block_age_seconds",
+        "Time since the height of the network last rose",
+        |family| {
+            for network in &known {
+                if let Some(risen_at) = network.head.and_then(|head| head.rise()) {
+                    family.sample(&[("network", &network.plan.name)], seconds(now.since(risen_at)));
+                }
+            }
+        },
+    );
+    families.gauge("mainstay_network_references", "References of the network, by whether they answer", |family| {
+        for network in &known {
+            let answering = network.references.iter().filter(|(_, reported)| reported.is_ok()).count();
+            for (state, count) in [("answering", answering), ("silent", network.references.len() - answering)] {
+                family.sample(&[("network", &network.plan.name), ("state", state)], count);
+            }
+        }
+    });
+    let help = "Time until the planned upgrade of the network, at its usual block time";
+    families.gauge("mainstay_network_upgrade_seconds", help, |family| {
+        for network in &known {
+            if let (Some((upgrade, _)), Some(head)) = (&network.upgrade, network.head) {
+                let left = upgrade.height.saturating_sub(head.height).saturating_mul(network.plan.block_time);
+                family.sample(&[("network", &network.plan.name)], seconds(left));
+            }
+        }
+    });
+    families.gauge(
+        "mainstay_network_condition",
+        "1: the condition of the network is true; 0: it is not",
+        |family| {
+            for object in ctx.stores.networks.list() {
+                let name = object.metadata.name.as_deref().unwrap_or_default();
+                for condition in object
+                    .status
+                    .iter()
+                    .filter(|_| !ctx.is_of_another_shard(name))
+                    .flat_map(|status| &status.conditions)
+                {
+                    if let Some(holds) = holds(condition) {
+                        family.sample(&[("network", name), ("condition", &condition.type_)], holds);
+                    }
+                }
+            }
+        },
+    );
+}
+
+fn policies(ctx: &Context, families: &mut Families<'_>) {
+    let policies = ctx.stores.policies.list();
+    let known: Vec<_> = policies
+        .iter()
+        .filter(|policy| !ctx.is_of_another_shard(&policy.spec.network))
+        .filter_map(|policy| Some((labels(policy), policy.status.as_ref()?)))
+        .collect();
+    families.gauge("mainstay_policy_targets", "Targets of the policy, by health", |family| {
+        for ([network, namespace, policy], status) in &known {
+            let counts = &status.counts;
+            let counts = [
+                (HealthState::Healthy, counts.healthy),
+                (HealthState::Suspect, counts.suspect),
+                (HealthState::Unhealthy, counts.unhealthy),
+                (HealthState::Unknown, counts.unknown),
+            ];
+            for (health, count) in counts {
+                family.sample(&[*network, *namespace, *policy, ("health", health.name())], count);
+            }
+        }
+    });
+    families.gauge(
+        "mainstay_policy_condition",
+        "1: the condition of the policy is true; 0: it is not",
+        |family| {
+            for ([network, namespace, policy], status) in &known {
+                for condition in &status.conditions {
+                    if let Some(holds) = holds(condition) {
+                        let condition = ("condition", condition.type_.as_str());
+                        family.sample(&[*network, *namespace, *policy, condition], holds);
+                    }
+                }
+            }
+        },
+    );
+    families.gauge("mainstay_target_blocked", "The guard that blocks the next step for the target", |family| {
+        for ([network, namespace, policy], status) in &known {
+            for target in status.targets.iter().filter(|target| !target.guard.is_empty()) {
+                let (pod, guard) = (("pod", target.pod.as_str()), ("guard", target.guard.as_str()));
+                family.sample(&[*network, *namespace, *policy, pod, guard], 1);
+            }
+        }
+    });
+}
+
+/// 1 or 0; `None` while the condition is unknown.
+fn holds(condition: &Condition) -> Option<u8> {
+    match condition.status.as_str() {
+        "True" => Some(1),
+        "False" => Some(0),
+        _ => None,
+    }
+}
+
+fn labels(policy: &NodeHealthPolicy) -> [(&str, &str); 3] {
+    let meta = &policy.metadata;
+    [
+        ("network", policy.spec.network.as_str()),
+        ("namespace", meta.namespace.as_deref().unwrap_or_default()),
+        ("policy", meta.name.as_deref().unwrap_or_default()),
+    ]
+}
+
+fn remediations(ctx: &Context, families: &mut Families<'_>) {
+    families.gauge("mainstay_remediation_open", "Remediations that have not ended", |family| {
+        for object in ctx
+            .stores
+            .remediations
+            .list()
+            .iter()
+            .filter(|object| !object.phase().is_final() && !ctx.is_of_another_shard(&object.spec.network))
+        {
+            let spec = &object.spec;
+            let labels = [
+                ("network", spec.network.as_str()),
+                ("namespace", object.metadata.namespace.as_deref().unwrap_or_default()),
+                ("policy", &spec.policy.name),
+                ("pod", &spec.target.pod),
+                ("step", Step::of(&spec.action).name()),
+                ("phase", &format!("{:?}", object.phase())),
+            ];
+            family.sample(&labels, 1);
+        }
+    });
+}
+
+fn forecasts_and_anomalies(ctx: &Context, families: &mut Families<'_>) {
+    let (policies, foresight) = (ctx.stores.policies.list(), ctx.foresight());
+    let bounds = |of: Arrival| [("earliest", of.earliest), ("expected", of.expected), ("latest", of.latest)];
+    let help = "Time until the planned upgrade at the observed pace of blocks, with its 95 % range";
+    families.gauge("mainstay_network_upgrade_forecast_seconds", help, |family| {
+        for plan in ctx.fleet().networks() {
+            for (bound, left) in foresight.upgrade(&plan.name).into_iter().flat_map(|of| bounds(of.arrival)) {
+                family.sample(&[("network", &plan.name), ("bound", bound)], seconds(left));
+            }
+        }
+    });
+    if ctx.config.target_metrics == TargetMetrics::None {
+        return;
+    }
+    let forecasts_and_anomalies =
+        policies.iter().map(|policy| labels(policy)).filter_map(|labels @ [_, namespace, name]| {
+            Some((labels, foresight.findings(&Key { namespace: namespace.1.into(), name: name.1.into() })?))
+        });
+    let help = "Time until the target reaches a limit, with its 95 % range";
+    families.gauge("mainstay_target_forecast_seconds", help, |family| {
+        for ([network, namespace, policy], findings) in forecasts_and_anomalies.clone() {
+            for of in &findings.forecasts {
+                for (bound, left) in bounds(of.arrival) {
+                    family.sample(
+                        &[
+                            network,
+                            namespace,
+                            policy,
+                            ("pod", &of.pod),
+                            ("forecast", &of.goal.name),
+                            ("bound", bound),
+                        ],
+                        seconds(left),
+                    );
+                }
+            }
+        }
+    });
+    families.gauge("mainstay_target_anomaly_score", "Score of an anomaly of the last hour; above 1", |family| {
+        for ([network, namespace, policy], findings) in forecasts_and_anomalies {
+            for of in &findings.anomalies {
+                family.sample(
+                    &[network, namespace, policy, ("pod", &of.pod), ("signal", of.signal.name())],
+                    of.anomaly.score,
+                );
+            }
+        }
+    });
+}
+
+fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
+    let detail = ctx.config.target_metrics;
+    if detail == TargetMetrics::None {
+        return;
+    }
+    let keys = ctx.fleet().keys();
+    // The healthy ones last: they are left out first. The lock is held for one policy at a time.
+    let each = |write: &mut dyn FnMut(&Watched<'_>, Labels<'_>)| {
+        for healthy in [false, true] {
+            if healthy && detail == TargetMetrics::Unhealthy {
+                continue;
+            }
+            for Key { namespace, name } in &keys {
+                let key = Key { namespace: namespace.clone(), name: name.clone() };
+                for target in ctx.fleet().watched(&key, now) {
+                    if (target.health().kind == HealthState::Healthy) == healthy {
+                        let labels = [
+                            ("network", target.network.name.as_str()),
+                            ("namespace", namespace),
+                            ("policy", name),
+                            ("pod", &target.pod.name),
+                        ];
+                        write(&target, labels);
+                    }
+                }
+            }
+        }
+    };
+    families.gauge("mainstay_target_health", "The health of the target", |family| {
+        each(&mut |target, [network, namespace, policy, pod]| {
+            family.sample(&[network, namespace, policy, pod, ("health", target.health().kind.name())], 1);
+        });
+    });
+    let help = "Time until the chain jails the validator, if it signs no block from now on";
+    families.gauge("mainstay_target_jail_seconds", help, |family| {
+        each(&mut |target, labels| {
+            if let Some(after) = target.jailed_after() {
+                family.sample(&labels, seconds(after));
+            }
+        });
+    });
+    families.gauge(
+        "mainstay_target_signal",
+        "The value of a signal of the target, in the signal's unit",
+        |family| {
+            each(&mut |target, [network, namespace, policy, pod]| {
+                for signal in SIGNALS {
+                    if let Some(micros) = target.micros(signal) {
+                        family.sample(&[network, namespace, policy, pod, ("signal", signal.name())], unit(micros));
+                    }
+                }
+            });
+        },
+    );
+}
+
+fn seconds(millis: u64) -> String {
+    unit(i64::try_from(millis).unwrap_or(i64::MAX / 1000).saturating_mul(1000))
+}
+
+/// Millionths as a decimal number, exact.
+fn unit(micros: i64) -> String {
+    mainstay_core::signal::Value::Micros(micros).to_string()
+}

@@ -1,0 +1,43 @@
+//! The gauges about Mainstay itself that are computed at each scrape.
+
+use std::{sync::Arc, time::Duration};
+
+use mainstay_core::health::HealthState;
+
+use super::context::Context;
+use crate::server;
+
+pub fn register(ctx: &Arc<Context>) {
+    // Begin at 0, so that the first failure is an increase.
+    for step in ["reroute", "rejoin", "restart", "job", "failover", "page"] {
+        drop(ctx.metrics.remediations.get_or_create(&server::ActionResult { action: step, result: "failed" }));
+    }
+    let weak = Arc::downgrade(ctx);
+    ctx.metrics.before_scrape(move |metrics| {
+        let Some(ctx) = weak.upgrade() else { return };
+        let counts = ctx.fleet().health_states();
+        for kind in HealthState::ALL {
+            let count = i64::from(counts.get(&kind).copied().unwrap_or(0));
+            metrics.targets.get_or_create(&server::HealthLabel { verdict: kind.name() }).set(count);
+        }
+        let now = ctx.clock.mono();
+        let queues = &ctx.queues;
+        let oldest = [
+            queues.policies.oldest(now),
+            queues.remediations.oldest(now),
+            queues.networks.oldest(now),
+            queues.gates.oldest(now),
+            queues.groups.oldest(now),
+        ];
+        metrics.oldest_reconcile.set(seconds(oldest.into_iter().max().unwrap_or(0)));
+        for kind in ["pods", "networks", "nodehealthpolicies", "noderemediations"] {
+            if let Some(age) = ctx.clients.cache_age.age(kind, now) {
+                metrics.cache_age.get_or_create(&server::CacheKind { kind }).set(seconds(age));
+            }
+        }
+    });
+}
+
+fn seconds(millis: u64) -> f64 {
+    Duration::from_millis(millis).as_secs_f64()
+}

@@ -1,0 +1,295 @@
+//! Keeps the fleet state current: syncs it with the caches, runs the probes that it needs and records their results.
+
+use std::{
+    hash::{DefaultHasher, Hash, Hasher},
+    sync::Arc,
+    time::Duration,
+};
+
+use mainstay_core::{
+    fleet::{TargetKey, Touched, Wanted},
+    policy::{self, NetworkPlan, Policy, Reference, validate_network},
+    signal::{Mono, Poll, Signal},
+};
+use mainstay_net::Client;
+use mainstay_telemetry::{AnySource, Probe, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every};
+use tokio::{sync::mpsc, task::JoinSet};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, run::named,
+    running::Running, witnesses_and_governance::adapted,
+};
+use crate::server;
+
+/// Longest interval between syncs of the fleet state with the caches.
+const SYNC: Duration = Duration::from_secs(5);
+/// Interval between checks for expired hold durations.
+const TICK: Duration = Duration::from_millis(250);
+/// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state:
+/// without a pause, polls of a large fleet are not recorded in time.
+const PAUSE: Duration = Duration::from_millis(200);
+/// Capacity of the channel of poll results.
+const WAITING_POLLS: usize = 4096;
+
+/// Identifies one probe of one target.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ProbeKey {
+    pub target: TargetKey,
+    pub source: String,
+    /// The kind of the source, as a metric label.
+    pub kind: &'static str,
+}
+
+impl ProbeKey {
+    pub fn new(target: TargetKey, source: &policy::Source) -> Self {
+        Self { target, source: source.name.clone(), kind: source.kind.name() }
+    }
+}
+
+/// The running probes, reference polls and queries.
+struct Probes {
+    runner: Runner<ProbeKey>,
+    client: Client,
+    running: Running,
+    references: Running,
+    queries: Queries,
+    heights: Arc<ComparedHeights>,
+    out: mpsc::Sender<(ProbeKey, Poll)>,
+}
+
+/// Starts the tasks. The pulses are those of the syncs and of the ticks.
+pub(super) fn start(
+    ctx: &Arc<Context>,
+    queries: Queries,
+    pulses: (server::Pulse, server::Pulse),
+    tasks: &mut JoinSet<&'static str>,
+    stop: &CancellationToken,
+) {
+    let (polls, waiting) = mpsc::channel(WAITING_POLLS);
+    let heights = Arc::new(ComparedHeights::default());
+    let probes = Probes {
+        runner: Runner::new(Arc::clone(&ctx.clock), polls.clone(), SIMULTANEOUS_POLLS),
+        client: ctx.probes.clone(),
+        running: Running::default(),
+        references: Running::default(),
+        queries,
+        heights: Arc::clone(&heights),
+        out: polls,
+    };
+    tasks.spawn(named("sync", follow(Arc::clone(ctx), probes, pulses.0, stop.clone())));
+    tasks.spawn(named("store", file(Arc::clone(ctx), waiting)));
+    tasks.spawn(named("tick", tick(Arc::clone(ctx), heights, pulses.1, stop.clone())));
+}
+
+/// Syncs the fleet state whenever a cache changes and every few seconds, until `stop`.
+async fn follow(ctx: Arc<Context>, mut probes: Probes, pulse: server::Pulse, stop: CancellationToken) {
+    let stores = &ctx.stores;
+    let (mut pods, mut policies) = (stores.pods.subscribe(), stores.policies.subscribe());
+    let mut networks = stores.networks.subscribe();
+    while !stop.is_cancelled() {
+        pulse.beat();
+        let synced = generations(&ctx);
+        sync(&ctx, &mut probes, &stop);
+        pause(&ctx, &stop).await;
+        let (now, due) = (|| ctx.clock.mono(), tokio::time::Instant::now() + SYNC);
+        // Most changes of policies and networks are writes of their status, which need no sync.
+        loop {
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => break,
+                () = tokio::time::sleep_until(due) => break,
+                changed = policies.changed() => changed.into_iter().for_each(|key| ctx.queues.policies.push(key, now())),
+                changed = networks.changed() => changed.into_iter().for_each(|key| ctx.queues.networks.push(key.name, now())),
+                changed = pods.changed() => break readiness::wake(&ctx, changed),
+            }
+            if generations(&ctx) != synced {
+                break;
+            }
+        }
+    }
+}
+
+/// Changes with the spec or the labels of any policy or network.
+fn generations(ctx: &Context) -> u64 {
+    let (policies, networks, mut hasher) =
+        (ctx.stores.policies.list(), ctx.stores.networks.list(), DefaultHasher::new());
+    for meta in policies.iter().map(|of| &of.metadata).chain(networks.iter().map(|of| &of.metadata)) {
+        (&meta.uid, meta.generation, &meta.labels).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+async fn pause(ctx: &Context, stop: &CancellationToken) {
+    let thousands = ctx.fleet().size() / 1000;
+    if thousands > 0 {
+        let pause = PAUSE * u32::try_from(thousands.min(10)).unwrap_or(0);
+        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
+    }
+}
+
+fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
+    let networks: Vec<NetworkPlan> = ctx
+        .stores
+        .networks
+        .list()
+        .iter()
+        .filter_map(|network| validate_network(network).ok())
+        .filter(|plan| !ctx.is_of_another_shard(&plan.name))
+        .collect();
+    let policies: Vec<Policy> = ctx
+        .stores
+        .policies
+        .list()
+        .iter()
+        .filter_map(|policy| {
+            let network = networks.iter().find(|network| network.name == policy.spec.network)?;
+            let slashing = ctx.known.external().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
+            adapted(policy, network, slashing)
+        })
+        .collect();
+    let now = ctx.clock.mono();
+    let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
+    let seen_at = Mono(now.0.saturating_sub(age));
+    let (wanted, policies) = {
+        let mut fleet = ctx.fleet();
+        let wanted = fleet.sync(networks.clone(), policies, &ctx.stores.pods.list(), seen_at, now);
+        (wanted, fleet.evaluated())
+    };
+    probes.follow(wanted, stop);
+    probes.follow_references(ctx, &networks, stop);
+    let out = probes.out.clone();
+    probes.queries.follow(ctx, &policies, &out, stop);
+}
+
+impl Probes {
+    fn follow(&mut self, wanted: Vec<Wanted>, stop: &CancellationToken) {
+        let (runner, client) = (&self.runner, &self.client);
+        self.running.follow(wanted, stop, |probe, running| {
+            let key = ProbeKey::new(probe.target.clone(), &probe.source);
+            let network = &probe.network;
+            let target = Target {
+                ip: probe.ip,
+                ports: &probe.ports,
+                chain_id: &network.chain_id,
+                family: network.family,
+                references: &network.references,
+            };
+            if let Some(source) = AnySource::at(target, &probe.source, client) {
+                let every = Duration::from_millis(probe.source.every);
+                let asks = self.heights.of(&network.name);
+                let share = probe.target.policy.namespace.clone();
+                tokio::spawn(runner.run(Probe { key, source, share, every, asks }, running));
+            }
+        });
+    }
+
+    fn follow_references(&mut self, ctx: &Arc<Context>, networks: &[NetworkPlan], stop: &CancellationToken) {
+        let wanted = networks
+            .iter()
+            .flat_map(|network| network.references.iter().map(|reference| (network.clone(), reference.clone())));
+        let client = &self.client;
+        self.references.follow(wanted, stop, |(network, reference), running| {
+            let task =
+                watch_reference(Arc::clone(ctx), client.clone(), Arc::clone(&self.heights), network, reference);
+            tokio::spawn(running.run_until_cancelled_owned(task));
+        });
+    }
+}
+
+/// Polls one reference until it is cancelled.
+async fn watch_reference(
+    ctx: Arc<Context>,
+    client: Client,
+    heights: Arc<ComparedHeights>,
+    network: NetworkPlan,
+    reference: Reference,
+) {
+    let every = reference_every(Duration::from_millis(network.block_time));
+    let timeout = every.min(Duration::from_secs(5));
+    let source = AnySource::of_reference(network.family, &network.chain_id, &reference, &client, timeout);
+    let Some(mut source) = source else { return };
+    let asks = heights.of(&network.name);
+    loop {
+        let heights = Arc::clone(&asks.borrow());
+        let poll = source.poll(ctx.clock.as_ref(), &heights).await;
+        let now = ctx.clock.mono();
+        let touched = ctx.fleet().file_reference(&network.name, &reference.name, &poll, now);
+        wake(&ctx, touched);
+        tokio::time::sleep(every).await;
+    }
+}
+
+/// Records poll results until all senders are gone.
+async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(ProbeKey, Poll)>) {
+    while let Some((key, poll)) = polls.recv().await {
+        ctx.metrics.polls.get_or_create(&server::Poll { source: key.kind, result: result(&poll) }).inc();
+        let now = ctx.clock.mono();
+        let touched = ctx.fleet().file(&key.target, &key.source, &poll, now);
+        wake(&ctx, touched);
+    }
+}
+
+/// The result of a poll, as a metric label. Polls of feeds, wallets and queries do not include reachability.
+fn result(poll: &Poll) -> &'static str {
+    match poll.value(Signal::Reachable) {
+        Some(Ok(reachable)) if reachable.whole() == Some(1) => "answered",
+        Some(Ok(_)) => "silent",
+        None if poll.values.iter().any(|(_, value)| value.is_ok()) => "answered",
+        Some(Err(_)) | None => "unknown",
+    }
+}
+
+/// Updates everything that depends on the time, until `stop`.
+async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::Pulse, stop: CancellationToken) {
+    let mut ticks = tokio::time::interval(TICK);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    while stop.run_until_cancelled(ticks.tick()).await.is_some() {
+        pulse.beat();
+        let now = ctx.clock.mono();
+        let (touched, asks) = {
+            let mut fleet = ctx.fleet();
+            (fleet.tick(now), fleet.asks())
+        };
+        heights.publish(asks);
+        wake(&ctx, touched);
+        pause(&ctx, &stop).await;
+    }
+}
+
+fn wake(ctx: &Context, touched: Touched) {
+    let now = ctx.clock.mono();
+    for health in touched.turned {
+        ctx.metrics.health_transitions.get_or_create(&server::HealthLabel { verdict: health.name() }).inc();
+    }
+    for policy in touched.policies {
+        ctx.queues.policies.push(policy, now);
+    }
+    for network in touched.networks {
+        ctx.queues.networks.push(network, now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_core::signal::{Unknown, Value};
+
+    use super::*;
+
+    #[test]
+    fn poll_result_depends_on_reachability_and_values() {
+        let poll =
+            |values: &[(Signal, Result<Value, Unknown>)]| Poll { values: values.to_vec(), ..Poll::default() };
+        let ours = || Err(Unknown::OurSide("no route".into()));
+        for (values, expected) in [
+            (vec![(Signal::Reachable, Ok(Value::Whole(1)))], "answered"),
+            (vec![(Signal::Reachable, Ok(Value::Whole(0))), (Signal::Head, Ok(Value::Whole(9)))], "silent"),
+            (vec![(Signal::Reachable, ours())], "unknown"),
+            (vec![(Signal::FeedAge, ours()), (Signal::FeedOverdue, Ok(Value::Whole(0)))], "answered"),
+            (vec![(Signal::FeedAge, ours())], "unknown"),
+            (vec![], "unknown"),
+        ] {
+            assert_eq!(result(&poll(&values)), expected, "{values:?}");
+        }
+    }
+}

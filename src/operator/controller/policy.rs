@@ -1,0 +1,349 @@
+//! Reconciles a policy: decides about each target, writes journal entries and reports the status.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use mainstay_core::{
+    fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
+    plan::{self, Blocked, Decision, Guard, Hours, Live, PeerView, PodFacts, Proposal, Refusal, Step, propose},
+    remediation::{
+        REJECTED,
+        entry::{About, entry},
+    },
+    signal::{Mono, Now, Server},
+};
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, policy::NodeHealthPolicyStatus};
+
+use super::{
+    context::Context,
+    peers::Others,
+    report::{self, Decided},
+};
+use crate::cluster::{self, journal, ledger as ledgers, watch::Key};
+
+/// Longest interval between reconciles of a policy (milliseconds).
+const TICK: u64 = 30_000;
+/// Interval while a step is pending (milliseconds).
+const SOON: u64 = 2_000;
+/// Delay after a withdrawn attempt on the same pod, doubled with each up to the maximum (milliseconds).
+const WITHDRAWN: u64 = 15_000;
+const WITHDRAWN_AT_MOST: u64 = 600_000;
+/// Delay after an operator rejected a step (milliseconds).
+const REST_AFTER_NO: u64 = 3_600_000;
+
+/// Reconciles one policy. Returns after how long to do so again (milliseconds).
+pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
+    if !ctx.leads() {
+        return None;
+    }
+    let now = ctx.now();
+    let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
+        let Some(invalid) = ctx.stores.policies.unreadable(&key.namespace, &key.name) else {
+            ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
+            return None;
+        };
+        if ctx.installation.shards.own.is_none() {
+            report::unreadable_policy(&ctx, &invalid, now).await;
+        }
+        return Some(TICK);
+    };
+    if ctx.is_of_another_shard(&object.spec.network) {
+        ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
+        return Some(TICK);
+    }
+    let Some(mut snapshot) = ctx.snapshot(&key, now) else {
+        report::not_evaluated(&ctx, &object, now).await;
+        return Some(TICK);
+    };
+    let journal = journal_of(&ctx, &snapshot);
+    for target in &mut snapshot.targets {
+        target.facts.stopped = stopped(&journal, target);
+    }
+    match decide(&ctx, &snapshot, &journal, now).await {
+        Ok((status, again)) => {
+            report::policy(&ctx, &object, &snapshot, &journal, status, now).await;
+            Some(again)
+        }
+        Err(error) => {
+            tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not reconcile a policy");
+            report::reconcile_error(&ctx.metrics, "policy", "read");
+            Some(SOON)
+        }
+    }
+}
+
+/// Decides about every target, ordered by name, and writes a journal entry for each step to take.
+async fn decide(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    journal: &[Arc<NodeRemediation>],
+    now: Now,
+) -> Result<(NodeHealthPolicyStatus, u64), cluster::Failed> {
+    let mut ledger = if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
+        ledgers::get(&ctx.clients.actuator, &snapshot.network.name).await?
+    } else {
+        NetworkLedgerSpec::default()
+    };
+    add_pending_locks(&mut ledger, snapshot, journal);
+
+    let hours = Hours::of(&snapshot.policy, now);
+    let mut round = DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
+    let under_way = || journal.iter().filter(|entry| !entry.phase().is_final());
+    let open: BTreeSet<&str> = under_way().map(|entry| entry.spec.target.slot.as_str()).collect();
+    let asked: BTreeSet<&str> = under_way()
+        .filter(|entry| entry.phase() == Phase::AwaitingApproval)
+        .map(|entry| entry.spec.target.slot.as_str())
+        .collect();
+    let (mut decided, mut others) = (Vec::new(), Others::default());
+    let mut again = TICK;
+    for target in &snapshot.targets {
+        let open = open.contains(target.facts.slot.as_str());
+        let mut decision = if open { Decision::Nothing } else { round.propose(target) };
+        if let Decision::Proposed(proposal) = &decision
+            && let Some(refusal) = withdrawn(journal, target, proposal.step, now)
+        {
+            decision = Decision::Refused(refusal);
+        }
+        if let Decision::Proposed(proposal) = &decision {
+            match begin(ctx, target, proposal, journal, &round, &mut others, now).await {
+                // Counts against the later targets of this round, although it has no concurrency lock yet.
+                Ok(Begun::Yes(lock)) => round.lock(lock),
+                Ok(Begun::No(refusal)) => decision = Decision::Refused(refusal),
+                // A failed read or write blocks only its own target.
+                Err(error) => {
+                    tracing::warn!(pod = target.facts.pod, %error, "could not begin a remediation");
+                    report::reconcile_error(&ctx.metrics, "policy", "begin");
+                    decision = Decision::Refused(moved(&error.to_string()));
+                }
+            }
+            again = SOON;
+        }
+        if let Decision::Refused(refusal) = &decision {
+            report::refusal(&ctx.metrics, refusal.guard);
+            if let Some(until) = refusal.held.until {
+                again = again.min(until.since(now.mono).max(SOON));
+            }
+        }
+        let acting = open || matches!(&decision, Decision::Proposed(_));
+        let asked = asked.contains(target.facts.slot.as_str());
+        decided.push(Decided { target, decision, acting, asked });
+    }
+    Ok((report::policy_status(snapshot, &decided, now), again))
+}
+
+enum Begun {
+    Yes(Option<LedgerSeat>),
+    No(Refusal),
+}
+
+/// Decides again with live data and writes the journal entry. Its name identifies the attempt, so that another replica, or
+/// this one after a crash, finds it.
+async fn begin(
+    ctx: &Context,
+    target: &TargetSnapshot,
+    proposal: &Proposal,
+    journal: &[Arc<NodeRemediation>],
+    round: &DecisionContext<'_>,
+    others: &mut Others,
+    now: Now,
+) -> Result<Begun, cluster::Failed> {
+    let snapshot = round.snapshot();
+    let policy = &snapshot.policy;
+    let mut proposal = proposal.clone();
+    let mut about = About::default();
+    if proposal.step != Step::Page {
+        let job = proposal.step == Step::Job;
+        let peers = if target.facts.health.is_a_silence() {
+            others.say(ctx, &policy.id.uid, &target.facts.uid).await
+        } else {
+            PeerView::Unread
+        };
+        let live = cluster::read_live(
+            &ctx.clients.actuator,
+            &policy.id.namespace,
+            &target.facts.pod,
+            &ctx.installation.stop,
+            now.server,
+            cluster::Also {
+                services: proposal.step.is_a_rotation(),
+                cron_job: policy.escalation.job.as_ref().filter(|_| job).map(|job| (job.cron_job.as_str(), "")),
+                // Read for every step: with the live data, the next step may turn out to be a failover.
+                group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
+                    name: &step.group,
+                    network: &policy.network,
+                    pod: &target.facts.uid,
+                    order: "",
+                }),
+            },
+            &|pod| ctx.installation.is_protected(pod),
+        )
+        .await?;
+        let live = Live { peers, ..live };
+        about = About::of(&live);
+        match propose(&round.facts(target, &live)) {
+            // The `CronJob` was not read for a job that is next only now: the next reconcile does.
+            Decision::Proposed(again) if again.step == Step::Job && !job => {
+                return Ok(Begun::No(moved("the state changed during the check")));
+            }
+            Decision::Proposed(again) => proposal = again,
+            Decision::Refused(refusal) => return Ok(Begun::No(refusal)),
+            Decision::Nothing => return Ok(Begun::No(moved("the state changed during the check"))),
+        }
+        let within = policy.escalation.restart.map_or(0, |step| step.within);
+        if proposal.step == Step::Restart
+            && let PodFacts::Present(pod) = &live.pod
+            && pod.grace.saturating_mul(1000) >= within
+        {
+            return Ok(Begun::No(too_slow(pod.grace, within)));
+        }
+    }
+    let slot = &target.facts.slot;
+    let record = plan::ledger::record(round.ledger(), &policy.id.uid, slot, false).attempt;
+    let own = journal.iter().filter(|entry| entry.spec.target.slot == *slot && !entry.spec.by_hand());
+    let known = own.map(|entry| entry.spec.attempt);
+    let first = known.max().unwrap_or(0).max(record) + 1;
+    // Skips entries that are missing from the cache, but only final ones.
+    for attempt in first..first.saturating_add(8) {
+        let object = entry(policy, &target.facts, &proposal, &about, attempt, now);
+        match journal::create(&ctx.clients.actuator, &object).await? {
+            journal::Created::New(object) => {
+                report::proposed(ctx, &object, proposal.step);
+                wake(ctx, &object);
+                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
+            }
+            journal::Created::Exists(object) if object.phase().is_final() => {}
+            journal::Created::Exists(object) => {
+                wake(ctx, &object);
+                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
+            }
+        }
+    }
+    Ok(Begun::No(moved("the state changed during the check")))
+}
+
+fn moved(why: &str) -> Refusal {
+    let held = Blocked { why: why.into(), until: None };
+    Refusal { step: None, guard: Guard::Moved, held, results: Vec::new() }
+}
+
+fn too_slow(grace: u64, within: u64) -> Refusal {
+    let why =
+        format!("restart.within ({} s) must be longer than the pod's grace period ({grace} s)", within / 1000);
+    Refusal {
+        step: Some(Step::Restart),
+        guard: Guard::Evidence,
+        held: Blocked { why, until: None },
+        results: Vec::new(),
+    }
+}
+
+/// Mainstay's own entries for this pod that were withdrawn, newest first, up to the first that was not.
+fn withdrawn_of<'a>(
+    journal: &'a [Arc<NodeRemediation>],
+    target: &TargetSnapshot,
+    step: impl Fn(Step) -> bool,
+) -> Vec<&'a NodeRemediation> {
+    let ours = |entry: &&Arc<NodeRemediation>| {
+        entry.spec.target.uid == target.facts.uid && !entry.spec.by_hand() && step(Step::of(&entry.spec.action))
+    };
+    let mut entries: Vec<_> = journal.iter().filter(ours).map(AsRef::as_ref).collect();
+    entries.sort_by_key(|entry: &&NodeRemediation| std::cmp::Reverse(entry.spec.attempt));
+    entries.into_iter().take_while(|entry| entry.phase() == Phase::Withdrawn).collect()
+}
+
+/// Blocks a step whose last attempt was withdrawn a short time ago: little can have changed since.
+fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: Step, now: Now) -> Option<Refusal> {
+    let trail = withdrawn_of(journal, target, |of| of == step);
+    let status = trail.first()?.status.as_ref()?;
+    let at = Server(status.timeline.last()?.at.0.as_millisecond());
+    if at.is_of_the_future(now.server) {
+        return None;
+    }
+    let doublings = u32::try_from(trail.len() - 1).unwrap_or(u32::MAX).min(16);
+    let rest = (WITHDRAWN << doublings).min(WITHDRAWN_AT_MOST);
+    let rest = if status.reason == REJECTED { REST_AFTER_NO } else { rest };
+    let left = at.plus(rest).since(now.server);
+    if left == 0 {
+        return None;
+    }
+    let why =
+        format!("last attempt withdrawn ({}: {}); retry in {} s", status.reason, status.message, left / 1000);
+    let held = Blocked { why, until: Some(Mono(now.mono.0 + left)) };
+    Some(Refusal { step: Some(step), guard: Guard::Withdrawn, held, results: Vec::new() })
+}
+
+/// Why the last attempt failed after all guards had passed, if an operator may have to fix that.
+fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<String> {
+    let last = withdrawn_of(journal, target, |step| !matches!(step, Step::Page | Step::Rejoin));
+    let status = last.first()?.status.as_ref()?;
+    let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), "Refused"];
+    by_cluster.contains(&status.reason.as_str()).then(|| format!("{}: {}", status.reason, status.message))
+}
+
+/// The cached journal entries of a policy.
+fn journal_of(ctx: &Context, snapshot: &PolicySnapshot) -> Vec<Arc<NodeRemediation>> {
+    let id = &snapshot.policy.id;
+    let all = ctx.stores.remediations.list();
+    all.into_iter()
+        .filter(|entry| entry.metadata.namespace.as_deref() == Some(&id.namespace) && entry.serves(id))
+        .collect()
+}
+
+/// Counts pending entries as if they had their concurrency lock, so that 500 breaches do not create 500 entries.
+fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
+    let namespace = &snapshot.policy.id.namespace;
+    for entry in journal {
+        let slot = &entry.spec.target.slot;
+        let known = ledger.seats.iter().any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
+        let waits = match entry.phase() {
+            Phase::Pending => true,
+            // A rotation that waits for approval does not block others.
+            Phase::AwaitingApproval => !Step::of(&entry.spec.action).is_a_rotation(),
+            _ => false,
+        };
+        if waits
+            && !known
+            && let Some(lock) = expected_lock(snapshot, entry)
+        {
+            ledger.seats.push(lock);
+        }
+    }
+}
+
+/// The concurrency lock that an entry will take.
+fn expected_lock(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> Option<LedgerSeat> {
+    let step = Step::of(&entry.spec.action);
+    plan::ledger::expected(&snapshot.policy, &entry.spec.target.slot, step, report::reference(entry))
+}
+
+fn wake(ctx: &Context, object: &NodeRemediation) {
+    let meta = &object.metadata;
+    if let (Some(namespace), Some(name)) = (meta.namespace.clone(), meta.name.clone()) {
+        ctx.queues.remediations.push(Key { namespace, name }, ctx.clock.mono());
+    }
+}
+
+/// Deletes old entries; keeps the last 10 of each slot and everything younger than 7 days.
+pub async fn sweep(ctx: &Context) {
+    const KEPT: usize = 10;
+    const AGE: u64 = 7 * 24 * 3_600_000;
+    let now = ctx.now().server;
+    let mut entries = ctx.stores.remediations.list();
+    entries.sort_by_key(|entry| std::cmp::Reverse(entry.metadata.creation_timestamp.as_ref().map(|at| at.0)));
+    let mut seen = std::collections::BTreeMap::<(Option<String>, String, String), usize>::new();
+    for entry in entries {
+        let spec = &entry.spec;
+        let slot = (entry.metadata.namespace.clone(), spec.policy.uid.clone(), spec.target.slot.clone());
+        let place = seen.entry(slot).or_default();
+        *place += 1;
+        let born = entry.metadata.creation_timestamp.as_ref().map_or(now.0, |time| time.0.as_millisecond());
+        let old = now.since(Server(born)) > AGE;
+        if *place > KEPT
+            && old
+            && entry.phase().is_final()
+            && !journal::is_held(&entry)
+            && let Err(error) = journal::delete(&ctx.clients.actuator, &entry).await
+        {
+            tracing::debug!(%error, "could not delete an old remediation");
+        }
+    }
+}

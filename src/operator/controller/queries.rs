@@ -1,0 +1,141 @@
+//! Named Prometheus queries: one task per policy and source, with one query for all targets.
+
+use std::{sync::Arc, time::Duration};
+
+use mainstay_core::fleet::TargetKey;
+use mainstay_core::{
+    policy::{Policy, Source, SourceKind},
+    signal::{Mono, Poll, Signal, Unknown},
+};
+use mainstay_net::Client;
+use mainstay_telemetry::{History, Prometheus, Query};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use super::{context::Context, observation::ProbeKey, running::Running};
+use crate::cluster::watch::Key;
+
+/// A query source of a policy.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Wanted {
+    policy: Key,
+    source: Source,
+}
+
+pub(super) struct Queries {
+    running: Running,
+    /// The HTTP client for the Prometheus server in the configuration.
+    client: Client,
+}
+
+impl Queries {
+    pub fn new(client: Client) -> Self {
+        Self { running: Running::default(), client }
+    }
+
+    /// Starts the queries that these policies need and stops the others.
+    pub fn follow(
+        &mut self,
+        ctx: &Arc<Context>,
+        policies: &[Arc<Policy>],
+        out: &mpsc::Sender<(ProbeKey, Poll)>,
+        stop: &CancellationToken,
+    ) {
+        self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
+            let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
+            tokio::spawn(running.run_until_cancelled_owned(task));
+        });
+    }
+}
+
+fn wanted(policy: &Policy) -> impl Iterator<Item = Wanted> + '_ {
+    let key = Key::of(policy);
+    let queries = policy.sources.iter().filter(|source| source.kind.is_a_query()).cloned();
+    queries.map(move |source| Wanted { policy: key.clone(), source })
+}
+
+/// Queries periodically until it is cancelled.
+async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sender<(ProbeKey, Poll)>) {
+    let Wanted { policy, source } = wanted;
+    let SourceKind::Prometheus { query: name, target_label, signal, .. } = &source.kind else { return };
+    let query = |text: String| Query {
+        text,
+        namespace: policy.namespace.clone(),
+        target_label: target_label.clone(),
+        signal: *signal,
+        stale_after: source.stale_after(),
+        timeout: Duration::from_millis(source.timeout),
+    };
+    // Loads the history, so that a restart of Mainstay does not restart the hold durations of rules.
+    if let Ok((server, text)) = server(&ctx, &client, name).await {
+        match server.history(&query(text), HISTORY, ctx.clock.as_ref()).await {
+            Ok(history) => remember(&ctx, &policy, &source, *signal, &history),
+            Err(why) => tracing::debug!(policy = %policy.name, query = name, %why, "could not load the history"),
+        }
+    }
+    loop {
+        let targets = ctx.fleet().pods_of(&policy);
+        let names: Vec<String> = targets.iter().map(|(name, _)| name.clone()).collect();
+        let reported = match server(&ctx, &client, name).await {
+            Ok((server, text)) => server.ask(&query(text), &names, ctx.clock.as_ref()).await,
+            Err(why) => {
+                let now = ctx.clock.mono();
+                let poll = Poll {
+                    asked_at: now,
+                    observed_at: now,
+                    values: vec![(*signal, Err(Unknown::OurSide(why)))],
+                    ..Poll::default()
+                };
+                names.iter().map(|name| (name.clone(), poll.clone())).collect()
+            }
+        };
+        for ((_, uid), (_, poll)) in targets.into_iter().zip(reported) {
+            let target = TargetKey { policy: policy.clone(), uid };
+            if out.send((ProbeKey::new(target, &source), poll)).await.is_err() {
+                return;
+            }
+        }
+        tokio::time::sleep(Duration::from_millis(source.every)).await;
+    }
+}
+
+/// How far back the history is loaded.
+const HISTORY: Duration = Duration::from_secs(3600);
+
+fn remember(ctx: &Context, policy: &Key, source: &Source, signal: Signal, history: &History) {
+    let (now, wall) = (ctx.clock.mono(), ctx.clock.wall());
+    for (name, uid) in ctx.fleet().pods_of(policy) {
+        let Some(points) = history.get(&name) else { continue };
+        let polls: Vec<Poll> = points
+            .iter()
+            .map(|(at, value)| {
+                let ago = u64::try_from(wall.0.saturating_sub(at.0)).unwrap_or(0);
+                let at = Mono(now.0.saturating_sub(ago));
+                Poll {
+                    asked_at: at,
+                    observed_at: at,
+                    values: vec![(signal, Ok(value.clone()))],
+                    ..Poll::default()
+                }
+            })
+            .collect();
+        let target = TargetKey { policy: policy.clone(), uid };
+        ctx.fleet().remember(&target, &source.name, &polls, now);
+        ctx.queues.policies.push(policy.clone(), now);
+    }
+}
+
+/// The configured server and the text of the named query.
+async fn server(ctx: &Context, client: &Client, name: &str) -> Result<(Prometheus, String), String> {
+    let prometheus = ctx.config.prometheus.as_ref();
+    let prometheus = prometheus.ok_or("the operator's configuration has no section `prometheus`")?;
+    let text = prometheus.queries.get(name).ok_or_else(|| {
+        let known: Vec<_> = prometheus.queries.keys().map(String::as_str).collect();
+        format!("the operator's configuration has no query \"{name}\"; it has [{}]", known.join(", "))
+    })?;
+    let access = prometheus.server.access.clone();
+    // Credentials are read at each use, because they may rotate.
+    let headers =
+        tokio::task::spawn_blocking(move || access.headers()).await.map_err(|error| error.to_string())??;
+    Ok((Prometheus::new(client.clone(), prometheus.server.url.as_str(), headers), text.clone()))
+}

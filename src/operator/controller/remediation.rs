@@ -1,0 +1,318 @@
+//! Runs remediations: performs the effects that the executor returns, and passes the outcomes back to it.
+
+use std::sync::Arc;
+
+use mainstay_core::{
+    fleet::PolicySnapshot,
+    plan::{Step, Switch, ledger},
+    remediation::{self, Effect, End, Event, Executor, LockOutcome, Observation, Order},
+    signal::Server,
+};
+use mainstay_resources::{NodeRemediation, Phase, RemediationRef};
+
+use super::{context::Context, report, rotation};
+use crate::cluster::{self, JobState, OrderState, journal, ledger as ledgers, watch::Key};
+
+mod act;
+mod look;
+pub mod unreadable;
+
+/// Interval while the network belongs to another installation (milliseconds).
+const TICK: u64 = 30_000;
+/// How long the other installation has to end a deleted remediation (milliseconds).
+const ABANDONED: u64 = 600_000;
+/// Delay after a failed read or write (milliseconds).
+const RETRY: u64 = 2_000;
+
+/// Advances one remediation as far as possible. Returns after how long to continue (milliseconds).
+pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
+    let cached = ctx.stores.remediations.get(&key.namespace, &key.name)?;
+    if !ctx.leads() {
+        return None;
+    }
+    if ctx.is_of_another_shard(&cached.spec.network) {
+        return journal::is_held(&cached).then_some(TICK);
+    }
+    if ctx.is_foreign(&cached.spec.network) {
+        // The owner of the network may not manage this namespace. Its lock, if any, is released by the owner.
+        let deleted = cached.metadata.deletion_timestamp.as_ref().map(|time| time.0.as_millisecond());
+        let deadline = cached.status.as_ref().and_then(|status| status.deadline).unwrap_or(0);
+        if deleted.is_some_and(|at| ctx.now().server.since(Server(at.max(deadline))) > ABANDONED)
+            && let Err(error) = journal::let_go_unread(&ctx.clients.actuator, &cached.metadata).await
+        {
+            tracing::warn!(remediation = key.name, %error, "could not remove the finalizer of a remediation");
+        }
+        return Some(TICK);
+    }
+    let object = match cached.phase() {
+        phase if phase.is_final() && !journal::is_held(&cached) => return None,
+        // The cache suffices: the next change is a compare-and-swap.
+        Phase::Verifying => NodeRemediation::clone(&cached),
+        // Never act on a cached phase.
+        _ => match journal::get(&ctx.clients.actuator, &key.namespace, &key.name).await {
+            Ok(Some(live)) => live,
+            Ok(None) => return None,
+            Err(error) => {
+                tracing::warn!(remediation = key.name, %error, "could not read a remediation");
+                report::reconcile_error(&ctx.metrics, "remediation", "read");
+                return Some(RETRY);
+            }
+        },
+    };
+    let mut running = RunningRemediation::new(&ctx, object)?;
+    running.run().await
+}
+
+/// One running remediation.
+struct RunningRemediation<'a> {
+    ctx: &'a Context,
+    object: NodeRemediation,
+    order: Order,
+    key: Key,
+    uid: String,
+    /// The Services that this remediation changes, as of the last check.
+    services: Vec<String>,
+    /// How the pod is taken out of rotation, as of the last check.
+    switch: Switch,
+}
+
+impl<'a> RunningRemediation<'a> {
+    fn new(ctx: &'a Context, object: NodeRemediation) -> Option<Self> {
+        let uid = object.metadata.uid.clone()?;
+        let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
+        let created_at = ctx.known.ages.created(&uid, stamped(&object), ctx.now()).0;
+        let order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
+        Some(Self { ctx, object, order, key, uid, services: Vec::new(), switch: Switch::default() })
+    }
+
+    async fn run(&mut self) -> Option<u64> {
+        if !self.phase().is_final()
+            && let Err(error) = self.hold().await
+        {
+            tracing::warn!(remediation = self.key.name, %error, "could not add the finalizer to a remediation");
+            return Some(RETRY);
+        }
+        let status = self.object.status.clone().unwrap_or_default();
+        let final_and_free = status.phase.is_final() && !journal::is_held(&self.object);
+        if final_and_free {
+            return None;
+        }
+        let end = End::of(status.phase, &status.reason, status.acted_at);
+        let mut executor = Executor::resume(status.phase, self.deadline(status.deadline), &end);
+        while self.ctx.leads() {
+            let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
+                Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
+                Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await,
+                Ok(Effect::Write(entry)) => self.write(&entry).await,
+                Ok(Effect::Act { resource_version }) => self.act(&resource_version).await,
+                Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
+                Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
+                Ok(Effect::LetGo) => self.let_go().await,
+                Ok(Effect::Later(millis)) => return Some(millis),
+                Ok(Effect::Nothing) => break,
+                Err(why) => Event::Failed(why),
+            };
+            let effect = executor.effect().clone();
+            if let Event::Failed(why) = &event {
+                tracing::warn!(remediation = self.key.name, ?effect, why, "an effect could not be performed");
+                report::reconcile_error(&self.ctx.metrics, "remediation", "effect");
+            }
+            let written = event == Event::Written;
+            executor.finish(&self.order, event, self.ctx.clock.mono());
+            // After the executor has noted the time of the write: reporting may take long.
+            if written && let Effect::Write(entry) = effect {
+                report::transition(self.ctx, &self.object, &entry, self.ctx.now()).await;
+            }
+        }
+        None
+    }
+
+    /// The deadline, corrected for the clock that wrote it.
+    fn deadline(&self, written: Option<i64>) -> Option<i64> {
+        let most = self.order.within.saturating_add(remediation::LANDS_WITHIN.unsigned_abs());
+        let (ages, stamped, now) = (&self.ctx.known.ages, stamped(&self.object), self.ctx.now());
+        written.map(|at| ages.deadline(&self.uid, (Server(at), most), stamped, now).0)
+    }
+
+    async fn take_lock(&self, simulated: bool) -> Event {
+        let (ctx, spec) = (self.ctx, &self.object.spec);
+        let Some(snapshot) = self.snapshot() else {
+            return Event::Failed("the policy or its network is gone".into());
+        };
+        let ask = snapshot.lock_request(
+            &ctx.installation.name,
+            self.reference(),
+            &self.claim(),
+            self.order.within,
+            ctx.now(),
+        );
+        let ask = ledger::Ask { services: self.services.clone(), simulated, ..ask };
+        match ledgers::swap(&ctx.clients.actuator, &spec.network, |record| ledger::take(record, &ask)).await {
+            Ok(_) => Event::Locked(LockOutcome::Taken),
+            Err(ledgers::SwapError::Refused(refused)) => {
+                Event::Locked(LockOutcome::Refused(refused.guard, refused.why))
+            }
+            Err(error) => Event::Failed(error.to_string()),
+        }
+    }
+
+    /// Writes the journal by compare-and-swap.
+    async fn write(&mut self, entry: &remediation::Entry) -> Event {
+        let now = self.ctx.now();
+        let status = report::journal_status(&self.object, entry, now.server);
+        match journal::write_status(&self.ctx.clients.actuator, &self.object, status).await {
+            Ok(written) => {
+                self.object = written;
+                Event::Written
+            }
+            Err(error) => Event::Failed(error.to_string()),
+        }
+    }
+
+    async fn observe(&self, deadline: i64) -> Event {
+        let now = self.ctx.now();
+        let spec = &self.object.spec;
+        let healed = |stays| {
+            let (slot, uid) = (&spec.target.slot, &spec.target.uid);
+            self.ctx.fleet().observe(&self.policy_key(), slot, uid, stays, now.mono)
+        };
+        let observation = match self.order.step {
+            Step::Reroute | Step::Rejoin => {
+                rotation::observe(self.ctx, &self.key.namespace, &spec.target, self.order.step).await
+            }
+            // The job may have replaced the pod: whichever pod has the slot now must be healthy.
+            Step::Job => self.still_running().await.unwrap_or_else(|| healed(true)),
+            Step::Failover => self.ordered().await,
+            Step::Restart | Step::Page => healed(false),
+        };
+        // The outcome can no longer be verified: policy and journal are being deleted, for example with their namespace.
+        if self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none() {
+            let observation =
+                Observation::Unknown("its policy is gone and the remediation is being deleted".into());
+            return Event::Observed { observation, now: now.server.0.max(deadline) };
+        }
+        Event::Observed { observation, now: now.server.0 }
+    }
+
+    /// The state of its job; `None` once the job is complete and the health of the target counts.
+    async fn still_running(&self) -> Option<Observation> {
+        let (actuator, key) = (&self.ctx.clients.actuator, &self.key);
+        match cluster::read_job(actuator, &key.namespace, &key.name, &self.uid).await {
+            Ok(JobState::Running) => Some(Observation::NotYet(format!("Job {} is running", key.name))),
+            Ok(JobState::Failed(why)) => Some(Observation::Failed(why)),
+            // A deleted job has ended.
+            Ok(JobState::Complete | JobState::Absent) => None,
+            Err(error) => Some(Observation::Unknown(error.to_string())),
+        }
+    }
+
+    /// The state of its signing order.
+    async fn ordered(&self) -> Observation {
+        let Some(given) = self.given() else { return Observation::Unknown("no failover action".into()) };
+        match cluster::read_order(&self.ctx.clients.actuator, &given).await {
+            Ok(OrderState::Done(member)) => Observation::Healthy { pod: member, lasted: 0 },
+            Ok(OrderState::Refused(why)) => Observation::Failed(why),
+            Ok(OrderState::Open(why)) => Observation::NotYet(why),
+            Ok(OrderState::Absent) => Observation::NotYet(format!("SigningOrder {} is missing", self.key.name)),
+            Err(error) => Observation::Unknown(error.to_string()),
+        }
+    }
+
+    async fn release(&self, acted: bool, exhausted: bool) -> Event {
+        let network = &self.object.spec.network;
+        let release = |record: &_| {
+            Ok::<_, std::convert::Infallible>(ledger::release(record, &self.claim(), acted, exhausted))
+        };
+        match ledgers::swap(&self.ctx.clients.actuator, network, release).await {
+            Ok(_) => Event::Released,
+            Err(error) => Event::Failed(error.to_string()),
+        }
+    }
+
+    async fn let_go(&self) -> Event {
+        let (actuator, key) = (&self.ctx.clients.actuator, &self.key);
+        match journal::let_go(actuator, &self.object).await {
+            Ok(()) => {}
+            // The cache may still show a finalizer that was just removed.
+            Err(cluster::Failed { outcome: cluster::Outcome::Moved(why), .. }) => {
+                match journal::get(actuator, &key.namespace, &key.name).await {
+                    Ok(Some(live)) if journal::is_held(&live) => return Event::Failed(why),
+                    Ok(_) => {}
+                    Err(error) => return Event::Failed(error.to_string()),
+                }
+            }
+            Err(error) => return Event::Failed(error.to_string()),
+        }
+        // The next step of the policy may have waited for this end.
+        self.ctx.queues.policies.push(self.policy_key(), self.ctx.clock.mono());
+        Event::LetGo
+    }
+
+    /// The identity of its concurrency lock in the ledger.
+    fn claim(&self) -> ledger::Claim<'_> {
+        let spec = &self.object.spec;
+        ledger::Claim {
+            remediation: &self.uid,
+            policy: &spec.policy.uid,
+            slot: &spec.target.slot,
+            attempt: self.attempt(),
+            step: self.order.step,
+            acted_at: self.object.status.as_ref().and_then(|status| status.acted_at).map(Server),
+        }
+    }
+
+    /// Its attempt number in the ledger; 0 for a manual request, because the numbers of a slot are part of entry names.
+    fn attempt(&self) -> i32 {
+        if self.object.spec.by_hand() { 0 } else { self.object.spec.attempt }
+    }
+
+    fn phase(&self) -> Phase {
+        self.object.phase()
+    }
+
+    fn policy_key(&self) -> Key {
+        Key { namespace: self.key.namespace.clone(), name: self.object.spec.policy.name.clone() }
+    }
+
+    fn snapshot(&self) -> Option<PolicySnapshot> {
+        let now = self.ctx.now();
+        let snapshot = self.ctx.snapshot(&self.policy_key(), now)?;
+        (snapshot.policy.id.uid == self.object.spec.policy.uid).then_some(snapshot)
+    }
+
+    fn reference(&self) -> RemediationRef {
+        RemediationRef {
+            namespace: self.key.namespace.clone(),
+            name: self.key.name.clone(),
+            uid: self.uid.clone(),
+        }
+    }
+}
+
+/// When it was created, by the clock of the API server that stored it.
+fn stamped(object: &NodeRemediation) -> Server {
+    Server(object.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_millisecond()))
+}
+
+/// Queues each changed remediation, and what may have waited for it.
+pub async fn follow(ctx: Arc<Context>) {
+    let mut remediations = ctx.stores.remediations.subscribe();
+    loop {
+        let (changed, mut networks) = (remediations.changed().await, std::collections::BTreeSet::new());
+        let now = ctx.clock.mono();
+        for key in changed {
+            let object = ctx.stores.remediations.get(&key.namespace, &key.name);
+            let waits =
+                object.filter(|object| object.phase().is_final() || object.phase() == Phase::AwaitingApproval);
+            networks.extend(waits.map(|object| object.spec.network.clone()));
+            ctx.queues.remediations.push(key, now);
+        }
+        // Its concurrency lock should be free now, for any policy of the network.
+        for policy in ctx.fleet().evaluated().iter().filter(|policy| networks.contains(&policy.network)) {
+            ctx.queues.policies.push(Key::of(policy), now);
+        }
+        for network in networks {
+            ctx.queues.networks.push(network, now);
+        }
+    }
+}

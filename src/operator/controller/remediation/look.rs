@@ -1,0 +1,166 @@
+//! The check before each action: live state, guards and approvals.
+
+use mainstay_core::{
+    fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
+    plan::{
+        self, Approval, Asked, Facts, Guard, GuardResult, Hours, Live, PeerView, PodFacts, Step, all, ledger,
+        ownership,
+    },
+    policy::Policy,
+    remediation::{
+        Event,
+        entry::{late, unlawful},
+    },
+};
+use mainstay_resources::{NodeHealthPolicy, NodeRemediation};
+
+use super::RunningRemediation;
+use crate::{
+    cluster::{self, approvals, journal, ledger as ledgers},
+    controller::peers::Others,
+};
+
+impl RunningRemediation<'_> {
+    /// Reads the live state and evaluates the guards.
+    pub(super) async fn look(&mut self) -> Result<Event, String> {
+        let (ctx, spec) = (self.ctx, &self.object.spec);
+        let actuator = &ctx.clients.actuator;
+        let record = ledgers::get(actuator, &spec.network).await.map_err(|error| error.to_string())?;
+        if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
+            return Err(why);
+        }
+        // Its own concurrency lock must not block it.
+        let record = ledger::release(&record, &self.claim(), false, false);
+        let protected = |pod: &mainstay_core::fleet::PodView| ctx.installation.is_protected(pod);
+        // Always asked: only the snapshot below shows whether the target is silent.
+        let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
+            Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
+        } else {
+            PeerView::Unread
+        };
+        let live = cluster::read_live(
+            actuator,
+            &self.key.namespace,
+            &spec.target.pod,
+            &ctx.installation.stop,
+            ctx.now().server,
+            self.also(),
+            &protected,
+        );
+        let live = Live { peers, ..live.await.map_err(|error| error.to_string())? };
+        if let PodFacts::Present(pod) = &live.pod {
+            self.services = pod.rotation.services();
+            self.switch = pod.rotation.switch;
+        }
+        let now = ctx.now();
+        let event = |refused, simulated, approval| Event::Looked {
+            pod: live.pod.clone(),
+            refused,
+            simulated,
+            approval,
+            now: now.server.0,
+        };
+        let refuse = |guard, why: String| Ok(event(Some((guard, why)), false, Approval::NotNeeded));
+        if self.object.metadata.deletion_timestamp.is_some() {
+            return refuse(Guard::Request, "the remediation was deleted".into());
+        }
+        let Some(snapshot) = self.snapshot() else {
+            return refuse(Guard::Conflict, "the policy or its network is gone or invalid".into());
+        };
+        self.is_current(&snapshot.policy).await?;
+        let Some(target) = self.target(&snapshot) else {
+            return refuse(Guard::Moved, "the pod is no longer a target of the policy".into());
+        };
+        if let Some(why) = unlawful(&self.object.spec, &snapshot.policy, &target.facts) {
+            return refuse(Guard::Request, why);
+        }
+        if let Some(why) = late(&self.object.spec.action, &live.group) {
+            return refuse(Guard::Failover, why);
+        }
+        let hours = Hours::of(&snapshot.policy, now);
+        let round = DecisionContext::new(&snapshot, &ctx.installation.name, record, hours, ctx.own_facts(), now);
+        let facts = round.facts(&target, &live);
+        let refused = first_held(all(&facts, self.order.step));
+        let approval = self.approval(&facts).await.map_err(|error| error.to_string())?;
+        Ok(event(refused, facts.simulated(), approval))
+    }
+
+    /// The current target. A manual request under a policy that does not act is still blocked by another that does.
+    fn target(&self, snapshot: &PolicySnapshot) -> Option<TargetSnapshot> {
+        let spec = &self.object.spec;
+        let mut target = snapshot.targets.iter().find(|target| target.facts.uid == spec.target.uid)?.clone();
+        target.facts.by_hand = spec.by_hand();
+        if spec.by_hand() && !snapshot.policy.mode.acts() {
+            target.facts.rivals.clone_from(&target.claimed_by);
+        }
+        Some(target)
+    }
+
+    /// Fails while the cached policy is outdated, so that a new mode, pause or limit applies at once.
+    async fn is_current(&self, policy: &Policy) -> Result<(), String> {
+        if self.order.step == Step::Page {
+            return Ok(());
+        }
+        let id = &policy.id;
+        let live = cluster::read_metadata::<NodeHealthPolicy>(&self.ctx.clients.actuator, &id.namespace, &id.name);
+        let live = live.await.map_err(|error| error.to_string())?;
+        let same = |live: &kube::api::ObjectMeta| {
+            live.uid.as_ref() == Some(&id.uid) && live.generation == Some(policy.generation)
+        };
+        match live {
+            Some(live) if same(&live) => Ok(()),
+            _ => Err(format!("policy {} has changed, and the cache is not up to date yet", id.name)),
+        }
+    }
+
+    /// Whether the step is approved, if it needs approval.
+    async fn approval(&self, facts: &Facts<'_>) -> Result<Approval, cluster::Failed> {
+        let NodeRemediation { spec, .. } = &self.object;
+        let asked = Asked {
+            step: self.order.step,
+            generation: spec.policy.generation,
+            rules: &spec.rules,
+            requested_by: &spec.requested_by,
+        };
+        match plan::approval(facts, &asked, &[]) {
+            Approval::Wanted(_) => {
+                let ctx = self.ctx;
+                let which = (self.key.name.as_str(), self.uid.as_str());
+                let given = approvals::given(
+                    &ctx.clients.actuator,
+                    &ctx.installation.approval_policy,
+                    &self.key.namespace,
+                    which,
+                )
+                .await?;
+                Ok(plan::approval(facts, &asked, &given))
+            }
+            approval => Ok(approval),
+        }
+    }
+
+    /// What the check reads besides the pod.
+    fn also(&self) -> cluster::Also<'_> {
+        let spec = &self.object.spec;
+        let group = spec.action.failover.as_ref().map(|failover| cluster::GroupRef {
+            name: &failover.group,
+            network: &spec.network,
+            pod: &spec.target.uid,
+            order: &self.key.name,
+        });
+        let cron_job = spec.action.job.as_ref().map(|job| (job.cron_job.as_str(), self.uid.as_str()));
+        cluster::Also { services: self.order.step.is_a_rotation(), cron_job, group }
+    }
+
+    /// Adds the finalizer that a manual request lacks, so that it cannot be deleted while it runs.
+    pub(super) async fn hold(&mut self) -> Result<(), cluster::Failed> {
+        if !journal::is_held(&self.object) {
+            self.object = journal::hold(&self.ctx.clients.actuator, &self.object).await?;
+        }
+        Ok(())
+    }
+}
+
+fn first_held(results: Vec<GuardResult>) -> Option<(Guard, String)> {
+    results.into_iter().find_map(|result| Some((result.guard, result.held?.why)))
+}

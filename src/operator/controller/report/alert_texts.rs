@@ -1,0 +1,89 @@
+//! The titles and texts of the alerts about policies, networks and remediations.
+
+use jiff::Timestamp;
+use mainstay_core::plan::record::Account;
+use mainstay_resources::{NodeRemediation, PageAction};
+
+use super::{
+    alerts::ConditionAlert,
+    remediation::{action, labels, uid},
+};
+use crate::notify::{Alert, Notice, Severity};
+
+/// The condition of a policy that is not evaluated because memory is exhausted.
+pub(super) const NO_MEMORY: &str = "MemoryExhausted";
+
+/// Conditions that have an alert.
+pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
+    warning(super::forecasts::RUNNING_OUT, "has a target that reaches a limit soon"),
+    warning(super::forecasts::ANOMALOUS, "has a target with unusual values"),
+    lasting(NO_MEMORY, "is not evaluated: its namespace needs too much memory"),
+    lasting("TelemetryLost", "cannot see its targets"),
+    ConditionAlert { after: 300_000, ..lasting("Conflict", "does not act: another policy acts on the same pods") },
+];
+
+/// Conditions of the chain that have an alert.
+pub(super) const NETWORK: [ConditionAlert<'static>; 8] = [
+    lasting("WitnessedOutage", "has an outage according to its witnesses"),
+    warning("WitnessContradiction", "has a witness that contradicts itself"),
+    warning("VoteMissing", "has a proposal that ends soon without our vote"),
+    warning("UpgradeUnprepared", "has nodes that are not prepared for its upgrade"),
+    warning("SlashingChanged", "has new slashing parameters"),
+    ConditionAlert { key: "Stalled", ..lasting("ChainStalled", "has stalled") },
+    lasting("Diverged", "has nodes that disagree about a block"),
+    lasting("Upgrading", "is about to be upgraded"),
+];
+
+/// An alert for as long as a condition is true.
+const fn lasting(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
+    ConditionAlert { kind, key: kind, after: 0, title, severity: Severity::Page }
+}
+
+/// The same for what can wait for working hours.
+const fn warning(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
+    ConditionAlert { severity: Severity::Notify, ..lasting(kind, title) }
+}
+
+/// The alert about a step that waits for approval: one key for each replica of the workload.
+pub(super) fn question(object: &NodeRemediation, sinks: &[String]) -> Alert {
+    let (spec, meta) = (&object.spec, &object.metadata);
+    let (name, namespace) =
+        (meta.name.as_deref().unwrap_or_default(), meta.namespace.as_deref().unwrap_or_default());
+    let title = format!("{} {} waits for approval", action(object), spec.target.pod);
+    let text = format!(
+        "rules: {}; to review: mainstay approve {name} -n {namespace} --show; to approve: the same without --show{}",
+        spec.rules.join(", "),
+        evidence(object)
+    );
+    let key = format!("{}/{}/approval", spec.policy.uid, spec.target.slot);
+    alert(object, sinks, key, title, text)
+}
+
+/// The alert of a step `page`, to the sinks in its journal entry.
+pub fn page(object: &NodeRemediation) -> Alert {
+    let spec = &object.spec;
+    let page = spec.action.page.clone().unwrap_or(PageAction { sinks: Vec::new(), text: String::new() });
+    let key = format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object));
+    let text = [page.text].into_iter().chain(Account::of(&spec.decision).before).collect::<Vec<_>>().join("\n");
+    alert(object, &page.sinks, key, format!("{} needs an operator", spec.target.pod), text)
+}
+
+/// The alert about a step whose outcome is unknown: Mainstay does not try again.
+pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
+    let status = object.status.clone().unwrap_or_default();
+    let title = format!("{} {}: {}", action(object), object.spec.target.pod, status.reason);
+    let text = status.message + &evidence(object);
+    alert(object, sinks, format!("{}/{:?}", uid(object), status.phase), title, text)
+}
+
+/// The evidence at the time of the decision, as further lines of a text.
+pub(super) fn evidence(object: &NodeRemediation) -> String {
+    Account::of(&object.spec.decision).evidence.iter().flat_map(|evidence| ["\n", evidence]).collect()
+}
+
+fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String, title: String, text: String) -> Alert {
+    let began = object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
+    let notice =
+        Notice { dedupe_key, severity: Severity::Page, title, text, labels: labels(object), starts_at: began };
+    Alert { sinks: sinks.to_vec(), notice }
+}

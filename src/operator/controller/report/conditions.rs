@@ -1,0 +1,81 @@
+//! Conditions whose transition time changes only with their status.
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use mainstay_core::signal::Wall;
+
+/// The new state of a condition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewCondition {
+    pub kind: &'static str,
+    /// Its status; `None` means `Unknown`.
+    pub holds: Option<bool>,
+    pub reason: &'static str,
+    /// A sentence without numbers that change every minute.
+    pub message: String,
+}
+
+/// The condition to write, given the `known` ones.
+pub fn condition(known: &[Condition], condition: NewCondition, generation: Option<i64>, now: Wall) -> Condition {
+    let status = match condition.holds {
+        Some(true) => "True",
+        Some(false) => "False",
+        None => "Unknown",
+    };
+    let before = known.iter().find(|known| known.type_ == condition.kind && known.status == status);
+    Condition {
+        type_: condition.kind.to_owned(),
+        status: status.to_owned(),
+        reason: condition.reason.to_owned(),
+        message: condition.message,
+        observed_generation: generation,
+        last_transition_time: before.map_or_else(|| time(now), |before| before.last_transition_time.clone()),
+    }
+}
+
+/// The conditions that exist only while they are true: type, reason, and the message if it is.
+pub(super) fn present<const N: usize>(
+    all: [(&'static str, &'static str, Option<String>); N],
+) -> Vec<NewCondition> {
+    all.into_iter()
+        .filter_map(|(kind, reason, message)| {
+            Some(NewCondition { kind, holds: Some(true), reason, message: message? })
+        })
+        .collect()
+}
+
+pub(super) fn message_of<'a>(known: &'a [Condition], kind: &str) -> Option<&'a str> {
+    known.iter().find(|of| of.type_ == kind).map(|of| of.message.as_str())
+}
+
+/// Items in one message.
+pub(super) const MOST: usize = 8;
+
+/// The first few; `None` without any.
+pub(super) fn listed(items: impl Iterator<Item = String>) -> Option<String> {
+    let items: Vec<_> = items.collect();
+    let all = items.len();
+    let more = (all > MOST).then(|| format!("and {} more", all - MOST));
+    (all > 0).then(|| items.into_iter().take(MOST).chain(more).collect::<Vec<_>>().join("; "))
+}
+
+/// A wall time as Kubernetes writes it: whole seconds.
+pub(super) fn time(at: Wall) -> Time {
+    Time(Timestamp::from_second(at.0.div_euclid(1000)).unwrap_or(Timestamp::UNIX_EPOCH))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transition_time_changes_only_with_the_status() {
+        let new = |holds| NewCondition { kind: "Ready", holds: Some(holds), reason: "Any", message: "any".into() };
+        let first = condition(&[], new(true), Some(1), Wall(5_000));
+        let same = condition(std::slice::from_ref(&first), new(true), Some(2), Wall(9_000));
+        assert_eq!(same.last_transition_time, first.last_transition_time);
+        assert_eq!(same.observed_generation, Some(2));
+        let flipped = condition(&[same], new(false), Some(2), Wall(9_999));
+        assert_eq!(flipped.last_transition_time, time(Wall(9_000)));
+    }
+}

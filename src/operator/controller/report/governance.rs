@@ -1,0 +1,152 @@
+//! Proposals, the next upgrade and the slashing parameters of a network, as conditions.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_core::{
+    fleet::{Fleet, Key, NetworkSnapshot},
+    governance::{ChainGovernance, Proposal, Slashing},
+    health::span,
+    policy::Trigger,
+    signal::Now,
+};
+use mainstay_resources::{
+    Governance,
+    policy::{Role, Severity},
+};
+
+use super::conditions::{NewCondition, listed, message_of, present};
+use crate::controller::{context::Context, witnesses_and_governance::adapted};
+
+/// Notices begin so long before a deadline, and last so long after a change (milliseconds).
+const NOTICE: u64 = 48 * 3_600_000;
+
+/// The known conditions stay for what was not read yet.
+pub(super) fn conditions(
+    wanted: &Governance,
+    read: &ChainGovernance,
+    (ctx, network): (&Context, &NetworkSnapshot),
+    known: &[Condition],
+    now: Now,
+) -> Vec<NewCondition> {
+    let kept = |kind| message_of(known, kind).map(str::to_owned);
+    let proposals = |kind, due: bool| {
+        let Some(proposals) = &read.proposals else { return kept(kind) };
+        listed(proposals.iter().filter_map(|of| {
+            let left = u64::try_from(of.ends.as_millisecond() - now.wall.0).ok()?;
+            (due == (left < NOTICE && of.votes.iter().any(|(_, vote)| vote.is_none())))
+                .then(|| proposal(of, left, network.plan.block_time))
+        }))
+    };
+    let slashing = read.slashing.map(|slashing| meaning(slashing, ctx, network)).or_else(|| kept("Slashing"));
+    // The status is the only memory that outlasts a leader.
+    let before =
+        message_of(known, "Slashing").and_then(|message| message.split_once(':')?.0.parse::<Slashing>().ok());
+    let former = match (before, read.slashing) {
+        (Some(before), Some(current)) if before != current => Some(format!("from {before}")),
+        _ => {
+            let recent =
+                |of: &&Condition| now.wall.0.abs_diff(of.last_transition_time.0.as_millisecond()) < NOTICE;
+            let reported = known.iter().filter(recent).find(|of| of.type_ == "SlashingChanged");
+            reported.and_then(|of| Some(of.message.split_once(" to ")?.0.to_owned()))
+        }
+    };
+    let changed = former.zip(slashing.as_ref()).map(|(former, meaning)| format!("{former} to {meaning}"));
+    let upgrade = upgrade(wanted, &ctx.fleet(), network, now);
+    let [planned, unprepared] =
+        [false, true].map(|late| upgrade.clone().filter(|(_, of)| *of == late).map(|(message, _)| message));
+    present([
+        ("Proposals", "VotingPeriod", proposals("Proposals", false)),
+        ("VoteMissing", "DeadlineNear", proposals("VoteMissing", true)),
+        ("UpgradePlanned", "ChainPlan", planned),
+        ("UpgradeUnprepared", "ImageMissing", unprepared),
+        ("Slashing", "ParametersRead", slashing),
+        ("SlashingChanged", "NewParameters", changed),
+        ("GovernanceUnknown", "ReadFailed", listed(read.errors.iter().cloned())),
+    ])
+}
+
+fn proposal(proposal: &Proposal, left: u64, block_time: u64) -> String {
+    let Proposal { id, title, votes, slashing, .. } = proposal;
+    let effect =
+        slashing.map(|of| format!("it would set {of} (jail after {} of downtime)", span(of.downtime(block_time))));
+    let votes = votes.iter().map(|(voter, vote)| {
+        vote.as_ref().map_or_else(|| format!("{voter} has not voted"), |vote| format!("{voter} voted {vote}"))
+    });
+    [format!("proposal {id} \"{title}\" ends in {}", countdown(left))]
+        .into_iter()
+        .chain(effect)
+        .chain(votes)
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+/// Without seconds, which would cause a write at every reconcile.
+fn countdown(left: u64) -> String {
+    if left < 120_000 { "less than 2 min".into() } else { span(left) }
+}
+
+/// The parameters, and whether each policy for validators is fast enough for them.
+fn meaning(slashing: Slashing, ctx: &Context, network: &NetworkSnapshot) -> String {
+    let (downtime, policies) = (slashing.downtime(network.plan.block_time), ctx.fleet().evaluated());
+    let validators =
+        policies.iter().filter(|policy| policy.network == network.plan.name && policy.role == Role::Validator);
+    // The fleet adapts only at its next sync, after the notice of a change is sent.
+    let validators = validators.filter_map(|policy| {
+        adapted(&*ctx.stores.policies.get(&policy.id.namespace, &policy.id.name)?, &network.plan, Some(slashing))
+    });
+    let policies = listed(validators.map(|policy| {
+        let critical = policy.rules.iter().filter(|rule| rule.severity == Severity::Critical);
+        let hold = critical
+            .filter_map(|rule| if let Trigger::For(hold) = rule.trigger { Some(hold) } else { None })
+            .max()
+            .unwrap_or(0);
+        let repair = policy.patience().unwrap_or(0);
+        let result = if hold + repair < downtime { "in time" } else { "too slow: shorten `for` and `within`" };
+        format!(
+            "policy {} takes up to {} to detect and {} to repair, which is {result}",
+            Key::of(&policy),
+            span(hold),
+            span(repair)
+        )
+    }));
+    let jailed = format!("{slashing}: a validator is jailed after {} of downtime", span(downtime));
+    [jailed].into_iter().chain(policies).collect::<Vec<_>>().join("; ")
+}
+
+/// The message, and whether nodes lack their image shortly before it.
+fn upgrade(wanted: &Governance, fleet: &Fleet, network: &NetworkSnapshot, now: Now) -> Option<(String, bool)> {
+    let (upgrade, _) = network.upgrade.as_ref()?;
+    let left = upgrade.height.saturating_sub(network.head?.height).saturating_mul(network.plan.block_time);
+    let when = format!(
+        "{} at height {}, in {} at the network's blockTime",
+        upgrade.name,
+        upgrade.height,
+        countdown(left)
+    );
+    let images: Vec<_> =
+        wanted.images.iter().filter(|of| of.upgrade == upgrade.name).map(|of| &of.image).collect();
+    if images.is_empty() {
+        return Some((format!("{when}: name its image in spec.governance.images"), left < NOTICE));
+    }
+    let mut ready = BTreeMap::new();
+    for policy in
+        fleet.evaluated().iter().filter(|policy| policy.network == network.plan.name && policy.follows_the_chain())
+    {
+        for pod in fleet.watched(&Key::of(policy), now.mono).map(|target| target.pod) {
+            ready.insert(
+                format!("{}/{}", pod.namespace, pod.name),
+                pod.images.iter().any(|image| images.contains(&image)),
+            );
+        }
+    }
+    let count = format!(
+        "{when}: {} of {} nodes have its image",
+        ready.values().filter(|ready| **ready).count(),
+        ready.len()
+    );
+    Some(match listed(ready.into_iter().filter(|(_, ready)| !ready).map(|(pod, _)| pod)) {
+        Some(missing) => (format!("{count}; without it: {missing}"), left < NOTICE),
+        None => (count, false),
+    })
+}

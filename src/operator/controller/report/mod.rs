@@ -1,0 +1,52 @@
+//! Reports by status, Events, metrics and notices. No decision ever reads them back.
+
+mod alert_texts;
+mod alerts;
+mod conditions;
+mod counters;
+mod forecasts;
+mod governance;
+mod network;
+mod policy;
+mod remediation;
+mod unreadable;
+mod witnesses;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+
+use super::context::Context;
+use crate::cluster::status::{StatusRef, apply};
+
+pub use alert_texts::page;
+pub use alerts::{clocks, owner};
+pub use conditions::{NewCondition, condition};
+pub use counters::{effect, reconcile_error, refusal};
+pub use network::{invalid_network, network, network_owner};
+pub use policy::{Decided, not_evaluated, policy, policy_status};
+pub use remediation::{journal_status, labels, proposed, reference, transition};
+
+pub use unreadable::{unreadable_group, unreadable_network, unreadable_policy};
+
+/// A wall time for notices.
+pub fn timestamp(at: mainstay_core::signal::Wall) -> jiff::Timestamp {
+    jiff::Timestamp::from_millisecond(at.0).unwrap_or(jiff::Timestamp::UNIX_EPOCH)
+}
+
+/// Writes a status if it differs from the cached one. A failure is only logged: the next reconcile writes it again.
+pub(in crate::controller) async fn show<K, S>(
+    ctx: &Context,
+    controller: &'static str,
+    object: &ObjectMeta,
+    cached: Option<&S>,
+    status: &S,
+) where
+    K: kube::Resource<DynamicType = ()>,
+    S: serde::Serialize + PartialEq + Sync,
+{
+    let (Some(name), Some(uid)) = (object.name.clone(), object.uid.clone()) else { return };
+    let of = StatusRef { namespace: object.namespace.clone(), name, uid };
+    if let Err(error) = apply::<K, S>(&ctx.clients.actuator, controller, &of, status, cached).await {
+        tracing::warn!(controller, name = of.name, %error, "could not write a status");
+        reconcile_error(&ctx.metrics, controller, "status");
+    }
+}

@@ -1,0 +1,200 @@
+//! The status of a network and its alerts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_analysis::foresight::Findings;
+use mainstay_core::{
+    chain::Split,
+    fleet::NetworkSnapshot,
+    signal::{Now, Upgrade},
+};
+use mainstay_resources::{Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus, UpgradeStatus};
+
+use super::{
+    alert_texts,
+    alerts::{Subject, update},
+    conditions::{NewCondition, condition, time},
+    forecasts, governance, show, witnesses,
+};
+use crate::{cluster::clients::Skew, controller::context::Context};
+
+/// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
+const REFRESH: i64 = 60_000;
+
+/// Writes the status of a network if a condition changed or a minute has passed, and updates its alerts.
+pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot, now: Now) {
+    let known = object.status.clone().unwrap_or_default();
+    let stalled = snapshot.stalled_since.is_some();
+    let reported = [
+        NewCondition { kind: "Ready", holds: Some(true), reason: "Watching", message: String::new() },
+        NewCondition {
+            kind: "HeadKnown",
+            holds: Some(snapshot.head.is_some()),
+            reason: if snapshot.head.is_some() { "Quorum" } else { "NoQuorum" },
+            message: String::new(),
+        },
+        // Not `Stalled`: with that condition, Flux and Helm take the object itself for failed (kstatus).
+        NewCondition {
+            kind: "ChainStalled",
+            holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
+            reason: if stalled { "HeadRests" } else { "HeadRises" },
+            message: if stalled {
+                "no new block for longer than stalledAfter: no node is restarted".into()
+            } else {
+                String::new()
+            },
+        },
+        diverged(snapshot.split.as_ref()),
+        upgrading(snapshot.upgrade.as_ref()),
+        clock_skew(ctx.clients.server.skew(now.mono)),
+    ];
+    let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
+    let ahead =
+        forecasts::conditions(Some(&Findings { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
+    let conditions: Vec<_> = reported
+        .into_iter()
+        .map(|reported| frozen(reported, &known.conditions))
+        .chain(ahead)
+        .chain(external(ctx, object, snapshot, &known.conditions, now))
+        .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
+        .collect();
+    let flipped = conditions != known.conditions;
+    alert(ctx, snapshot, &conditions, &known.conditions, now);
+    let fresh = known
+        .reference_head
+        .as_ref()
+        .and_then(|head| head.risen_at.as_ref())
+        .is_some_and(|at| now.wall.0 - at.0.as_millisecond() < REFRESH);
+    if !flipped && (fresh || snapshot.head.is_none()) {
+        return;
+    }
+    let next = NetworkStatus {
+        observed_generation: object.metadata.generation,
+        reference_head: snapshot.head.as_ref().map(|head| ReferenceHeadStatus {
+            height: i64::try_from(head.height).unwrap_or(i64::MAX),
+            risen_at: head.rise().map(|at| time(now.wall_of(at))),
+            agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
+            of: i32::try_from(head.of).unwrap_or(i32::MAX),
+        }),
+        upgrade: snapshot.upgrade.as_ref().map(|(upgrade, _)| UpgradeStatus {
+            name: upgrade.name.clone(),
+            height: i64::try_from(upgrade.height).unwrap_or(i64::MAX),
+        }),
+        references: snapshot
+            .references
+            .iter()
+            .map(|(name, reported)| ReferenceStatus {
+                name: name.clone(),
+                height: reported.as_ref().ok().map(|height| i64::try_from(*height).unwrap_or(i64::MAX)),
+                problem: reported.as_ref().err().map(ToString::to_string),
+            })
+            .collect(),
+        conditions,
+    };
+    show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
+}
+
+fn external(
+    ctx: &Context,
+    object: &Network,
+    snapshot: &NetworkSnapshot,
+    known: &[Condition],
+    now: Now,
+) -> Vec<NewCondition> {
+    let read = ctx.known.external().get(&snapshot.plan.name).cloned().unwrap_or_default();
+    let witnessed = object.spec.witnesses.as_ref().map(|_| witnesses::conditions(read.witnessed.as_ref(), known));
+    let governed = object.spec.governance.as_ref().map(|wanted| {
+        governance::conditions(wanted, &read.governance.unwrap_or_default(), (ctx, snapshot), known, now)
+    });
+    witnessed.into_iter().chain(governed).flatten().collect()
+}
+
+/// Keeps the first message while the status and reason stay the same, so that rising heights do not cause writes.
+fn frozen(reported: NewCondition, known: &[Condition]) -> NewCondition {
+    let before = known.iter().find(|known| known.type_ == reported.kind && known.status == "True");
+    match before.filter(|before| reported.holds == Some(true) && before.reason == reported.reason) {
+        Some(before) => NewCondition { message: before.message.clone(), ..reported },
+        None => reported,
+    }
+}
+
+/// Which nodes disagree about which block.
+fn diverged(split: Option<&Split>) -> NewCondition {
+    let side = |(hash, voters): &(mainstay_core::signal::Hash, Vec<String>)| {
+        let shown = voters.iter().take(4).cloned().collect::<Vec<_>>().join(", ");
+        let more = voters.len().saturating_sub(4);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        format!("{} by {shown}{more}", hash.short())
+    };
+    NewCondition {
+        kind: "Diverged",
+        holds: Some(split.is_some()),
+        reason: match split {
+            None => "OneChain",
+            Some(split) if split.decided => "MinorityLeft",
+            Some(_) => "Undecided",
+        },
+        message: split.map_or_else(String::new, |split| {
+            let sides: Vec<_> = split.sides.iter().take(3).map(side).collect();
+            let held = if split.decided { "" } else { ": no node is restarted until an operator decides" };
+            format!("at height {} the block is {}{held}", split.height, sides.join("; "))
+        }),
+    }
+}
+
+/// The chain upgrade that blocks restarts.
+fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
+    let near = upgrade.filter(|(_, near)| *near).map(|(upgrade, _)| upgrade);
+    NewCondition {
+        kind: "Upgrading",
+        holds: Some(near.is_some()),
+        reason: if near.is_some() { "HeightNear" } else { "None" },
+        message: near.map_or_else(String::new, |upgrade| {
+            format!(
+                "{} at height {}: nodes halt there until they run it, and none is restarted",
+                upgrade.name, upgrade.height
+            )
+        }),
+    }
+}
+
+/// Which clocks differ. This blocks nothing.
+fn clock_skew(skew: Skew) -> NewCondition {
+    NewCondition { kind: "ClockSkew", holds: Some(skew.is_any()), reason: skew.reason(), message: skew.message() }
+}
+
+/// The owner key of a network's alerts.
+pub fn network_owner(name: &str) -> String {
+    format!("network/{name}")
+}
+
+/// Updates the alerts of a network. They go to the sinks of all its policies.
+fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &[Condition], now: Now) {
+    let name = &snapshot.plan.name;
+    let policies = ctx.fleet().evaluated();
+    let of_network = policies.iter().filter(|policy| policy.network == *name);
+    let sinks: BTreeSet<_> = of_network.flat_map(|policy| ctx.sinks_of(policy)).collect();
+    let subject = Subject {
+        uid: snapshot.plan.uid.clone(),
+        name: format!("network {name}"),
+        labels: BTreeMap::from([("network".into(), name.clone())]),
+        sinks: sinks.into_iter().collect(),
+    };
+    let alerts = subject.alerts(&alert_texts::NETWORK, next, known, now);
+    update(ctx, &network_owner(name), alerts, false, now);
+}
+
+/// Reports that a stored network is invalid, and why.
+pub async fn invalid_network(ctx: &Context, object: &Network, now: Now) {
+    let Err(problem) = mainstay_core::policy::validate_network(object) else { return };
+    let known = object.status.clone().unwrap_or_default();
+    let reported =
+        NewCondition { kind: "Ready", holds: Some(false), reason: "Invalid", message: problem.to_string() };
+    let next = NetworkStatus {
+        observed_generation: object.metadata.generation,
+        conditions: vec![condition(&known.conditions, reported, object.metadata.generation, now.wall)],
+        ..NetworkStatus::default()
+    };
+    show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
+}

@@ -1,0 +1,354 @@
+//! The status of a policy and its alerts.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use mainstay_core::{
+    fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
+    health::HealthState,
+    plan::{self, Blocked, Decision, Guard, Step},
+    policy::Policy,
+    signal::Now,
+};
+use mainstay_resources::{
+    NodeHealthPolicy, NodeRemediation,
+    policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, TargetStatus},
+};
+
+use super::{
+    alert_texts::{self, NO_MEMORY},
+    alerts::{self, Subject},
+    conditions::{NewCondition, condition, time},
+    forecasts, show,
+};
+use crate::controller::context::Context;
+
+/// Maximum number of listed targets; the counts include the others.
+const MOST_TARGETS: usize = 32;
+const MOST_TEXT: usize = 512;
+/// Maximum number of guards per target and characters per guard, so that 32 targets fit into one object.
+const MOST_GUARDS: usize = 32;
+const MOST_GUARD_TEXT: usize = 160;
+const BLIND: &str = "the health of most targets is unknown: check the telemetry and the network. Nothing is restarted \
+                     until it is known";
+
+/// One target and the decision about it.
+pub struct Decided<'a> {
+    pub target: &'a TargetSnapshot,
+    pub decision: Decision,
+    /// Whether its slot has a running remediation.
+    pub acting: bool,
+    /// Whether that remediation waits for approval.
+    pub asked: bool,
+}
+
+/// The counts and the targets that are not healthy.
+pub fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -> NodeHealthPolicyStatus {
+    let mut counts = Counts::default();
+    for Decided { target, acting, .. } in decided {
+        counts.targets += 1;
+        counts.acting += i32::from(*acting);
+        match target.facts.health.kind {
+            HealthState::Healthy => counts.healthy += 1,
+            HealthState::Suspect => counts.suspect += 1,
+            HealthState::Unhealthy => counts.unhealthy += 1,
+            HealthState::Unknown => counts.unknown += 1,
+        }
+    }
+    let unwell = decided.iter().filter(|decided| {
+        decided.target.facts.health.kind != HealthState::Healthy
+            || !decided.target.facts.health.findings.is_empty()
+    });
+    NodeHealthPolicyStatus {
+        observed_generation: Some(snapshot.policy.generation),
+        counts,
+        targets: unwell.take(MOST_TARGETS).map(|decided| target_status(decided, now)).collect(),
+        conditions: Vec::new(),
+    }
+}
+
+fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
+    let facts = &decided.target.facts;
+    let health = &facts.health;
+    let evidence = health.findings.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
+    let evidence = if evidence.is_empty() { health.unknown.clone() } else { evidence };
+    let mut status = TargetStatus {
+        pod: facts.pod.clone(),
+        verdict: health.kind.name().to_owned(),
+        since: Some(time(now.wall_of(health.since))),
+        evidence: evidence.chars().take(MOST_TEXT).collect(),
+        next: String::new(),
+        guard: String::new(),
+        guard_message: String::new(),
+        until: None,
+        holding: Vec::new(),
+    };
+    match &decided.decision {
+        Decision::Nothing => {
+            if decided.acting {
+                let next = if decided.asked { "an answer to its approval request" } else { "under way" };
+                next.clone_into(&mut status.next);
+            }
+        }
+        Decision::Proposed(proposal) => proposal.step.name().clone_into(&mut status.next),
+        Decision::Refused(refusal) => {
+            refusal.step.map_or("", Step::name).clone_into(&mut status.next);
+            refusal.guard.name().clone_into(&mut status.guard);
+            status.guard_message = refusal.held.why.chars().take(MOST_TEXT).collect();
+            status.until = refusal.held.until.map(|until| time(now.wall_of(until)));
+            let holding = refusal.results.iter().filter_map(|said| Some((said.guard, said.held.as_ref()?)));
+            status.holding = holding.take(MOST_GUARDS).map(|(guard, held)| holds(guard, held, now)).collect();
+        }
+    }
+    status
+}
+
+fn holds(guard: Guard, held: &Blocked, now: Now) -> HeldGuard {
+    HeldGuard {
+        guard: guard.name().to_owned(),
+        message: held.why.chars().take(MOST_GUARD_TEXT).collect(),
+        until: held.until.map(|until| time(now.wall_of(until))),
+    }
+}
+
+impl Subject {
+    fn of_policy(object: &NodeHealthPolicy) -> Self {
+        let (meta, spec) = (&object.metadata, &object.spec);
+        let (namespace, name) =
+            (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
+        Self {
+            uid: meta.uid.clone().unwrap_or_default(),
+            name: format!("policy {namespace}/{name}"),
+            labels: BTreeMap::from([
+                ("namespace".into(), namespace),
+                ("network".into(), spec.network.clone()),
+                ("policy".into(), name),
+            ]),
+            sinks: spec.notify.clone(),
+        }
+    }
+}
+
+/// Writes the status of a policy if it changed, and updates its alerts.
+pub async fn policy(
+    ctx: &Context,
+    object: &NodeHealthPolicy,
+    snapshot: &PolicySnapshot,
+    journal: &[Arc<NodeRemediation>],
+    mut next: NodeHealthPolicyStatus,
+    now: Now,
+) {
+    let known = object.status.clone().unwrap_or_default();
+    for target in &mut next.targets {
+        freeze(target, &known.targets);
+    }
+    let policy = &snapshot.policy;
+    let counts = next.counts;
+    let held = |guard: Guard| next.targets.iter().find(|target| target.guard == guard.name());
+    let lost = held(Guard::TelemetryLost).map(|target| target.guard_message.clone());
+    // Checked even while no target needs an action, so that a conflict is found early.
+    let contested = || snapshot.targets.iter().find_map(|target| plan::contested(&target.facts, policy));
+    let conflict = held(Guard::Conflict).map(|target| target.guard_message.clone()).or_else(contested);
+    let storm = held(Guard::Storm).map(|target| target.guard_message.clone());
+    let pause = &policy.limits.pause;
+    let blind = is_blind(snapshot, now);
+    let lost_sight = lost.is_some() || blind;
+    let reported = [
+        NewCondition {
+            kind: "Ready",
+            holds: Some(conflict.is_none()),
+            reason: if conflict.is_none() { "Watching" } else { "Conflict" },
+            message: format!("watching the pods with {}", policy.selector.notation()),
+        },
+        NewCondition {
+            kind: "Healthy",
+            holds: match (counts.unhealthy + counts.suspect, counts.unknown) {
+                (0, 0) => Some(true),
+                (0, _) => None,
+                _ => Some(false),
+            },
+            reason: if counts.healthy == counts.targets { "AllHealthy" } else { "NotAllHealthy" },
+            message: format!("{} of {} targets are healthy", counts.healthy, counts.targets),
+        },
+        NewCondition {
+            kind: "Acting",
+            holds: Some(counts.acting > 0),
+            reason: if counts.acting > 0 { "Remediating" } else { "Idle" },
+            message: format!("{} remediations under way", counts.acting),
+        },
+        NewCondition {
+            kind: "TelemetryLost",
+            holds: Some(lost_sight),
+            reason: if lost_sight { "Suspected" } else { "Seeing" },
+            message: lost.unwrap_or_else(|| if blind { BLIND.into() } else { String::new() }),
+        },
+        NewCondition {
+            kind: "Paused",
+            holds: Some(!pause.is_empty()),
+            reason: if pause.is_empty() { "NotPaused" } else { "Asked" },
+            message: pause.join("; "),
+        },
+        NewCondition {
+            kind: "Conflict",
+            holds: Some(conflict.is_some()),
+            reason: if conflict.is_some() { "Contested" } else { "None" },
+            message: conflict.unwrap_or_default(),
+        },
+        NewCondition {
+            kind: "StormActive",
+            holds: Some(storm.is_some()),
+            reason: if storm.is_some() { "Storm" } else { "Calm" },
+            message: storm.unwrap_or_default(),
+        },
+        sinks_ready(ctx, policy),
+        NewCondition { kind: "Invalid", holds: Some(false), reason: "Valid", message: String::new() },
+    ];
+    let key = Key::of(policy);
+    let ahead = forecasts::conditions(ctx.foresight().findings(&key), &known.conditions, now.wall);
+    let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
+    let conditions: Vec<_> = reported.into_iter().chain(ahead).map(shown).collect();
+    let wanted = alert_texts::POLICY
+        .into_iter()
+        .filter(|of| of.kind != forecasts::ANOMALOUS || policy.anomalies == Anomalies::Notify);
+    let standing =
+        Subject::of_policy(object).alerts(&wanted.collect::<Vec<_>>(), &conditions, &known.conditions, now);
+    alerts::of_policy(ctx, snapshot, journal, standing, now).await;
+    next.conditions = conditions;
+    show::<NodeHealthPolicy, _>(ctx, "policy", &object.metadata, object.status.as_ref(), &next).await;
+}
+
+/// Whether the health of most targets has been unknown for longer than `evidenceMaxAge`, which excludes new policies.
+fn is_blind(snapshot: &PolicySnapshot, now: Now) -> bool {
+    let unknown = snapshot.targets.iter().map(|target| &target.facts.health).filter(|health| {
+        health.kind == HealthState::Unknown
+            && now.mono.since(health.since) > snapshot.policy.limits.evidence_max_age
+    });
+    unknown.count() * 2 > snapshot.targets.len()
+}
+
+/// Whether the alerts of the policy have a configured sink.
+fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
+    let namespace = &policy.id.namespace;
+    let unknown = ctx.notifier.unknown(namespace, &policy.sinks);
+    let configured = ctx.notifier.names(namespace).collect::<Vec<_>>().join(", ");
+    let (reason, message) = match (policy.sinks.is_empty(), unknown.is_empty()) {
+        (true, _) => ("NoSink", "notify names no sink: alerts of this policy are not sent".to_owned()),
+        (false, true) => ("Configured", String::new()),
+        (false, false) => {
+            let unknown = unknown.join(", ");
+            (
+                "UnknownSink",
+                format!(
+                    "notify names `{unknown}`, which is not a configured sink for namespace {namespace}; configured: \
+                     [{configured}]"
+                ),
+            )
+        }
+    };
+    NewCondition { kind: "SinksReady", holds: Some(reason == "Configured"), reason, message }
+}
+
+/// Keeps the first message while the same reason blocks the same target, so that changing numbers do not cause writes.
+fn freeze(target: &mut TargetStatus, known: &[TargetStatus]) {
+    let before = known.iter().find(|before| before.pod == target.pod && before.verdict == target.verdict);
+    let Some(before) = before else { return };
+    target.since.clone_from(&before.since);
+    let words = |of: &TargetStatus| {
+        of.guard_message.split(' ').filter(|word| !word.contains(char::is_numeric)).collect::<String>()
+    };
+    if before.guard == target.guard && words(before) != words(target) {
+        return;
+    }
+    let names = |of: &TargetStatus| of.holding.iter().map(|held| held.guard.clone()).collect::<Vec<_>>();
+    if names(before) == names(target) {
+        target.holding.clone_from(&before.holding);
+    }
+    if before.guard == target.guard {
+        target.guard_message.clone_from(&before.guard_message);
+        target.until.clone_from(&before.until);
+    }
+}
+
+/// Reports that a stored policy is not evaluated, and why: it is invalid, its network does not allow its namespace, or memory
+/// does not suffice. Other policies are not affected.
+pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
+    let meta = &object.metadata;
+    let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
+    let (networks, excluded) = {
+        let fleet = ctx.fleet();
+        (fleet.networks(), fleet.excluded(&Key { namespace: namespace.clone(), name }).cloned())
+    };
+    let known = object.status.clone().unwrap_or_default();
+    let shown = |reported: NewCondition| condition(&known.conditions, reported, meta.generation, now.wall);
+    let mut conditions = Vec::new();
+    if let Some(why) = &excluded {
+        let message = why.to_string();
+        let no_memory = matches!(why, Excluded::NoMemory { .. });
+        conditions.push(NewCondition {
+            kind: "Ready",
+            holds: Some(false),
+            reason: why.name(),
+            message: message.clone(),
+        });
+        conditions.push(NewCondition {
+            kind: "Invalid",
+            holds: Some(false),
+            reason: "Valid",
+            message: String::new(),
+        });
+        if no_memory {
+            conditions.push(NewCondition { kind: NO_MEMORY, holds: Some(true), reason: why.name(), message });
+        }
+    } else {
+        let network = networks.into_iter().find(|network| network.name == object.spec.network);
+        let Some(why) = problem(object, network.map(|network| network.family)) else { return };
+        conditions.push(NewCondition {
+            kind: "Ready",
+            holds: Some(false),
+            reason: "Invalid",
+            message: why.clone(),
+        });
+        conditions.push(NewCondition { kind: "Invalid", holds: Some(true), reason: "Refused", message: why });
+    }
+    let conditions: Vec<_> = conditions.into_iter().map(shown).collect();
+    if let Some(why) = excluded {
+        let alerts = Subject::of_policy(object).alerts(&alert_texts::POLICY, &conditions, &known.conditions, now);
+        // Without memory, it is unknown whether an alert about a target is over.
+        let unknown = matches!(why, Excluded::NoMemory { .. });
+        let owner = alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default());
+        alerts::update(ctx, &owner, alerts, unknown, now);
+    }
+    let next = NodeHealthPolicyStatus {
+        observed_generation: meta.generation,
+        conditions,
+        ..NodeHealthPolicyStatus::default()
+    };
+    show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;
+}
+
+/// Why a stored policy is invalid, if it is.
+fn problem(object: &NodeHealthPolicy, network: Option<mainstay_resources::Family>) -> Option<String> {
+    let Some(family) = network else {
+        return Some(format!(
+            "network {} does not exist or is invalid: create it, or write the name of one that does",
+            object.spec.network
+        ));
+    };
+    mainstay_core::policy::validate(object, family).err().map(|problem| problem.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_follows_its_reason_and_not_its_numbers() {
+        let blocked = |why: &str| -> TargetStatus {
+            serde_json::from_value(serde_json::json!({"pod": "a", "verdict": "Unhealthy", "since": "2026-01-01T00:00:00Z", "guardMessage": why})).unwrap()
+        };
+        for (new, shown) in [("no block for 9 s", "no block for 5 s"), ("network b halted", "network b halted")] {
+            let mut target = blocked(new);
+            freeze(&mut target, &[blocked("no block for 5 s")]);
+            assert_eq!(target.guard_message, shown);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! The status, Events, metrics and notices of a remediation.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::Resource;
+use mainstay_core::{
+    plan::Step,
+    remediation::Entry,
+    signal::{Now, Server, text::line},
+};
+use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};
+
+use crate::{
+    cluster::event::Note,
+    controller::context::Context,
+    notify::{Notice, Severity},
+    server::{ActionResult, Stage},
+};
+
+/// Maximum length of the timeline; a remediation has fewer phase changes.
+const MOST_TRANSITIONS: usize = 32;
+const MOST_TEXT: usize = 1024;
+
+/// The status after a journal entry.
+pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> NodeRemediationStatus {
+    let mut status = object.status.clone().unwrap_or_default();
+    let at = Timestamp::from_millisecond(now.0).unwrap_or(Timestamp::UNIX_EPOCH);
+    if status.timeline.len() < MOST_TRANSITIONS {
+        let reason = entry.reason.clone();
+        status.timeline.push(Transition {
+            phase: entry.phase,
+            at: Time(at),
+            reason,
+            other: OtherFields::default(),
+        });
+    }
+    NodeRemediationStatus {
+        phase: entry.phase,
+        reason: entry.reason.clone(),
+        message: line(&entry.message).chars().take(MOST_TEXT).collect(),
+        deadline: entry.deadline.or(status.deadline),
+        acted_at: entry.acted_at.or(status.acted_at),
+        replacement: if entry.replacement.is_empty() { status.replacement } else { entry.replacement.clone() },
+        timeline: status.timeline,
+        other: status.other,
+    }
+}
+
+/// Reports a change of phase that is already in the journal.
+pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
+    let action = action(object);
+    tracing::info!(
+        remediation = object.metadata.name,
+        namespace = object.metadata.namespace,
+        pod = object.spec.target.pod,
+        action,
+        phase = ?entry.phase,
+        reason = entry.reason,
+        why = entry.message,
+        "remediation"
+    );
+    let breach = Server(object.spec.breach_at);
+    // A duration in milliseconds is exact in a float.
+    #[expect(clippy::cast_precision_loss)]
+    let seconds = |at: Server| at.since(breach) as f64 / 1000.0;
+    match (entry.phase, action) {
+        (Phase::Verifying, _) => {
+            ctx.metrics.healed(Stage::Detected, seconds(Server(object.spec.detected_at)));
+            ctx.metrics.healed(Stage::Acted, seconds(Server(entry.acted_at.unwrap_or(now.server.0))));
+        }
+        (Phase::Succeeded, "restart" | "job") => ctx.metrics.healed(Stage::Healthy, seconds(now.server)),
+        _ => {}
+    }
+    if entry.phase.is_final() {
+        let result = result(entry.phase);
+        ctx.metrics.remediations.get_or_create(&ActionResult { action, result }).inc();
+    }
+    let reported = Note {
+        warning: matches!(entry.phase, Phase::Failed | Phase::Withdrawn),
+        reason: format!("{:?}", entry.phase),
+        action: format!("{action}-{}", object.spec.attempt),
+        note: format!("{}: {} ({})", object.spec.target.pod, entry.message, entry.reason),
+    };
+    ctx.events.report(&object.object_ref(&()), reported).await;
+    if entry.phase.is_final() || entry.phase == Phase::Verifying {
+        tell_sinks(ctx, object, entry, now);
+    }
+}
+
+/// The current sinks of the policy.
+fn sinks(ctx: &Context, object: &NodeRemediation) -> Vec<String> {
+    let namespace = object.metadata.namespace.as_deref().unwrap_or_default();
+    let policy = ctx.stores.policies.get(namespace, &object.spec.policy.name);
+    policy.map(|policy| policy.spec.notify.clone()).unwrap_or_default()
+}
+
+pub(super) fn uid(object: &NodeRemediation) -> String {
+    object.metadata.uid.clone().unwrap_or_default()
+}
+
+/// Sends a message about each accepted action and each end. An end that needs an operator has an alert: see [`super::alert_texts::unverified`].
+fn tell_sinks(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
+    let spec = &object.spec;
+    let sinks = sinks(ctx, object);
+    if sinks.is_empty() || spec.action.page.is_some() || entry.reason == "Unverified" {
+        return;
+    }
+    let notice = Notice {
+        dedupe_key: format!("{}/{:?}", uid(object), entry.phase),
+        severity: Severity::Notify,
+        title: format!("{} {}: {}", action(object), spec.target.pod, entry.reason),
+        text: entry.message.clone() + &super::alert_texts::evidence(object),
+        labels: labels(object),
+        starts_at: super::timestamp(now.wall),
+    };
+    // Not awaited: the notifier retries by itself.
+    drop(ctx.notifier.send(&sinks, notice));
+}
+
+/// Logs a step that has a new journal entry and will be taken.
+pub fn proposed(_ctx: &Context, object: &NodeRemediation, step: Step) {
+    tracing::info!(
+        remediation = object.metadata.name,
+        namespace = object.metadata.namespace,
+        pod = object.spec.target.pod,
+        step = step.name(),
+        rules = ?object.spec.rules,
+        "remediation created"
+    );
+}
+
+/// The labels of notices about a remediation.
+pub fn labels(object: &NodeRemediation) -> BTreeMap<String, String> {
+    let spec = &object.spec;
+    BTreeMap::from([
+        ("namespace".into(), object.metadata.namespace.clone().unwrap_or_default()),
+        ("network".into(), spec.network.clone()),
+        ("policy".into(), spec.policy.name.clone()),
+        ("pod".into(), spec.target.pod.clone()),
+        ("slot".into(), spec.target.slot.clone()),
+    ])
+}
+
+pub fn reference(object: &NodeRemediation) -> RemediationRef {
+    RemediationRef {
+        namespace: object.metadata.namespace.clone().unwrap_or_default(),
+        name: object.metadata.name.clone().unwrap_or_default(),
+        uid: object.metadata.uid.clone().unwrap_or_default(),
+    }
+}
+
+pub(super) fn action(object: &NodeRemediation) -> &'static str {
+    Step::of(&object.spec.action).name()
+}
+
+fn result(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Pending => "pending",
+        Phase::AwaitingApproval => "awaiting_approval",
+        Phase::Acting => "acting",
+        Phase::Verifying => "verifying",
+        Phase::Succeeded => "succeeded",
+        Phase::Failed => "failed",
+        Phase::Superseded => "superseded",
+        Phase::Withdrawn => "withdrawn",
+        Phase::DryRun => "dry_run",
+    }
+}

@@ -1,0 +1,347 @@
+//! Starts all tasks, and stops them in an order that leaves no action half done.
+
+use std::{net::IpAddr, sync::Arc, time::Duration};
+
+use mainstay_core::{
+    fleet::{Fleet, Memory},
+    signal::PeerObservation,
+};
+use mainstay_net::ServeError;
+use mainstay_net::{Clock, SystemClock, address::Reach};
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    task::JoinSet,
+};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+use super::{
+    Options,
+    caches::{CountRestarts, scope, watch_all},
+    clocks,
+    context::{Context, Queues},
+    dashboard, failover, fleet_metrics, gauges,
+    installation::Installation,
+    network, observation, own_health, policy,
+    queries::Queries,
+    queue, readiness, remediation, schema, witnesses_and_governance,
+};
+use crate::{
+    cluster::{
+        StopRef,
+        clients::{Clients, ConnectError, MonoClock},
+        event::Events,
+        watch::{Key, WatchEnv},
+    },
+    config::{Access, Config, ConfigError, Heartbeat},
+    leader,
+    notify::{Notifier, SinkClientError, heartbeat},
+    server::{self, ServedState},
+};
+
+/// Why Mainstay could not start, or had to stop.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    Client(#[from] ConnectError),
+    #[error("failed to find the API server: {0}")]
+    Cluster(#[from] kube::config::InferConfigError),
+    #[error(transparent)]
+    Lead(#[from] leader::LeadError),
+    #[error(transparent)]
+    Sinks(#[from] SinkClientError),
+    #[error(transparent)]
+    Serve(#[from] ServeError),
+    #[error("{0}")]
+    Authorities(String),
+    #[error("failed to create the client for probes: {0}")]
+    Probes(#[from] mainstay_net::BuildError),
+    #[error("failed to read --installation {0}: write namespace/name")]
+    Installation(String),
+    #[error("an essential task ended unexpectedly ({0}): the process exits to be restarted")]
+    Task(&'static str),
+}
+
+/// Interval between updates of the heartbeat's metric if no sink gets the heartbeat.
+const UNHEARD: Duration = Duration::from_secs(60);
+/// How long a shutdown waits for running work.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Runs until SIGTERM or SIGINT.
+pub async fn run(options: Options) -> Result<(), RunError> {
+    let Some((namespace, name)) = options.installation.split_once('/') else {
+        return Err(RunError::Installation(options.installation));
+    };
+    let config = Config::load(options.config.as_deref())?;
+    let clock: Arc<dyn Clock> = Arc::new(SystemClock::start());
+    let vitals = ServedState::default();
+    let stop = CancellationToken::new();
+    let mut essential = JoinSet::new();
+
+    serve(&options.listen, &vitals, &mut essential, &stop).await?;
+
+    let cluster = kube::Config::infer().await?;
+    let mono: MonoClock = {
+        let clock = Arc::clone(&clock);
+        Arc::new(move || clock.mono())
+    };
+    let clients = Clients::connect(cluster.clone(), &mono)?;
+    let lease = options.shards.qualified(name);
+    let acted = TaskTracker::new();
+    let no_more_acts = {
+        let (stop, acted) = (stop.clone(), acted.clone());
+        async move {
+            stop.cancelled().await;
+            acted.wait().await;
+        }
+    };
+    let (lead, mut campaign) = leader::campaign(
+        leader::client(cluster.clone())?,
+        namespace,
+        &lease,
+        &options.identity,
+        leader::Timing::default(),
+        Arc::clone(&mono),
+        no_more_acts,
+    );
+
+    let reach = if options.probe_loopback { Reach::Anywhere } else { Reach::PodsOnly };
+    let metrics = vitals.metrics.clone();
+    let scope = scope(&options.namespaces);
+    let env = WatchEnv {
+        client: clients.watcher.clone(),
+        cache_age: clients.cache_age.clone(),
+        clock: mono,
+        counters: Arc::new(CountRestarts(metrics.clone())),
+    };
+    let stores = watch_all(&env, &scope, options.failover, &mut essential);
+    let queries = Queries::new(prometheus(&config, reach, &addresses(&cluster))?);
+    let ctx = Arc::new(Context {
+        events: Events::new(clients.actuator.clone(), Some(options.identity.clone())),
+        notifier: Notifier::new(&config, metrics.clone())?,
+        stores,
+        queues: Queues::default(),
+        fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
+        probes: mainstay_net::Client::new(reach, &addresses(&cluster))?,
+        lead,
+        foresight: std::sync::Mutex::default(),
+        metrics,
+        clock,
+        config,
+        installation: Installation {
+            name: options.installation.clone(),
+            namespaces: options.namespaces,
+            namespace: namespace.to_owned(),
+            pod: options.pod,
+            shards: options.shards,
+            stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
+            // The name that the chart gives to cluster-scoped objects of this release.
+            approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
+        },
+        known: super::context::Known::default(),
+        clients,
+    });
+    let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
+    start(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
+    let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
+    acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
+    show_details(&ctx, &vitals, options.dashboard, &stop);
+
+    let mut terminate = signal(SignalKind::terminate()).map_err(|_| RunError::Task("signals"))?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(|_| RunError::Task("signals"))?;
+    let result = tokio::select! {
+        _ = terminate.recv() => Ok(()),
+        _ = interrupt.recv() => Ok(()),
+        _ = &mut campaign => Err(RunError::Task("leadership")),
+        Some(ended) = essential.join_next() => Err(RunError::Task(ended.unwrap_or("panic"))),
+    };
+    tracing::info!("shutting down: running actions continue to their next safe point");
+    stop.cancel();
+    acted.close();
+    let farewell = async {
+        acted.wait().await;
+        if result.is_ok() {
+            // Releases the lease, now that no action runs.
+            let _ = campaign.await;
+        }
+        ctx.notifier.idle().await;
+    };
+    if tokio::time::timeout(SHUTDOWN_TIMEOUT, farewell).await.is_err() {
+        tracing::warn!("shutdown timed out; the next leader resumes unfinished remediations");
+    }
+    result
+}
+
+/// Serves health and metrics.
+async fn serve(
+    address: &str,
+    vitals: &ServedState,
+    essential: &mut JoinSet<&'static str>,
+    stop: &CancellationToken,
+) -> Result<(), ServeError> {
+    let listener = mainstay_net::listen(address).await?;
+    let (router, ended) = (server::router(vitals.clone()), stop.clone());
+    essential.spawn(async move {
+        if let Err(error) = mainstay_net::serve(listener, router, ended.cancelled_owned()).await {
+            tracing::error!(%error, "the HTTP server stopped");
+        }
+        "serve"
+    });
+    Ok(())
+}
+
+/// Serves the details of targets, and the dashboard if it has an address.
+fn show_details(ctx: &Arc<Context>, vitals: &ServedState, address: Option<String>, stop: &CancellationToken) {
+    let source = Arc::new(dashboard::Source::new(Arc::clone(ctx)));
+    source.describe(&vitals.details_api);
+    let (Some(address), stop) = (address, stop.clone()) else { return };
+    // Not essential: healing goes on without it.
+    tokio::spawn(async move {
+        if let Err(error) = dashboard::serve(source, &address, stop).await {
+            tracing::error!(%error, "the dashboard is not served");
+        }
+    });
+}
+
+/// The client for the configured Prometheus server.
+fn prometheus(config: &Config, reach: Reach, denied: &[IpAddr]) -> Result<mainstay_net::Client, RunError> {
+    let access = config.prometheus.as_ref().map(|prometheus| &prometheus.server.access);
+    let authorities = access.map(Access::authorities).transpose().map_err(RunError::Authorities)?;
+    Ok(mainstay_net::Client::trusting(reach, denied, &authorities.unwrap_or_default())?)
+}
+
+/// Starts the tasks that observe, decide and act.
+fn start(
+    ctx: &Arc<Context>,
+    failover: &Arc<failover::Controller>,
+    queries: Queries,
+    vitals: &ServedState,
+    essential: &mut JoinSet<&'static str>,
+    acted: &TaskTracker,
+    stop: &CancellationToken,
+) {
+    show(ctx, vitals);
+    gauges::register(ctx);
+    fleet_metrics::register(ctx);
+    let pulse = |name| vitals.liveness.pulse(name, Duration::from_secs(120));
+    observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
+    essential.spawn(named("journal", remediation::follow(Arc::clone(ctx))));
+    essential.spawn(named("external", witnesses_and_governance::follow(Arc::clone(ctx), stop.clone())));
+    // No readiness gate: a standby replica is as ready as the leader.
+    essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
+    essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
+    essential
+        .spawn(named("schema", schema::follow(Arc::clone(ctx), vitals.readiness.gate("schema"), stop.clone())));
+    essential.spawn(named(
+        "caches",
+        own_health::follow(
+            Arc::clone(ctx),
+            vitals.readiness.gate("caches"),
+            vitals.heartbeat.gate("operator"),
+            stop.clone(),
+        ),
+    ));
+
+    let concurrency = usize::from(ctx.config.concurrency);
+    let queues = &ctx.queues;
+    let (policies, remediations, networks) =
+        (Arc::clone(&queues.policies), Arc::clone(&queues.remediations), Arc::clone(&queues.networks));
+    // Tracked, because their actions must end before the lease is released.
+    acted.spawn(queue::run("policy", policies, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let ctx = Arc::clone(ctx);
+        move |key| policy::reconcile(Arc::clone(&ctx), key)
+    }));
+    acted.spawn(queue::run("remediation", remediations, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let ctx = Arc::clone(ctx);
+        move |key| remediation::reconcile(Arc::clone(&ctx), key)
+    }));
+    acted.spawn(queue::run("network", networks, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let ctx = Arc::clone(ctx);
+        move |key| network::reconcile(Arc::clone(&ctx), key)
+    }));
+    let gates = Arc::clone(&queues.gates);
+    acted.spawn(queue::run("gate", gates, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let ctx = Arc::clone(ctx);
+        move |key| readiness::reconcile(Arc::clone(&ctx), key)
+    }));
+
+    if ctx.stores.failover.is_some() {
+        let groups = Arc::clone(&queues.groups);
+        acted.spawn(queue::run("failover", groups, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+            let failover = Arc::clone(failover);
+            move |key| Arc::clone(&failover).reconcile(key)
+        }));
+        essential.spawn(named("failover", Arc::clone(failover).follow(stop.clone())));
+    }
+
+    let config = ctx.config.heartbeat.clone().unwrap_or(Heartbeat { every: UNHEARD, sinks: Vec::new() });
+    let (notifier, sender) = (ctx.notifier.clone(), ctx.installation.shards.qualified(&ctx.installation.name));
+    let ctx = Arc::clone(ctx);
+    essential.spawn(named("heartbeat", async move {
+        own_health::started(&ctx).await;
+        heartbeat(notifier, config, sender, || std::future::ready(own_health::works(&ctx))).await;
+    }));
+}
+
+/// The address of the API server, if its URL has an IP address: probes must not reach it.
+fn addresses(cluster: &kube::Config) -> Vec<IpAddr> {
+    cluster.cluster_url.host().and_then(|host| host.trim_matches(['[', ']']).parse().ok()).into_iter().collect()
+}
+
+pub(super) async fn named(name: &'static str, task: impl Future<Output = ()>) -> &'static str {
+    task.await;
+    name
+}
+
+/// A new leader reconciles every object, and so resumes unfinished remediations from the journal.
+async fn follow_leadership(ctx: Arc<Context>, failover: Arc<failover::Controller>, stop: CancellationToken) {
+    let mut lead = ctx.lead.clone();
+    while let Some(leads) = stop.run_until_cancelled(lead.changed()).await {
+        tracing::info!(leads, "leadership changed");
+        ctx.metrics.leader.set(i64::from(leads));
+        if leads {
+            ctx.known.ages.lead(ctx.clock.mono());
+            look_at_everything(&ctx);
+            failover.wake_all();
+        } else {
+            ctx.notifier.hand_over();
+        }
+    }
+}
+
+fn look_at_everything(ctx: &Context) {
+    let now = ctx.clock.mono();
+    readiness::wake_all(ctx);
+    for object in ctx.stores.remediations.list() {
+        if let (Some(namespace), Some(name)) = (object.metadata.namespace.clone(), object.metadata.name.clone()) {
+            ctx.queues.remediations.push(Key { namespace, name }, now);
+        }
+    }
+    for object in ctx.stores.policies.list() {
+        if let (Some(namespace), Some(name)) = (object.metadata.namespace.clone(), object.metadata.name.clone()) {
+            ctx.queues.policies.push(Key { namespace, name }, now);
+        }
+    }
+    for object in ctx.stores.networks.list() {
+        if let Some(name) = object.metadata.name.clone() {
+            ctx.queues.networks.push(name, now);
+        }
+    }
+    // Unreadable objects too: their status has to show the error.
+    for invalid in ctx.stores.policies.invalid() {
+        ctx.queues.policies.push(invalid.key.clone(), now);
+    }
+    for invalid in ctx.stores.networks.invalid() {
+        ctx.queues.networks.push(invalid.key.name.clone(), now);
+    }
+}
+
+/// Serves the observations of this replica to the others.
+fn show(ctx: &Arc<Context>, vitals: &ServedState) {
+    let weak = Arc::downgrade(ctx);
+    vitals.peer_api.opens(move |policy, pod| match weak.upgrade() {
+        Some(ctx) => ctx.fleet().peer_observation(policy, pod, ctx.clock.mono()),
+        None => PeerObservation::Unknown { why: "the replica is shutting down".into() },
+    });
+}

@@ -1,0 +1,124 @@
+//! PURE. Connected chains: each relayer or oracle with the networks that it needs, and why it is late.
+
+use mainstay_resources::{NodeHealthPolicy, policy::Role};
+use serde::Serialize;
+
+use super::{Look, RelayerValues, State, networks::outdated_since, overview::names};
+
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Path {
+    pub namespace: String,
+    pub policy: String,
+    pub role: Role,
+    pub networks: Vec<End>,
+    pub state: PathState,
+    pub cause: String,
+    #[serde(flatten)]
+    pub values: RelayerValues,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct End {
+    pub name: String,
+    /// `None`: its head is unknown.
+    pub halted: Option<bool>,
+}
+
+/// The first that applies: a relayer looks unhealthy whenever one of its chains halts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub enum PathState {
+    ChainHalted,
+    ClientExpired,
+    Unknown,
+    TargetUnhealthy,
+    Degraded,
+    Working,
+}
+
+impl PathState {
+    pub const fn shown(self) -> (Look, &'static str) {
+        match self {
+            Self::ChainHalted => (Look::Unknown, "Waits for a chain"),
+            Self::ClientExpired => (Look::Unhealthy, "Client expired"),
+            Self::Unknown => (Look::Unknown, "Unknown"),
+            Self::TargetUnhealthy => (Look::Unhealthy, "Unhealthy"),
+            Self::Degraded => (Look::Suspect, "Degraded"),
+            Self::Working => (Look::Healthy, "Working"),
+        }
+    }
+}
+
+/// Those with this network, or all for an empty name; the worst first.
+pub fn paths(state: &State, network: &str) -> Vec<Path> {
+    let joining = state
+        .policies
+        .iter()
+        .filter(|policy| !policy.spec.joins.is_empty() && !state.is_canary(policy))
+        .map(|policy| path(state, policy));
+    let mut paths: Vec<_> =
+        joining.filter(|path| network.is_empty() || path.networks.iter().any(|end| end.name == network)).collect();
+    paths.sort_by_key(|path| path.state);
+    paths
+}
+
+fn path(state: &State, policy: &NodeHealthPolicy) -> Path {
+    let halted = |name: &String| {
+        let status = state
+            .networks
+            .iter()
+            .find(|network| network.metadata.name.as_ref() == Some(name))
+            .filter(|network| outdated_since(state, network).is_none())?
+            .status
+            .as_ref()?;
+        status
+            .conditions
+            .iter()
+            .find(|of| of.type_ == "ChainStalled" && of.status != "Unknown")
+            .map(|of| of.status == "True")
+    };
+    let others = policy.spec.joins.iter().filter(|name| **name != policy.spec.network);
+    let networks: Vec<_> = [&policy.spec.network]
+        .into_iter()
+        .chain(others)
+        .map(|name| End { name: name.clone(), halted: halted(name) })
+        .collect();
+    let key = names(&policy.metadata);
+    let values = state.relayers.get(&key).copied().unwrap_or_default();
+    let (state, cause) = cause(policy, &networks, values);
+    Path { namespace: key.0, policy: key.1, role: policy.spec.role, networks, state, cause, values }
+}
+
+fn cause(policy: &NodeHealthPolicy, networks: &[End], values: RelayerValues) -> (PathState, String) {
+    let status = policy.status.clone().unwrap_or_default();
+    let named = |halted| {
+        networks
+            .iter()
+            .filter(|end| end.halted == halted)
+            .map(|end| end.name.as_str())
+            .collect::<Vec<_>>()
+            .join(" and ")
+    };
+    let (halted, unknown) = (named(Some(true)), named(None));
+    let mut guards = status.targets.iter().flat_map(|target| &target.holding);
+    if !halted.is_empty() {
+        (PathState::ChainHalted, format!("No new blocks on {halted}. A restart would not help, and is blocked."))
+    } else if values.client_expiry_seconds.is_some_and(|left| left <= 0) {
+        (PathState::ClientExpired, "A light client has expired: only governance can recover it.".into())
+    } else if !unknown.is_empty() {
+        (PathState::Unknown, format!("The height of {unknown} is unknown: check the Network and its references."))
+    } else if let Some(held) = guards.find(|held| held.guard == "NetworkStalled") {
+        (PathState::Unknown, held.message.clone())
+    } else if let Some(target) = status.targets.iter().min_by_key(|target| Look::of(&target.verdict)) {
+        let state = match Look::of(&target.verdict) {
+            Look::Unhealthy if status.counts.healthy == 0 => PathState::TargetUnhealthy,
+            Look::Unknown if status.counts.healthy == 0 => PathState::Unknown,
+            _ => PathState::Degraded,
+        };
+        (state, format!("{}: {}", target.pod, target.evidence))
+    } else if status.counts.targets == 0 {
+        (PathState::Unknown, "The policy has no target.".into())
+    } else {
+        (PathState::Working, String::new())
+    }
+}

@@ -1,0 +1,334 @@
+//! What a failover group is doing or waiting for: a state for programs, and a sentence for operators.
+
+use super::{HandOver, Height, Holder, Missing, Phase, Record, Shut};
+
+/// While something is in progress (milliseconds): a signer reads its record twice a second.
+const SOON: u64 = 300;
+/// While something outside of Mainstay has to change.
+pub const RETRY: u64 = 2_000;
+/// While nothing has to be done.
+pub const TICK: u64 = 5_000;
+
+/// What a group is doing or waiting for. The names stand in conditions and alerts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// The custom resource definitions are older than this version of Mainstay.
+    OldSchema,
+    /// The group contradicts its identity or network.
+    Invalid,
+    /// The spec of its `SigningIdentity` cannot be read.
+    IdentityUnreadable,
+    /// Its signing record is damaged.
+    BrokenRecord,
+    /// Its signing record was written by a later version.
+    LaterRecord,
+    /// It has no signing record yet.
+    NotBegun,
+    /// It had a signing record, which is gone.
+    RecordGone,
+    /// The key must not be used.
+    Disabled(Shut),
+    /// The active signer works.
+    Held,
+    /// The chosen member has not claimed the signing term yet.
+    NotClaimed,
+    /// A container of the active signer's pod does not stay up.
+    NotUp,
+    /// The active signer has ended its signing term by itself.
+    Sealed,
+    /// The active signer has stopped gracefully.
+    Stopped,
+    /// The height of the chain is not known.
+    HeadUnknown,
+    /// The chain has passed all heights that the active signer may sign, so it does not sign. Operators are alerted, and
+    /// signing does not move.
+    Passed,
+    /// The chain is far below the first height that the active signer may sign.
+    Ahead,
+    /// The active signer's pod is gone, and no other member may take over automatically.
+    HolderGone,
+    /// The owner's job activates the chosen member.
+    Activating,
+    /// The owner's job has not activated the chosen member.
+    NotActivated,
+    /// The former signer is given time to record its last signed height.
+    Sealing,
+    /// The failover needs an operator.
+    Blocked(Missing),
+    /// The namespace or the group is being deleted.
+    Leaving,
+    /// A pod outside of the group uses its key.
+    DuplicateKey,
+    /// No member can take over.
+    NoneFit,
+    /// The signing terms are used up.
+    LastEpoch,
+    /// The next step follows at once.
+    Changing,
+    /// The group was deleted, and nothing of it has to be cleaned up.
+    Left,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Status {
+    pub state: State,
+    /// A sentence for operators; empty when nothing is wrong.
+    pub message: String,
+}
+
+impl State {
+    /// The reason that conditions and alerts show.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::OldSchema => "OldSchema",
+            Self::Invalid => "Invalid",
+            Self::IdentityUnreadable => "Unreadable",
+            Self::BrokenRecord => "BrokenRecord",
+            Self::LaterRecord => "LaterRecord",
+            Self::NotBegun => "NotBegun",
+            Self::RecordGone => "RecordGone",
+            Self::Disabled(why) => why.name(),
+            Self::Held => "Held",
+            Self::NotClaimed => "NotClaimed",
+            Self::NotUp => "NotUp",
+            Self::Sealed => "Sealed",
+            Self::Stopped => "Stopped",
+            Self::HeadUnknown => "HeadUnknown",
+            Self::Passed => "Passed",
+            Self::Ahead => "Ahead",
+            Self::HolderGone => "HolderGone",
+            Self::Activating => "Activating",
+            Self::NotActivated => "NotActivated",
+            Self::Sealing => "Sealing",
+            Self::Blocked(why) => why.name(),
+            Self::Leaving => "Leaving",
+            Self::DuplicateKey => "DuplicateKey",
+            Self::NoneFit => "NobodyFit",
+            Self::LastEpoch => "LastEpoch",
+            Self::Changing => "Changing",
+            Self::Left => "Left",
+        }
+    }
+
+    /// When to look again (milliseconds).
+    pub const fn pause(self) -> u64 {
+        match self {
+            Self::Changing | Self::Sealing | Self::Activating => SOON,
+            Self::OldSchema
+            | Self::Invalid
+            | Self::IdentityUnreadable
+            | Self::BrokenRecord
+            | Self::LaterRecord
+            | Self::NotClaimed
+            | Self::NotActivated
+            | Self::Blocked(_)
+            | Self::Leaving
+            | Self::DuplicateKey
+            | Self::NoneFit => RETRY,
+            _ => TICK,
+        }
+    }
+
+    /// Whether the group cannot be served: its signer may sign, but no other member could take over.
+    pub const fn is_invalid(self) -> bool {
+        matches!(self, Self::Invalid | Self::IdentityUnreadable | Self::BrokenRecord | Self::LaterRecord)
+    }
+
+    /// Whether no signature is missing: a member signs, or the key was never in use.
+    pub const fn is_calm(self) -> bool {
+        matches!(self, Self::Held | Self::NotBegun | Self::Left)
+    }
+}
+
+impl Status {
+    /// A state with its reason.
+    pub fn new(state: State, message: impl Into<String>) -> Self {
+        Self { state, message: message.into() }
+    }
+}
+
+/// What is known about the active signer beside its record.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Surroundings<'a> {
+    /// The height of the chain.
+    pub head: Option<Height>,
+    /// How many heights a remote signer reserves ahead of it.
+    pub window: u64,
+    /// Why a container of the signer's pod does not run, or did not a moment ago; empty if all run.
+    pub waiting: &'a str,
+}
+
+/// The status while the active signer's pod exists.
+pub fn active(record: &Record, holder: &Holder, around: Surroundings<'_>) -> Status {
+    let (member, Surroundings { head, window, waiting }) = (&holder.pod.member, around);
+    if holder.boot.is_none() {
+        let whose = match record.hand_over {
+            HandOver::Gate => "the remote signer of ",
+            HandOver::Launcher(..) => "the launcher of ",
+            HandOver::Label | HandOver::Job => "",
+        };
+        let message = format!("waiting for {whose}{member} to claim signing term {}", record.term.epoch.0);
+        return Status::new(State::NotClaimed, message);
+    }
+    let launched = matches!(record.hand_over, HandOver::Launcher(..));
+    if launched && !waiting.is_empty() {
+        // After a process that ended without a seal, the next one of the same pod exits.
+        let message = format!(
+            "a container of the pod of {member} does not stay up ({waiting}). If it is the signer, its log says why, and no \
+             member signs: delete the pod, never with --force, so that its end can be proven"
+        );
+        return Status::new(State::NotUp, message);
+    }
+    // Without reserved heights there is nothing that the chain could pass.
+    if record.hand_over != HandOver::Gate {
+        return Status::new(State::Held, "");
+    }
+    if record.sealed.is_some() {
+        let message = format!(
+            "the remote signer of {member} has ended its signing term and signs no more: see its log, then let another \
+             member sign with `mainstay failover`, or begin a new term with `mainstay adopt`"
+        );
+        return Status::new(State::Sealed, message);
+    }
+    if record.lowered {
+        let message =
+            format!("the remote signer of {member} has stopped, and no other process of its pod has taken over");
+        return Status::new(State::Stopped, message);
+    }
+    let Some(head) = head else {
+        let message = format!(
+            "the height of the chain is unknown, and with it whether the remote signer of {member} works: give the Network \
+             references, or the pods a port named rpc"
+        );
+        return Status::new(State::HeadUnknown, message);
+    };
+    if head > record.ceiling {
+        let message = format!(
+            "the chain has passed height {}, the last one that {member} has reserved: its remote signer is down or cannot \
+             reach the API server, or its node requests no signatures",
+            record.ceiling.0
+        );
+        return Status::new(State::Passed, message);
+    }
+    // A failover leaves one window between head and floor, and an adoption one above the head that its operator saw.
+    if record.floor.0 > head.0.saturating_add(window.saturating_mul(2)) {
+        let message = format!(
+            "the chain is at height {}, and {member} signs only above {}: the term was adopted with a floor that is too \
+             high, or the Network does not know the height of its chain",
+            head.0, record.floor.0
+        );
+        return Status::new(State::Ahead, message);
+    }
+    Status::new(State::Held, "")
+}
+
+/// The status without a signing record. `before`: who signed last, if this identity had a record once.
+pub fn without_record(before: Option<&str>) -> Status {
+    let Some(holder) = before else {
+        let message =
+            "no signing record yet: `mainstay init` for a key that has never signed, else `mainstay adopt`";
+        return Status::new(State::NotBegun, message);
+    };
+    let message = format!(
+        "the signing record is gone, and {holder} signed last: the SigningIdentity was deleted and created again. A remote \
+         signer may still sign the heights that it had reserved: read the last height from the state of every member, and \
+         `mainstay adopt` above it"
+    );
+    Status::new(State::RecordGone, message)
+}
+
+/// What an operator has to do for a blocked failover, with the commands; `None` if it is not blocked.
+pub fn needed(namespace: &str, group: &str, record: &Record) -> Option<String> {
+    let Phase::Revoking { holder, blocked: Some(why) } = &record.phase else { return None };
+    let (member, uid, term) = (&holder.pod.member, &holder.pod.uid, record.term.epoch.0);
+    let command = |verb: &str, more: &str| {
+        format!("`mainstay {verb} {group} -n {namespace} --pod {uid} --term {term}{more} --assert \"…\"`")
+    };
+    let release = command("release", "");
+    Some(match why {
+        Missing::Proof => format!(
+            "no proof that the former signer has stopped (pod {uid} of {member}): delete the pod, never with --force, and \
+             bring its Kubernetes node back; or make sure that the machine is off, then run {release}"
+        ),
+        Missing::ChainNeedsUs => format!(
+            "the chain cannot pass height {} without this key, or that is unknown: start the remote signer of {member} \
+             again, so that it records its last signed height. If its pod has stopped for good, read that from its state: {}. \
+             Without its state, and only if the chain continues without this key: {release}",
+            record.bound().0,
+            command("adopt", " --state FOLDER")
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::{Activation, Boot, Epoch, Event, LaunchedSigner, Pod, Timing, step};
+
+    fn record() -> (Record, Holder) {
+        let pod = Arc::new(Pod { member: "a".into(), uid: "u1".into(), node: "n1".into() });
+        let fenced = Record::adopted(Epoch(3), Activation(1), Height(100));
+        let offer = Event::Offered { pod: Arc::clone(&pod), activation: Activation(2), hand_over: HandOver::Gate };
+        (step(&fenced, offer), Holder { pod, boot: Some(Boot(1)) })
+    }
+
+    #[test]
+    fn status_of_an_active_signer() {
+        let (mut record, holder) = record();
+        let at = |record: &Record, head: Option<u64>| {
+            active(
+                record,
+                record.holder().unwrap(),
+                Surroundings { head: head.map(Height), window: 20, waiting: "" },
+            )
+            .state
+        };
+        assert_eq!(at(&record, Some(100)), State::NotClaimed);
+        (record.phase, record.claims, record.ceiling) = (Phase::Active(holder), 1, Height(120));
+        for (head, state) in [
+            (None, State::HeadUnknown),
+            (Some(100), State::Held),
+            (Some(120), State::Held),
+            (Some(121), State::Passed),
+            (Some(60), State::Held),
+            (Some(59), State::Ahead),
+        ] {
+            assert_eq!(at(&record, head), state, "{head:?}");
+        }
+        assert_eq!(at(&Record { lowered: true, ..record.clone() }, Some(100)), State::Stopped);
+        assert_eq!(at(&Record { sealed: Some(Height(110)), ..record.clone() }, Some(100)), State::Sealed);
+    }
+
+    /// Reserved heights show whether a remote signer works; of a launcher only its pod does.
+    #[test]
+    fn launcher_that_does_not_stay_up_is_no_signer() {
+        let (mut record, holder) = record();
+        let crashing = Surroundings { head: Some(Height(100)), window: 20, waiting: "CrashLoopBackOff" };
+        assert_eq!(active(&record, &holder, crashing).state, State::Held);
+        record.hand_over = HandOver::Launcher(LaunchedSigner::Key, Timing { hold: 1, drift: 0, margin: 0 });
+        let status = active(&record, &holder, crashing);
+        assert!(status.state == State::NotUp && status.message.contains("CrashLoopBackOff"), "{status:?}");
+        assert_eq!(active(&record, &holder, Surroundings { waiting: "", ..crashing }).state, State::Held);
+    }
+
+    /// The text of an alert at night can be copied into a terminal.
+    #[test]
+    fn blocked_failover_names_the_commands() {
+        let (active, _) = record();
+        assert_eq!(needed("cosmos", "val", &active), None);
+        let mut blocked = step(&active, Event::Wanted { epoch: Epoch(4) });
+        let mut needs = |why| {
+            let Phase::Revoking { blocked: of, .. } = &mut blocked.phase else { panic!("not revoked") };
+            *of = Some(why);
+            needed("cosmos", "val", &blocked).unwrap()
+        };
+        let adopt = "`mainstay adopt val -n cosmos --pod u1 --term 4 --state FOLDER --assert \"…\"`";
+        let release = "`mainstay release val -n cosmos --pod u1 --term 4 --assert \"…\"`";
+        let text = needs(Missing::ChainNeedsUs);
+        assert!(text.contains("height 100 ") && text.contains(adopt) && text.contains(release), "{text}");
+        let text = needs(Missing::Proof);
+        assert!(text.contains(release) && !text.contains("adopt"), "{text}");
+    }
+}

@@ -1,0 +1,43 @@
+//! I/O: polls the nodes. Every kind of source implements [`Source`].
+//!
+//! A poll never fails: it has a value or a reason for every signal of its source. Only a refused connection or no
+//! answer sets `reachable` to 0. An invalid answer or an error on our side is `Unknown` and never leads to an action.
+
+// `clippy.toml` refuses to read the clock; only crates with I/O may.
+#![allow(clippy::disallowed_methods)]
+
+mod any_source;
+mod ask;
+pub mod cometbft;
+mod consensus;
+mod execution;
+pub mod exposition;
+mod extract;
+mod forks;
+mod heights;
+mod http_json;
+mod number;
+mod onchain;
+mod prometheus;
+mod readiness;
+mod reference;
+mod report;
+mod runner;
+mod scrape;
+mod simple;
+mod solana;
+mod source;
+mod substrate;
+mod support;
+mod syncing;
+mod validators;
+pub mod witness;
+
+pub use any_source::AnySource;
+pub use ask::Endpoint;
+pub use number::{of_series as series_value, value as signal_value};
+pub use prometheus::{History, Prometheus, Query};
+pub use reference::reference_every;
+pub use runner::{Asks, Probe, Runner, SIMULTANEOUS_POLLS};
+pub use scrape::{PAGE_CAP, PageParser};
+pub use source::{Expected, Source, Target};

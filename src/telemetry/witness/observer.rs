@@ -1,0 +1,171 @@
+//! What one witness observes itself.
+
+use std::collections::BTreeSet;
+
+use futures::{future::join_all, join};
+use mainstay_core::{
+    fleet::Fleet,
+    policy::{NetworkPlan, Reference},
+    signal::{Mono, Signal, Unknown},
+};
+use mainstay_net::{BODY_CAP, Client, Clock, Deadline};
+use mainstay_resources::Witnesses;
+
+use super::{CHAIN, Claim, EVERY, Statement, TIMEOUT};
+use crate::{AnySource, Source};
+
+/// Seconds; long enough for a web server's cache and a missed round.
+const VALID: i64 = 60;
+/// Failed rounds in a row after which an address is down: longer than a change of Mainstay's leader.
+const FAILURES: u32 = 4;
+
+pub struct Observer {
+    network: NetworkPlan,
+    /// Has only the network, whose head is found as in the operator.
+    fleet: Fleet,
+    client: Client,
+    references: Vec<AnySource>,
+    /// References whose failure is logged.
+    unusable: BTreeSet<String>,
+    addresses: Vec<Address>,
+}
+
+struct Address {
+    url: String,
+    /// `None`: HTTP 200 is enough.
+    node: Option<AnySource>,
+    failures: u32,
+    /// Why the last round failed.
+    cause: Option<String>,
+    /// Its last height, and since when.
+    head: (u64, Mono),
+}
+
+impl Observer {
+    pub fn new(mut network: NetworkPlan, listed: &Witnesses, client: &Client, clock: &dyn Clock) -> Self {
+        let node = |url: &String| {
+            let reference = Reference { name: String::new(), url: url.trim_end_matches('/').into(), rest: None };
+            AnySource::of_reference(network.family, &network.chain_id, &reference, client, TIMEOUT)
+        };
+        let references = network.references.iter().filter_map(|reference| node(&reference.url)).collect();
+        let addresses = listed
+            .endpoints
+            .iter()
+            .map(|url| (url, node(url)))
+            .chain(listed.heartbeats.iter().map(|url| (url, None)));
+        let addresses = addresses
+            .map(|(url, node)| Address {
+                url: url.clone(),
+                node,
+                failures: 0,
+                cause: None,
+                head: (0, clock.mono()),
+            })
+            .collect();
+        // A rise of the head shows only over several rounds.
+        network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
+        let mut fleet = Fleet::default();
+        fleet.sync(vec![network.clone()], Vec::new(), &[], clock.mono(), clock.mono());
+        Self { network, fleet, client: client.clone(), references, unusable: BTreeSet::new(), addresses }
+    }
+
+    /// Why this address failed in the last round, if it did.
+    pub fn cause(&self, url: &str) -> Option<&str> {
+        self.addresses.iter().find(|address| address.url == url)?.cause.as_deref()
+    }
+
+    /// One round. `connected`: whether statements of another party arrive. Without that or any answer nothing is claimed,
+    /// because this machine may be the one that is cut off.
+    pub async fn observe(&mut self, clock: &dyn Clock, connected: bool) -> Vec<Statement> {
+        let (polls, answers) = join!(
+            join_all(self.references.iter_mut().map(|reference| reference.poll(clock, &[]))),
+            join_all(self.addresses.iter_mut().map(|address| address.ask(&self.client, clock))),
+        );
+        let (now, time) = (clock.mono(), clock.wall().0 / 1000);
+        let connected = connected
+            || polls.iter().any(|poll| poll.whole(Signal::Reachable) == Some(1))
+            || answers.iter().any(Result::is_ok);
+        let statement = |subject: &str, claim, height| Statement {
+            chain_id: self.network.chain_id.clone(),
+            subject: subject.to_owned(),
+            claim,
+            height,
+            time,
+            valid_until: time + VALID,
+        };
+        for (reference, poll) in self.network.references.iter().zip(&polls) {
+            self.fleet.file_reference(&self.network.name, &reference.name, poll, now);
+            match poll.reference_head() {
+                Ok(_) => self.unusable.retain(|name| *name != reference.name),
+                Err(why) if self.unusable.insert(reference.name.clone()) => {
+                    tracing::warn!(reference = reference.name, %why, "no usable answer");
+                }
+                Err(_) => {}
+            }
+        }
+        let chain = self.fleet.network(&self.network.name, now).and_then(|chain| {
+            let claim = chain.stalled_since.map(|_| Claim::Down).or(chain.head?.rise().map(|_| Claim::Up))?;
+            Some(statement(CHAIN, claim, Some(chain.head?.height)))
+        });
+        let rising = chain.as_ref().filter(|chain| chain.claim == Claim::Up).and_then(|chain| chain.height);
+        let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
+            let answer = match answer {
+                Ok(Some(height)) if address.behind_for(height, rising, now) > self.network.stalled_after => {
+                    Err(Unknown::Invalid(format!("its head is stuck at {height} while the chain advances")))
+                }
+                answer => answer,
+            };
+            address.failures = if answer.is_err() && connected { address.failures.saturating_add(1) } else { 0 };
+            address.cause = answer.as_ref().err().map(ToString::to_string);
+            match answer {
+                Ok(height) => Some(statement(&address.url, Claim::Up, height)),
+                Err(why) => {
+                    if address.failures == 1 {
+                        tracing::warn!(address = address.url, %why, "no usable answer");
+                    }
+                    (address.failures >= FAILURES).then(|| statement(&address.url, Claim::Down, None))
+                }
+            }
+        });
+        chain.into_iter().chain(addresses).collect()
+    }
+}
+
+impl Address {
+    /// For how many milliseconds it has been stuck below the head of a rising chain.
+    fn behind_for(&mut self, height: u64, chain: Option<u64>, now: Mono) -> u64 {
+        if height != self.head.0 || chain <= Some(height) {
+            self.head = (height, now);
+        }
+        now.since(self.head.1)
+    }
+
+    /// The height, if it is a node.
+    async fn ask(&mut self, client: &Client, clock: &dyn Clock) -> Result<Option<u64>, Unknown> {
+        if let Some(node) = &mut self.node {
+            return node.poll(clock, &[]).await.reference_head().map(Some);
+        }
+        match client
+            .get(&self.url, Deadline::within(TIMEOUT), BODY_CAP)
+            .await
+            .map_err(|failure| failure.unknown())?
+            .status
+        {
+            200 => Ok(None),
+            status => Err(Unknown::Invalid(format!("HTTP {status}"))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn standing_head_counts_only_while_the_chain_rises() {
+        let mut address = Address { url: String::new(), node: None, failures: 0, cause: None, head: (7, Mono(0)) };
+        assert_eq!(address.behind_for(7, Some(9), Mono(10)), 10);
+        assert_eq!(address.behind_for(8, Some(9), Mono(20)), 0);
+        assert_eq!(address.behind_for(8, None, Mono(30)), 0);
+    }
+}

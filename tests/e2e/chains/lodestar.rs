@@ -1,0 +1,93 @@
+//! Lodestar 1.5.1: a beacon node without peers on loopback, and its validator clients.
+
+mod handover;
+
+use std::{path::Path, time::Duration};
+
+use mainstay_core::signal::Signal;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::chains::{
+    process::{Process, free_port, http, program, wait_for},
+    rig::Rig,
+};
+
+/// Eight slots of two seconds.
+const EPOCH: Duration = Duration::from_secs(16);
+/// How long anything may take: on a busy machine Lodestar needs half a minute only to start.
+const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// Starts Lodestar with this Node.js. Arguments are separated by spaces.
+fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
+    let script = program("lodestar");
+    // With this variable bcrypto needs no native module.
+    let mut all = vec!["NODE_BACKEND=js", node.to_str().unwrap(), script.to_str().unwrap()];
+    all.extend(args.split(' ').chain(["--network", "dev", "--dataDir", "data", "--params.SECONDS_PER_SLOT", "2"]));
+    Process::start(Path::new("env"), &all, dir)
+}
+
+/// A chain of eight validators.
+struct Beacon {
+    port: u16,
+    _node: Process,
+    dir: TempDir,
+}
+
+impl Beacon {
+    async fn start(more: &str) -> Self {
+        let (port, p2p, dir) = (free_port(), free_port(), tempfile::tempdir().unwrap());
+        let args = format!(
+            "dev --discv5=false --listenAddress 127.0.0.1 --port {p2p} --rest.port {port} \
+             --beaconNodes http://127.0.0.1:{port} {more}"
+        );
+        let this = Self { port, _node: lodestar(&program("node"), &args, dir.path()), dir };
+        wait_for("the beacon API", TIMEOUT, async || this.get("v1/beacon/genesis").await.is_some()).await;
+        this
+    }
+
+    async fn get(&self, path: &str) -> Option<Value> {
+        let request = http().get(format!("http://127.0.0.1:{}/eth/{path}", self.port)).timeout(TIMEOUT);
+        request.send().await.ok()?.json::<Value>().await.ok()?.get("data").cloned()
+    }
+
+    fn validator_client(&self, node: &Path, more: &str, dir: &Path) -> Process {
+        lodestar(node, &format!("validator --beaconNodes http://127.0.0.1:{} {more}", self.port), dir)
+    }
+}
+
+#[ignore = "needs Lodestar: make chains-lodestar"]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn beacon_api_and_metrics_agree() {
+    let metrics = free_port();
+    // The validators must run by then: after an epoch without blocks the node counts as syncing, and serves no duties.
+    let genesis = jiff::Timestamp::now().as_second() + 70;
+    let args = format!("--genesisTime {genesis} --metrics --metrics.address 127.0.0.1 --metrics.port {metrics}");
+    let beacon = Beacon::start(&args).await;
+    // In a process of their own: those of `dev` would open the same metrics port again.
+    let _validators = beacon.validator_client(&program("node"), "--interopIndexes 0..7", beacon.dir.path());
+    let root = &beacon.get("v1/beacon/genesis").await.unwrap()["genesis_validators_root"];
+    let network = json!({"family": "EthereumConsensus", "chainId": root, "blockTime": "2s"});
+    let policy = json!({"role": "FullNode", "telemetry": [
+        {"name": "api", "consensus": {"port": "api"}},
+        {"name": "metrics", "scrape": {"port": "metrics", "reads": "EthereumConsensus"}},
+    ]});
+    let mut rig = Rig::new(&network, &policy, &[("beacon-0", &[("api", beacon.port), ("metrics", metrics)])]);
+    let whole =
+        |rig: &Rig, source, signal| rig.reported("beacon-0", source, signal).map(|micros| micros / 1_000_000);
+    rig.until("finality in both sources", TIMEOUT.as_secs(), |rig| {
+        ["api", "metrics"].iter().all(|source| whole(rig, source, Signal::Finalized).is_ok_and(|epoch| epoch > 0))
+    })
+    .await;
+    for (signal, tolerance) in
+        [(Signal::Head, 2), (Signal::Finalized, 1), (Signal::Peers, 0), (Signal::Syncing, 0)]
+    {
+        let [api, page] = ["api", "metrics"]
+            .map(|source| whole(&rig, source, signal).unwrap_or_else(|why| panic!("{source} {signal:?}: {why}")));
+        assert!(api.abs_diff(page) <= tolerance, "{signal:?}: {api} and {page}");
+    }
+    assert_eq!((whole(&rig, "api", Signal::Syncing), whole(&rig, "api", Signal::Peers)), (Ok(0), Ok(0)));
+    assert!((1..=4).contains(&whole(&rig, "api", Signal::FinalityLag).unwrap()));
+    let version = rig.polls["beacon-0/api"].reported.identity.clone().unwrap().version;
+    assert!(version.starts_with("Lodestar/v1.5.1"), "{version}");
+}

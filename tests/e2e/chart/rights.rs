@@ -1,0 +1,164 @@
+//! The chart grants no more permissions than the operator needs, in any profile.
+
+use std::collections::BTreeSet;
+
+use mainstay_test_support::chart::{NAMESPACE, manifests, profiles};
+use serde_json::{Value, json};
+
+use crate::chart::{
+    CLUSTER_SCOPED,
+    grants::{Grant, grants},
+    named,
+};
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn permissions_have_no_wildcards_and_allow_no_escalation() {
+    for (profile, values) in profiles() {
+        for grant in grants(&manifests(&values)) {
+            let Grant { namespace: _, group, resource, subresource, verb, resource_name: _ } = &grant;
+            for word in [group, resource, verb].into_iter().chain(subresource) {
+                assert!(!word.contains('*'), "{profile}: {grant}");
+            }
+            assert!(!["secrets", "serviceaccounts"].contains(&resource.as_str()), "{profile}: {grant}");
+            assert!(!group.contains("rbac") && !group.contains("authentication"), "{profile}: {grant}");
+            assert!(
+                !["exec", "attach", "portforward", "proxy", "ephemeralcontainers", "token"]
+                    .contains(&subresource.as_deref().unwrap_or_default()),
+                "{profile}: {grant}"
+            );
+            assert!(
+                !["escalate", "bind", "impersonate", "deletecollection"].contains(&verb.as_str()),
+                "{profile}: {grant}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn namespaced_install_has_no_permissions_elsewhere() {
+    let granted = grants(&manifests(&json!({"namespaces": ["cosmos", "osmosis"]})));
+    for grant in &granted {
+        match grant.namespace.as_deref() {
+            // Needed to remove finalizers when a namespace and its Role are deleted.
+            None if grant.resource == "noderemediations" => {
+                assert!(["get", "patch", "update"].contains(&grant.verb.as_str()), "{grant}");
+            }
+            None => assert!(CLUSTER_SCOPED.contains(&grant.resource.as_str()), "{grant}"),
+            // To find the other replicas.
+            Some(NAMESPACE) if grant.resource == "pods" => assert_eq!(grant.verb, "list", "{grant}"),
+            Some(NAMESPACE) => assert!(["leases", "configmaps"].contains(&grant.resource.as_str()), "{grant}"),
+            Some(namespace) => assert!(["cosmos", "osmosis"].contains(&namespace), "{grant}"),
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn permissions_per_namespace_equal_those_for_all() {
+    let on_targets = |values: Value, namespace: Option<&str>| -> BTreeSet<_> {
+        grants(&manifests(&values))
+            .into_iter()
+            .filter(|grant| grant.namespace.as_deref() == namespace)
+            .filter(|grant| !CLUSTER_SCOPED.contains(&grant.resource.as_str()))
+            .map(|grant| Grant { namespace: None, ..grant })
+            .collect()
+    };
+    let everywhere = on_targets(json!({}), None);
+    assert!(!everywhere.is_empty());
+    let namespaced = json!({"namespaces": ["cosmos", "osmosis"]});
+    assert_eq!(everywhere, on_targets(namespaced.clone(), Some("cosmos")));
+    assert_eq!(everywhere, on_targets(namespaced, Some("osmosis")));
+}
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn jobs_can_be_created_only_if_enabled() {
+    let on_batch = |values: Value| -> Vec<String> {
+        grants(&manifests(&values))
+            .iter()
+            .filter(|grant| grant.group == "batch")
+            .map(ToString::to_string)
+            .collect()
+    };
+    assert_eq!(on_batch(json!({})), Vec::<String>::new());
+    let enabled = on_batch(json!({"jobs": {"enabled": true}, "namespaces": ["cosmos"]}));
+    assert_eq!(
+        enabled,
+        [
+            "cosmos: get cronjobs.batch",
+            "cosmos: create jobs.batch",
+            "cosmos: get jobs.batch",
+            "cosmos: list jobs.batch"
+        ],
+        "jobs are never changed or deleted"
+    );
+}
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn pod_status_is_writable_only_if_enabled_and_limited() {
+    let rendered = |values: &Value| {
+        let all = manifests(values);
+        let mut on_status = Vec::new();
+        for grant in grants(&all) {
+            if (grant.resource.as_str(), grant.subresource.as_deref()) == ("pods", Some("status")) {
+                on_status.push(grant.to_string());
+            }
+        }
+        let policy = named(&all, "ValidatingAdmissionPolicy", "mainstay-system.mainstay-rotation");
+        let spec = policy["spec"].clone();
+        (on_status, spec["matchConstraints"]["resourceRules"][0]["resources"].clone(), spec["validations"].clone())
+    };
+    let (rights, guarded, validations) = rendered(&json!({"namespaces": ["cosmos"]}));
+    assert_eq!((rights, guarded), (Vec::new(), json!(["pods"])));
+    assert_eq!(validations.as_array().unwrap().len(), 1);
+
+    let (rights, guarded, validations) =
+        rendered(&json!({"namespaces": ["cosmos"], "rotation": {"readinessGate": true}}));
+    assert_eq!(rights, ["cosmos: patch pods/status"], "no other permission on it");
+    assert_eq!(guarded, json!(["pods", "pods/status"]));
+    assert_eq!(
+        validations[1]["message"],
+        "Mainstay can change only the condition mainstay.dev/in-rotation of a pod's status"
+    );
+}
+
+#[test]
+#[ignore = "needs helm: make chart"]
+fn signing_records_are_writable_only_if_enabled() {
+    let on_signers = |values: Value| -> Vec<String> {
+        let ours = |grant: &Grant| grant.resource.starts_with("signing") || grant.resource == "failovergroups";
+        grants(&manifests(&values)).iter().filter(|grant| ours(grant)).map(ToString::to_string).collect()
+    };
+    assert_eq!(on_signers(json!({})), Vec::<String>::new());
+    let enabled = on_signers(json!({"failover": {"enabled": true}, "namespaces": ["cosmos"]}));
+    assert_eq!(
+        enabled,
+        [
+            "*: get signingidentities.mainstay.dev",
+            "*: list signingidentities.mainstay.dev",
+            "*: watch signingidentities.mainstay.dev",
+            "*: update signingidentities.mainstay.dev/status",
+            "cosmos: get failovergroups.mainstay.dev",
+            "cosmos: list failovergroups.mainstay.dev",
+            "cosmos: watch failovergroups.mainstay.dev",
+            "cosmos: patch failovergroups.mainstay.dev/status",
+            "cosmos: create signingorders.mainstay.dev",
+            "cosmos: get signingorders.mainstay.dev",
+            "cosmos: list signingorders.mainstay.dev",
+            "cosmos: watch signingorders.mainstay.dev",
+            "cosmos: patch signingorders.mainstay.dev/status",
+        ],
+        "specs are never changed, and objects never deleted"
+    );
+}
+
+/// The complete list, so that reviewers see every added permission.
+#[test]
+#[ignore = "needs helm: make chart"]
+fn permissions_match_the_reviewed_list() {
+    let lines: Vec<_> = grants(&manifests(&json!({}))).iter().map(ToString::to_string).collect();
+    insta::assert_snapshot!(lines.join("\n"));
+}

@@ -1,0 +1,211 @@
+//! Machines and their components that are frozen or killed, and come back.
+
+use std::fs;
+
+use mainstay_signing::{Phase, SEAL_WITHIN};
+use mainstay_test_support::cluster::{
+    rig::{pid_component, signal, wait},
+    stage::SOON,
+};
+
+use super::{
+    frozen::{Frozen, pause},
+    group::{BLOCK, Group, within},
+};
+
+/// Freezes the signer of `a`, and revokes its term.
+fn revoked_while_frozen(group: &Group) -> Frozen {
+    let signer = Frozen::signer(group, "a");
+    group.order(&["failover", "val", "--to", "b", "--no-wait"]).expect("a failover");
+    wait("the former signer to be revoked", SOON, || {
+        group.record().filter(|record| matches!(record.phase, Phase::Revoking { .. }))
+    })
+    .expect("the record");
+    signer
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn a_frozen_gate_that_wakes_in_the_middle_seals() {
+    let group = Group::new("thawed", "signer thawed during the handover");
+    group.blocks(4);
+    let signer = revoked_while_frozen(&group);
+    signer.thaw();
+    let handed = group.handed("b", 1);
+    assert!(handed.after < i64::try_from(SEAL_WITHIN).expect("a time"), "not after the seal: {} ms", handed.after);
+    assert_eq!(handed.floor, handed.head, "sealed at the last signed height");
+    group.check();
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn a_gate_that_was_frozen_for_a_minute_signs_nothing_of_the_next_epoch() {
+    let group = Group::new("minute", "signer frozen for a minute");
+    group.blocks(4);
+    let signer = Frozen::signer(&group, "a");
+    pause(20);
+    group.order(&["failover", "val", "--to", "b"]).expect("a failover");
+    let handed = group.handed("b", 1);
+    group.waited_for_floor(&handed);
+    pause(30);
+    let thawed = signer.thaw();
+    pause(10);
+    let late = group.signatures().into_iter().filter(|line| line.member == "a" && line.at > thawed);
+    println!("signer frozen for a minute: it signed {} times after it resumed", late.count());
+    group.check();
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn a_killed_kubelet_changes_nothing() {
+    let group = Group::new("kubelet", "kubelet killed");
+    group.blocks(4);
+    signal(pid_component("kubelet-1"), "KILL").expect("a signal");
+    group.blocks(10);
+    let lines = group.signatures();
+    assert!(lines.iter().all(|line| line.epoch == 1 && line.boot == lines[0].boot), "the same process signs all");
+    assert_eq!(group.holes(), Vec::<u64>::new());
+    group.order(&["failover", "val", "--to", "b"]).expect("a switch");
+    within(&group.handed("b", 1), 5, 2, BLOCK);
+    group.check();
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn while_the_api_server_is_away_it_signs_inside_its_window_and_goes_on_afterwards() {
+    let group = Group::new("outage", "API server away");
+    group.blocks(4);
+    let server = Frozen::process(pid_component("kube-apiserver"));
+    // The last answer may still be in flight.
+    let gone = pause(2);
+    pause(118);
+    let lines = group.signatures();
+    let last = lines.iter().max_by_key(|line| line.height).expect("a signature").clone();
+    let during = lines.iter().filter(|line| line.at > gone).map(|line| line.height);
+    let during = during.collect::<std::collections::BTreeSet<_>>().len();
+    let back = server.thaw();
+    let ceiling = wait("the record", SOON, || group.record()).expect("a record").ceiling.0;
+    assert!(during >= 3, "{during} heights were signed during the outage");
+    assert!(last.at < gone + 60_000, "it stops at the end of its window");
+    let first = wait("it to sign again", SOON, || group.signatures().into_iter().find(|line| line.at > back));
+    let first = first.expect("a signature");
+    println!(
+        "API server away: {during} heights signed meanwhile, up to {}; {} ms after its return the signer signs {} \
+        (ceiling then {ceiling})",
+        last.height,
+        first.at - back,
+        first.height
+    );
+    assert_eq!(first.boot, last.boot, "the same process");
+    assert!(first.at - back < 20_000);
+    group.check();
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn a_killed_container_runtime_takes_its_gate_along_and_the_next_process_waits_for_its_window() {
+    let group = Group::new("runtime", "containerd killed");
+    group.blocks(4);
+    let (before, signer) = (group.signatures(), group.pid("a", "gate"));
+    let ceiling = group.record().expect("a record").ceiling.0;
+    // The shim of the pod's containers is killed, too, so that no part of the runtime knows of them.
+    let shim = parent(signer);
+    for pid in [pid_component("containerd-1"), shim] {
+        signal(pid, "KILL").expect("a signal");
+    }
+    let first = group.new_process_signs(&before);
+    let last = group.signatures().iter().filter(|line| line.boot == before[0].boot).map(|line| line.height).max();
+    println!(
+        "containerd killed: another process signs at {}, the last one was {last:?}, the ceiling then {ceiling}",
+        first.height
+    );
+    assert_eq!((first.epoch, &first.pod_uid), (1, &before[0].pod_uid), "the same pod");
+    group.order(&["failover", "val", "--to", "b"]).expect("a switch");
+    within(&group.handed("b", 1), 5, 2, BLOCK);
+    group.check();
+}
+
+/// The ID of a process's parent.
+fn parent(pid: u32) -> u32 {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("a process");
+    let line = status.lines().find_map(|line| line.strip_prefix("PPid:")).expect("a parent");
+    line.trim().parse().expect("a number")
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn while_the_api_server_is_away_in_the_middle_who_was_revoked_signs_only_what_it_owns() {
+    let group = Group::new("middle", "API server away during the handover");
+    group.blocks(4);
+    let signer = revoked_while_frozen(&group);
+    let server = Frozen::process(pid_component("kube-apiserver"));
+    // It resumes, and cannot read that it was revoked.
+    let thawed = signer.thaw();
+    pause(120);
+    let during = group.signatures().into_iter().filter(|line| line.at > thawed);
+    let during: std::collections::BTreeSet<_> = during.map(|line| line.height).collect();
+    let back = server.thaw();
+    let handed = group.handed("b", 1);
+    println!(
+        "API server away during the handover: the revoked signer signed {} heights meanwhile, up to {:?}; the next one \
+        signs {} ms after the server's return",
+        during.len(),
+        during.last(),
+        handed.first.at - back,
+    );
+    assert!(!during.is_empty(), "the revoked signer continues in its window");
+    assert!(during.last().is_some_and(|last| *last <= handed.floor), "{during:?} beyond {}", handed.floor);
+    assert!(handed.first.at - back < 20_000);
+    group.check();
+}
+
+// W05.
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn a_pod_that_is_deleted_by_force_leaves_an_orphan_that_seals() {
+    let group = Group::new("orphan", "pod deleted by force");
+    group.blocks(4);
+    let before = group.signatures();
+    let kubelet = Frozen::process(pid_component("kubelet-1"));
+    group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
+    wait("the orphaned signer's term to end", SOON, || {
+        group.record().filter(|record| record.term.epoch.0 > 1 || matches!(record.phase, Phase::Fenced(_)))
+    })
+    .expect("the end of a term");
+    kubelet.thaw();
+    let handed = group.handed("a", 1);
+    assert_ne!(handed.first.pod_uid, before[0].pod_uid, "the replacement is another pod");
+    group.check();
+}
+
+// W10.
+#[test]
+#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+fn who_has_lost_its_state_waits_for_the_rest_of_its_window() {
+    let group = Group::new("lost", "state volume lost");
+    group.blocks(4);
+    let signer = Frozen::signer(&group, "a");
+    let before = group.signatures();
+    let ceiling = group.record().expect("a record").ceiling.0;
+    // Delete the signer's state. Only its log is moved, because the oracle needs it.
+    let (state, aside) = (group.state("a"), group.state("a-lost"));
+    fs::create_dir_all(&aside).expect("a folder");
+    for entry in fs::read_dir(&state).expect("a state").flatten() {
+        let path = entry.path();
+        if path.ends_with("signatures.log") {
+            fs::rename(&path, aside.join("signatures.log")).expect("a log");
+        } else {
+            fs::remove_file(&path).expect("a file");
+        }
+    }
+    signer.kill();
+    let first = group.new_process_signs(&before);
+    let last = before.iter().map(|line| line.height).max();
+    println!(
+        "state volume lost: signs again at {}, the last one was {last:?}, the ceiling {ceiling}",
+        first.height
+    );
+    assert!(first.height > ceiling, "{} is not above {ceiling}", first.height);
+    assert_eq!(first.epoch, 1);
+    group.check();
+}

@@ -1,0 +1,59 @@
+//! An upgrade and an uninstall of Mainstay during a remediation.
+
+use mainstay_test_support::cluster::{
+    rig::{install, kubectl, remediations, uninstall, wait},
+    stage::{SOON, Stage},
+};
+
+/// Waits until a pod was removed and its replacement is being verified.
+pub fn under_way(stage: &Stage, pod: &str) {
+    wait(&format!("the verification of {pod}"), SOON, || {
+        let all = remediations(&stage.namespace);
+        let mine = |found: &&serde_json::Value| {
+            found["spec"]["target"]["pod"] == pod && found["status"]["phase"] == "Verifying"
+        };
+        all.iter().find(mine).map(drop)
+    })
+    .expect("a remediation");
+}
+
+#[test]
+#[ignore = "needs the local cluster: make e2e"]
+fn an_upgrade_and_an_uninstall_leave_nothing_stuck() {
+    let stage = Stage::new("life");
+    let guard = "{minHealthy: 1, warmUp: 5s, budget: [{actions: 10, per: 1h}]}";
+    stage.full_nodes(guard);
+
+    stage.hang("full-1");
+    under_way(&stage, "full-1");
+    let upgrade = ["--set-json", r#"podAnnotations={"example.org/upgraded":"yes"}"#];
+    install(&stage.system, &[&stage.namespace], false, &upgrade).expect("an upgrade");
+    stage.healed("full-1");
+    assert_eq!(stage.removals().len(), 1, "the next leader resumes, and repeats no action");
+    assert_eq!(stage.seats(), 0);
+
+    stage.healthy("full-nodes", 3);
+    stage.hang("full-2");
+    under_way(&stage, "full-2");
+    // Checked before the uninstall, which revokes permissions while the process still runs.
+    assert_eq!(stage.forbidden(), Vec::<String>::new());
+    uninstall(&stage.system).expect("an uninstall");
+    for remediation in remediations(&stage.namespace) {
+        assert!(remediation["metadata"]["finalizers"].is_null(), "{remediation}");
+        let phase = remediation["status"]["phase"].as_str().unwrap_or_default().to_owned();
+        assert!(["Succeeded", "Failed", "Withdrawn"].contains(&phase.as_str()), "{remediation}");
+    }
+    assert_eq!(stage.seats(), 0);
+    assert_eq!(stage.removals().len(), 2);
+    let left =
+        kubectl(&["-n", &stage.system, "get", "deploy,job,pod,cm,sa,role,rolebinding", "-o", "name"]).unwrap();
+    let ours: Vec<_> =
+        left.lines().filter(|name| name.contains("mainstay") && !name.starts_with("pod/")).collect();
+    assert_eq!(ours, Vec::<&str>::new());
+    // The CRDs stay, and with them all custom resources.
+    assert!(stage.kubectl(&["get", "nhp", "-o", "name"]).contains("full-nodes"));
+
+    // A new installation continues with them.
+    install(&stage.system, &[&stage.namespace], false, &[]).expect("an installation");
+    stage.healthy("full-nodes", 3);
+}

@@ -1,0 +1,210 @@
+//! The objects of a large fleet, and one server that answers for all its nodes, each at a loopback address of its own.
+
+use std::{
+    collections::BTreeSet,
+    net::Ipv4Addr,
+    ops::Range,
+    sync::{Arc, Mutex},
+    time::{Duration, Instant},
+};
+
+use futures::{StreamExt, stream};
+use kube::Client;
+use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{TcpSocket, TcpStream},
+    time::sleep,
+};
+
+use crate::api_server::{
+    apiserver::{ApiServer, Operator, free_ports},
+    operator::Cluster,
+};
+
+pub const NETWORKS: u32 = 50;
+pub const POLICIES: u32 = 200;
+/// Coprime to the policies, so that a machine has pods of many.
+pub const MACHINES: u32 = 199;
+/// Concurrent actions of a network, and actions of a policy in a day.
+pub const AT_ONCE: usize = 2;
+pub const BUDGET: usize = 4;
+pub const PODS: &str = "/api/v1/namespaces/default/pods";
+const FIRST: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
+
+/// A pod has a number; its remainders are its network, policy and machine.
+#[derive(Clone)]
+pub struct Fleet {
+    pub client: Client,
+    pub port: u16,
+    pub silent: Arc<Mutex<BTreeSet<u32>>>,
+}
+
+pub fn address(pod: u32) -> Ipv4Addr {
+    (FIRST.to_bits() + pod).into()
+}
+
+impl Fleet {
+    pub async fn start(server: &ApiServer) -> Self {
+        assert!(server.is_real(), "set KUBEBUILDER_ASSETS");
+        let (cluster, socket) = (Cluster(server), TcpSocket::new_v4().unwrap());
+        cluster.prepare().await;
+        socket.bind_device(Some(b"lo")).unwrap();
+        socket.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();
+        let fleet = Self {
+            client: server.client.clone(),
+            port: socket.local_addr().unwrap().port(),
+            silent: Arc::default(),
+        };
+        let (listener, silent, began) = (socket.listen(4096).unwrap(), Arc::clone(&fleet.silent), Instant::now());
+        tokio::spawn(async move {
+            loop {
+                tokio::spawn(answer(listener.accept().await.unwrap().0, Arc::clone(&silent), began));
+            }
+        });
+        cluster
+            .create("configmaps", &json!({"metadata": {"name": "mainstay-stop", "namespace": "mainstay-system"}}))
+            .await;
+        for machine in 0..MACHINES {
+            fleet.send("POST", "/api/v1/nodes", json!({"metadata": {"name": format!("m-{machine}")}})).await;
+            fleet.machine(machine, "True").await;
+        }
+        for network in 0..NETWORKS {
+            let spec = json!({"family": "CometBFT", "chainId": "x", "allowedNamespaces": ["default"], "maxConcurrent": AT_ONCE});
+            let name = json!({"name": format!("n-{network}")});
+            cluster.create("networks", &json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": name, "spec": spec})).await;
+        }
+        for policy in 0..POLICIES {
+            let name = format!("p-{policy}");
+            let policy = json!({
+                "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+                "metadata": {"name": name, "namespace": "default"},
+                "spec": {
+                    "network": format!("n-{}", policy % NETWORKS), "role": "FullNode", "mode": "Enforce",
+                    "selector": {"matchLabels": {"app": name}},
+                    "telemetry": [{"name": "rpc", "scrape": {"port": "metrics"}, "every": "15s", "timeout": "5s"}],
+                    "rules": [{"name": "preset/silent", "signal": "reachable", "below": 1, "for": "25s"}],
+                    "remediation": {"restart": {"within": "5m"}},
+                    "guard": {"warmUp": "10s", "budget": [{"actions": BUDGET, "per": "24h"}],
+                        "storm": {"targets": 10, "per": "10m", "cooldown": "10m"}},
+                },
+            });
+            cluster.create("nodehealthpolicies", &policy).await;
+        }
+        fleet
+    }
+
+    /// Repeats a request while the API server is away. An earlier try may have been applied.
+    pub async fn send(&self, method: &str, path: &str, body: Value) -> Value {
+        let format = if method == "PATCH" { "application/merge-patch+json" } else { "application/json" };
+        let begun = Instant::now();
+        loop {
+            let request = http::Request::builder().method(method).uri(path).header("content-type", format);
+            match self.client.request(request.body(body.to_string().into_bytes()).unwrap()).await {
+                Ok(answer) => return answer,
+                Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => return Value::Null,
+                Err(error) => assert!(begun.elapsed().as_secs() < 180, "{method} {path}: {error}"),
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    pub async fn machine(&self, machine: u32, ready: &str) {
+        let status = json!({"status": {"conditions": [{"type": "Ready", "status": ready}]}});
+        self.send("PATCH", &format!("/api/v1/nodes/m-{machine}/status"), status).await;
+    }
+
+    pub async fn add(&self, pods: Range<u32>) {
+        stream::iter(pods).for_each_concurrent(16, |pod| self.create(pod)).await;
+    }
+
+    pub async fn create(&self, pod: u32) {
+        let (name, ip) = (format!("node-{pod}"), address(pod));
+        let object = json!({
+            "metadata": {"name": name, "labels": {"app": format!("p-{}", pod % POLICIES), "replica": name},
+                "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": name, "uid": name, "controller": true}]},
+            "spec": {"nodeName": format!("m-{}", pod % MACHINES), "containers": [
+                {"name": "node", "image": "node:v1", "ports": [{"name": "metrics", "containerPort": self.port}]}]},
+        });
+        self.send("POST", PODS, object).await;
+        let now = format!("{:.0}", jiff::Timestamp::now());
+        let status = json!({"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "startTime": now,
+            "conditions": [{"type": "Ready", "status": "True"}],
+            "containerStatuses": [{"name": "node", "image": "node:v1", "imageID": "", "ready": true, "restartCount": 0,
+                "state": {"running": {"startedAt": now}}}]});
+        self.send("PATCH", &format!("{PODS}/{name}/status"), json!({"status": status})).await;
+    }
+
+    /// According to the status of the policies.
+    pub async fn healthy(&self) -> u64 {
+        let policies = self.send("GET", "/apis/mainstay.dev/v1alpha1/nodehealthpolicies", Value::Null).await;
+        policies["items"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|of| of["status"]["counts"]["healthy"].as_u64())
+            .sum()
+    }
+}
+
+async fn answer(mut socket: TcpStream, silent: Arc<Mutex<BTreeSet<u32>>>, began: Instant) -> std::io::Result<()> {
+    let std::net::IpAddr::V4(ip) = socket.local_addr()?.ip() else { return Ok(()) };
+    let mut request = [0; 1024];
+    while socket.read(&mut request).await? > 0 {
+        if !silent.lock().unwrap().contains(&(ip.to_bits() - FIRST.to_bits())) {
+            let height = 1000 + began.elapsed().as_secs() / 6;
+            let page = format!(
+                "cometbft_consensus_latest_block_height {height}\ncometbft_consensus_height {height}\n\
+                 cometbft_blocksync_syncing 0\ncometbft_p2p_peers 20\ncometbft_mempool_size 3\ncometbft_consensus_rounds 0\n"
+            );
+            let answer = format!(
+                "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n\r\n{page}",
+                page.len()
+            );
+            socket.write_all(answer.as_bytes()).await?;
+        }
+    }
+    Ok(())
+}
+
+pub struct Replica {
+    pub process: Operator,
+    port: u16,
+}
+
+impl Replica {
+    pub fn start(server: &ApiServer, name: &str) -> Self {
+        let [port] = free_ports();
+        Self {
+            process: server.replica(name, &["--probe-loopback", "--listen", &format!("127.0.0.1:{port}")]),
+            port,
+        }
+    }
+
+    /// The sum of the series that begin like this.
+    pub async fn metric(&self, start: &str) -> u32 {
+        let Ok(answer) = reqwest::get(format!("http://127.0.0.1:{}/metrics", self.port)).await else { return 0 };
+        let page = answer.text().await.unwrap_or_default();
+        page.lines()
+            .filter(|line| line.starts_with(start))
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<u32>().ok())
+            .sum()
+    }
+}
+
+/// The highest resident memory of a process so far (MB).
+pub fn peak(pid: u32) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    line.split_whitespace().next().unwrap().parse::<u64>().unwrap() * 1024 / 1_000_000
+}
+
+/// Returns after how many seconds the condition held.
+pub async fn until(what: &str, every: u64, holds: impl AsyncFn() -> bool) -> f64 {
+    let begun = Instant::now();
+    while !holds().await {
+        assert!(begun.elapsed().as_secs() < 300, "timed out: {what}");
+        sleep(Duration::from_millis(every)).await;
+    }
+    begun.elapsed().as_secs_f64()
+}

@@ -1,0 +1,171 @@
+//! Rounds of faults at ten thousand pods. What the operator did is taken from the API server's audit log.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use futures::{
+    StreamExt, TryStreamExt,
+    future::{join_all, ready},
+};
+use jiff::Timestamp;
+use kube::{
+    Api,
+    api::ListParams,
+    runtime::{WatchStreamExt, watcher},
+};
+use mainstay_resources::{NetworkLedger, NodeRemediation, Phase};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use super::fleet::{AT_ONCE, BUDGET, Fleet, MACHINES, NETWORKS, PODS, POLICIES, Replica, peak, until};
+use crate::api_server::apiserver::ApiServer;
+
+const SIZE: u32 = 10_000;
+const ROUND: Duration = Duration::from_secs(200);
+/// The hung pods of the policy that has more of them than its budget allows to restart.
+const TOO_MANY: [u32; BUDGET + 2] = [9_849, 9_649, 9_449, 9_249, 9_049, 8_849];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "takes an hour: make soak"]
+async fn soak() {
+    let rounds: u32 = std::env::var("ROUNDS").map_or(18, |rounds| rounds.parse().unwrap());
+    let mut server = ApiServer::start().await;
+    let fleet = Fleet::start(&server).await;
+    fleet.add(0..SIZE).await;
+    let mut replicas = ["a", "b"].map(|name| Replica::start(&server, name));
+    until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
+    let mut hung: BTreeMap<_, _> = TOO_MANY.map(|pod| (pod, tokio::spawn(hang(fleet.clone(), pod)))).into();
+    let mut memory = 0;
+    for round in 0..rounds {
+        let begun = Instant::now();
+        // In each of ten networks, one pod more than may be restarted at once.
+        let networks = (0..10).map(|of| (round * 10 + of) % (NETWORKS - 1));
+        let pods: Vec<_> = networks
+            .flat_map(|network| (0..3).map(move |of| round * POLICIES + of * NETWORKS + network))
+            .collect();
+        hung.extend(pods.iter().map(|pod| (*pod, tokio::spawn(hang(fleet.clone(), *pod)))));
+        let machine = (round * 7..MACHINES)
+            .find(|machine| pods.iter().chain(&TOO_MANY).all(|pod| pod % MACHINES != *machine))
+            .unwrap();
+        fleet.machine(machine, "Unknown").await;
+        fleet.silent.lock().unwrap().extend((0..SIZE).filter(|pod| pod % MACHINES == machine));
+
+        let fault = ["leader", "API server", "both replicas", "leader and API server"][round as usize % 4];
+        let leading = join_all(replicas.iter().map(|replica| replica.metric("mainstay_leader "))).await;
+        announced(&fleet, 1 + round as usize % 5 * 5).await;
+        for (replica, leads) in replicas.iter_mut().zip(leading) {
+            memory = memory.max(peak(replica.process.pid()));
+            if fault == "both replicas" || (leads == 1 && fault.contains("leader")) {
+                replica.process.restart();
+            }
+        }
+        if fault.contains("API server") {
+            server.restart().await;
+        }
+        fleet.silent.lock().unwrap().retain(|pod| pod % MACHINES != machine);
+        let report = tokio::spawn(explain_backlog(fleet.clone()));
+        let cleared = until("the backlog", 3_000, async || {
+            let left = TOO_MANY.iter().filter(|pod| !hung[pod].is_finished()).count() as u64;
+            pods.iter().all(|pod| hung[pod].is_finished()) && fleet.healthy().await + left >= u64::from(SIZE)
+        })
+        .await;
+        report.abort();
+        fleet.machine(machine, "True").await;
+        let removed = removals(&server);
+        println!(
+            "round {round}, killed {fault}: all healthy after {cleared:.0} s; {} restarts so far, at most {memory} MB",
+            removed.len()
+        );
+        assert!(removed.keys().all(|pod| hung.contains_key(pod)), "a pod was restarted that did not hang");
+        assert!(cleared <= 120.0, "the backlog lasted too long");
+        sleep_until(begun + ROUND).await;
+        memory = replicas.iter().map(|replica| peak(replica.process.pid())).fold(memory, u64::max);
+        let restarted = hung.values().filter(|task| task.is_finished()).count();
+        assert_eq!(spent_budget(&fleet).await, restarted, "the ledgers must count each restart once");
+    }
+
+    let (removed, mut outages) = (removals(&server), Vec::new());
+    for (pod, task) in hung.into_iter().filter(|(_, task)| task.is_finished()) {
+        let (noticed, back) = task.await.unwrap();
+        // A killed API server may have applied an eviction without logging it.
+        outages.push((pod, removed.get(&pod).copied().unwrap_or(noticed)..back));
+    }
+    let most = |same: &dyn Fn(usize, usize) -> bool| {
+        (0..outages.len()).map(|a| (0..outages.len()).filter(|b| same(a, *b)).count()).max().unwrap()
+    };
+    let shares = |a: usize, b: usize, groups| outages[a].0 % groups == outages[b].0 % groups;
+    let at_once = most(&|a, b| shares(a, b, NETWORKS) && outages[b].1.contains(&outages[a].1.start));
+    let spent = most(&|a, b| shares(a, b, POLICIES));
+    let networks: BTreeSet<_> = outages.iter().map(|(pod, _)| pod % NETWORKS).collect();
+    println!(
+        "{} restarts in {} networks; at most {at_once} at once in a network and {spent} in a policy; {memory} MB",
+        outages.len(),
+        networks.len()
+    );
+    assert!(at_once <= AT_ONCE && spent <= BUDGET);
+    assert!(memory < 200, "{memory} MB");
+}
+
+/// Waits until that many restarts are announced in the journal. A crash is hardest to recover from right then, because the
+/// next leader cannot know whether the eviction was sent.
+async fn announced(fleet: &Fleet, restarts: usize) {
+    let journal = Api::<NodeRemediation>::all(fleet.client.clone());
+    let acting = watcher(journal, watcher::Config::default().timeout(20))
+        .default_backoff()
+        .applied_objects()
+        .inspect_err(|error| println!("watch of the journal: {error}"))
+        .filter(|entry| ready(entry.as_ref().is_ok_and(|entry| entry.phase() == Phase::Acting)));
+    timeout(ROUND, acting.take(restarts).count()).await.expect("too few restarts began");
+}
+
+async fn spent_budget(fleet: &Fleet) -> usize {
+    let ledgers = Api::<NetworkLedger>::all(fleet.client.clone()).list(&ListParams::default()).await.unwrap();
+    ledgers.iter().map(|ledger| ledger.spec.actions.len()).sum()
+}
+
+/// Prints what is still waiting shortly before the time is up.
+async fn explain_backlog(fleet: Fleet) {
+    sleep(Duration::from_secs(100)).await;
+    for (plural, field) in [("nodehealthpolicies", "targets"), ("noderemediations", "timeline")] {
+        let list = fleet.send("GET", &format!("/apis/mainstay.dev/v1alpha1/{plural}"), Value::Null).await;
+        for object in list["items"].as_array().into_iter().flatten() {
+            let status = &object["status"];
+            if status["phase"] != "Succeeded" && status[field].get(0).is_some() {
+                println!("{}: {}", object["metadata"]["name"], status[field]);
+            }
+        }
+    }
+}
+
+/// Lets a pod hang until it is evicted, and replaces it as its workload would. Returns when it went and came back.
+async fn hang(fleet: Fleet, pod: u32) -> (Timestamp, Timestamp) {
+    let path = format!("{PODS}/node-{pod}");
+    fleet.silent.lock().unwrap().insert(pod);
+    while fleet.send("GET", &path, Value::Null).await["metadata"]["deletionTimestamp"].is_null() {
+        sleep(Duration::from_secs(2)).await;
+    }
+    let noticed = Timestamp::now();
+    fleet.send("DELETE", &path, json!({"gracePeriodSeconds": 0})).await;
+    sleep(Duration::from_secs(3)).await;
+    fleet.silent.lock().unwrap().remove(&pod);
+    fleet.create(pod).await;
+    (noticed, Timestamp::now())
+}
+
+/// When each pod was removed. Fails if one was removed twice.
+fn removals(server: &ApiServer) -> BTreeMap<u32, Timestamp> {
+    let mut removed = BTreeMap::new();
+    for line in
+        server.audit().lines().filter(|line| line.contains("/eviction") || line.contains("\"verb\":\"delete\""))
+    {
+        let request: Value = serde_json::from_str(line).unwrap();
+        if request["objectRef"]["resource"] == "pods" && request["responseStatus"]["code"].as_u64() < Some(300) {
+            let pod = request["objectRef"]["name"].as_str().unwrap()["node-".len()..].parse().unwrap();
+            let at = request["stageTimestamp"].as_str().unwrap().parse().unwrap();
+            assert_eq!(removed.insert(pod, at), None, "node-{pod} was removed twice");
+        }
+    }
+    removed
+}

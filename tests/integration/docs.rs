@@ -1,0 +1,272 @@
+//! Tests of the documentation: it describes every guard and every metric, the generated pages are current, and the examples
+//! are valid.
+
+use std::{env, fmt::Write, fs, path::PathBuf, process::Command};
+
+use mainstay_core::{
+    plan::Guard,
+    signal::{
+        SIGNALS, Unit,
+        metrics::{EXPORTERS, How, Metric, known},
+    },
+};
+use mainstay_resources::crds;
+use serde_json::Value;
+
+fn page(name: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)
+}
+
+fn read(name: &str) -> String {
+    fs::read_to_string(page(name)).expect("a page")
+}
+
+#[test]
+fn every_guard_is_documented() {
+    let page = read("guards.md");
+    for name in Guard::ALL.iter().map(|guard| guard.name()) {
+        assert!(page.contains(&format!("| `{name}`")), "docs/guards.md does not explain {name}");
+    }
+}
+
+#[test]
+fn every_metric_is_documented() {
+    let source = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/operator/server/metrics.rs"))
+        .expect("the metrics");
+    let (_, made) = source.split_once("fn default() -> Self").expect("the start of their names");
+    let (made, _) = made.split_once("impl fmt::Debug").expect("the end of their names");
+    // Every second part is a string; help texts contain spaces, and names do not.
+    let names = made.split('"').skip(1).step_by(2).filter(|text| !text.contains(' ') && *text != "mainstay");
+    let names: Vec<_> = names.collect();
+    assert!(names.len() > 10, "{names:?}");
+    let page = read("operations.md");
+    for name in names {
+        assert!(page.contains(&format!("| `mainstay_{name}")), "docs/operations.md does not explain {name}");
+    }
+}
+
+#[test]
+fn every_example_is_valid() {
+    let mut files = Vec::new();
+    let examples = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("examples");
+    let mut folders = vec![examples];
+    while let Some(folder) = folders.pop() {
+        for path in fs::read_dir(folder).expect("examples").flatten().map(|entry| entry.path()) {
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension().is_some_and(|end| end == "yaml") {
+                files.push(path);
+            }
+        }
+    }
+    assert!(files.len() >= 3, "{files:?}");
+    let output = Command::new(env!("CARGO_BIN_EXE_mainstay")).arg("check").args(files).output().expect("a check");
+    let said = String::from_utf8_lossy(&output.stderr).into_owned() + &String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{said}");
+}
+
+/// With definitions of an older schema, the operator only observes.
+#[test]
+fn definitions_and_approval_policy_have_this_schema() {
+    let chart = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("charts/mainstay");
+    let definitions = fs::read_dir(chart.join("files/crds")).expect("the definitions");
+    let mut files: Vec<_> = definitions.map(|file| file.expect("a definition").path()).collect();
+    assert!(files.len() >= 8, "{files:?}");
+    files.push(chart.join("templates/admission.yaml"));
+    files.push(PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/demo/fleet.yaml"));
+    for file in files {
+        let text = fs::read_to_string(&file).expect("a file").replace('"', "'");
+        let annotation = format!("{}: '{}'", mainstay_resources::SCHEMA_ANNOTATION, mainstay_resources::SCHEMA);
+        assert!(text.contains(&annotation), "{} is not of schema {}", file.display(), mainstay_resources::SCHEMA);
+    }
+}
+
+/// `UPDATE_DOCS=1 cargo test --test docs` updates the page.
+#[test]
+fn reference_is_current() {
+    let fresh = reference();
+    if env::var_os("UPDATE_DOCS").is_some() {
+        fs::write(page("reference.md"), &fresh).expect("a page");
+    }
+    assert!(read("reference.md") == fresh, "docs/reference.md is stale: UPDATE_DOCS=1 cargo test --test docs");
+}
+
+#[test]
+fn catalogues_of_signals_and_metrics_are_current() {
+    for (name, fresh) in [("signals/catalogue.md", catalogue()), ("signals/metrics.md", metrics())] {
+        if env::var_os("UPDATE_DOCS").is_some() {
+            fs::write(page(name), &fresh).expect("a page");
+        }
+        assert!(read(name) == fresh, "docs/{name} is stale: UPDATE_DOCS=1 cargo test --test docs");
+    }
+}
+
+#[test]
+fn every_source_has_an_example() {
+    let folder = page("signals");
+    let pages = fs::read_dir(folder).expect("the pages").flatten();
+    let text: String = pages.map(|file| fs::read_to_string(file.path()).expect("a page")).collect();
+    for kind in [
+        "cometbft",
+        "execution",
+        "consensus",
+        "substrate",
+        "solana",
+        "web3signer",
+        "hermes",
+        "chainlink",
+        "feed",
+        "wallet",
+        "scrape",
+        "httpJson",
+        "prometheus",
+    ] {
+        assert!(text.contains(&format!("{kind}: {{")), "docs/signals does not explain {kind}");
+    }
+}
+
+fn catalogue() -> String {
+    let mut text =
+        "# Catalogue of signals\n\nGenerated from the code. The pages of the [families](README.md) list the signals of \
+                    each source.\n\n| signal | unit | meaning |\n|---|---|---|\n"
+            .to_owned();
+    for signal in SIGNALS {
+        let unit = match signal.unit() {
+            Unit::Flag => "0 or 1",
+            Unit::Count => "count",
+            Unit::Height => "height or slot",
+            Unit::Ratio => "share",
+            Unit::Text => "text",
+            other => other.symbol(),
+        };
+        let _ = writeln!(text, "| `{}` | {unit} | {} |", signal.name(), signal.meaning().trim());
+    }
+    text
+}
+
+fn metrics() -> String {
+    let mut text =
+        "# Known metrics\n\nGenerated from the code. `scrape: {reads: …}` reads these metrics as standard \
+                    signals. If several lines have the same\nsignal, the first metric that exists counts. \
+                    `custom/sync_progress` is the sum of all existing ones.\n"
+            .to_owned();
+    for exporter in EXPORTERS {
+        let _ = write!(
+            text,
+            "\n## {exporter:?}\n\n| signal | metric | labels | several series | meaning |\n|---|---|---|---|---|\n"
+        );
+        for Metric { signal, name, labels, without, combine, how, own } in known(exporter) {
+            let mut labels: Vec<_> =
+                labels.iter().map(|(label, value)| format!("`{label}=\"{value}\"`")).collect();
+            labels.extend(without.map(|(label, value)| format!("`{label}!=\"{value}\"`")));
+            labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
+            let how = match how {
+                How::AsIs => "the value".to_owned(),
+                How::Is(number) => format!("1 if it is {number}"),
+                How::IsNot(number) => format!("1 unless it is {number}"),
+                How::SinceUnix => "seconds since that time".to_owned(),
+                How::PendingSince => "seconds since that time, unless it is 0".to_owned(),
+                How::Pending => "seconds for which it has not changed, unless it is 0".to_owned(),
+                How::Was(number) => format!("1 once it was {number}"),
+                How::Decimals(places) => format!("the value with {places} decimal places"),
+                How::Denominated => "coins, by the unit in the label `denom`".to_owned(),
+                How::Unchanged => "seconds for which it has not changed".to_owned(),
+                How::NotZero => "seconds for which it has not been 0".to_owned(),
+                How::Progress => "shows progress whenever it changes".to_owned(),
+                How::UsedOf(whole) => format!("used share of `{whole}`"),
+            };
+            let _ =
+                writeln!(text, "| `{}` | `{name}` | {} | {combine:?} | {how} |", signal.name(), labels.join(" "));
+        }
+    }
+    text
+}
+
+/// Every field of a spec, from the definitions.
+fn reference() -> String {
+    let mut text = "# Reference\n\nAll fields of the custom resources, generated from their definitions. `mainstay explain` \
+                    shows the presets' values\nfor omitted fields, and `mainstay check` finds errors in manifests.\n"
+        .to_owned();
+    for crd in crds::all() {
+        let kind = crd["spec"]["names"]["kind"].as_str().unwrap_or_default();
+        if !["Network", "NodeHealthPolicy", "FailoverGroup", "SigningIdentity"].contains(&kind) {
+            continue;
+        }
+        let scope = match kind {
+            "Network" => "one per chain, cluster-scoped",
+            "SigningIdentity" => "one per key, cluster-scoped",
+            _ => "namespaced",
+        };
+        let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+        let about = words(&schema["description"]);
+        let _ = write!(text, "\n## {kind}\n\n{about} ({scope})\n\n| field | type | meaning |\n|---|---|---|\n");
+        rows(&mut text, "", &schema["properties"]["spec"]);
+    }
+    text
+}
+
+fn rows(text: &mut String, prefix: &str, schema: &Value) {
+    let required: Vec<_> = schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        let path = format!("{prefix}{name}");
+        let is_list = field["type"] == "array";
+        let inner = if is_list { &field["items"] } else { field };
+        let must = if required.contains(&name.as_str()) { ", required" } else { "" };
+        let default =
+            if field["default"].is_null() { String::new() } else { format!(", default `{}`", field["default"]) };
+        let _ =
+            writeln!(text, "| `{path}` | {}{must}{default} | {} |", kind_of(field), words(&field["description"]));
+        // Selectors are documented by Kubernetes.
+        if name != "selector" {
+            rows(text, &format!("{path}{}.", if is_list { "[]" } else { "" }), inner);
+        }
+    }
+}
+
+fn kind_of(field: &Value) -> String {
+    if let Some(values) = field["enum"].as_array() {
+        let values: Vec<_> = values.iter().filter_map(Value::as_str).map(|value| format!("`{value}`")).collect();
+        return values.join(" ");
+    }
+    match field["type"].as_str() {
+        Some("array") => format!("list of {}", kind_of(&field["items"])),
+        Some(kind) => kind.to_owned(),
+        None if field["x-kubernetes-int-or-string"] == true => "integer or string".to_owned(),
+        None => "object".to_owned(),
+    }
+}
+
+fn words(description: &Value) -> String {
+    description.as_str().unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" ").replace('|', "\\|")
+}
+
+/// Argo CD runs these scripts in Lua 5.1.
+#[test]
+#[ignore = "needs lua5.1: make chart"]
+fn argo_cd_shows_the_health_of_resources() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/argocd/argocd-cm.yaml");
+    let map: Value = serde_yaml::from_str(&fs::read_to_string(path).expect("the ConfigMap")).expect("YAML");
+    let health = |kind: &str, object: &str| {
+        let script = map["data"][format!("resource.customizations.health.mainstay.dev_{kind}")].as_str();
+        let script = format!(
+            "local obj = {object}\nlocal function of() {}\nend\nlocal health = of()\nio.write(health.status, ': ', health.message)",
+            script.expect("a script")
+        );
+        let run = Command::new("lua5.1").args(["-e", &script]).output().expect("lua5.1");
+        assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
+        String::from_utf8(run.stdout).expect("text")
+    };
+    let object = |generation: u32, ready: &str, paused: &str| {
+        format!(
+            "{{metadata = {{generation = 2}}, status = {{observedGeneration = {generation}, conditions = {{\
+             {{type = 'Ready', status = '{ready}', message = 'why'}}, {{type = 'Paused', status = '{paused}', message = 'release'}}}}}}}}"
+        )
+    };
+    for kind in ["NodeHealthPolicy", "Network", "FailoverGroup"] {
+        assert_eq!(health(kind, &object(2, "True", "False")), "Healthy: why");
+        assert_eq!(health(kind, &object(2, "False", "True")), "Degraded: why");
+        assert_eq!(health(kind, &object(2, "True", "True")), "Suspended: release");
+        assert!(health(kind, &object(1, "True", "False")).starts_with("Progressing: "));
+        assert!(health(kind, "{metadata = {generation = 1}}").starts_with("Progressing: "));
+    }
+}

@@ -1,0 +1,16 @@
+//! Tests of several crates together, and of the binary. They need no other program.
+
+// Tests may read the clock.
+#![allow(clippy::disallowed_methods)]
+
+mod api_faults;
+mod api_server;
+mod architecture;
+mod compatibility;
+#[path = "../simulation/dice.rs"]
+mod dice;
+mod docs;
+mod faults;
+mod outside;
+mod signer;
+mod telemetry;

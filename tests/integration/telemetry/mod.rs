@@ -1,0 +1,68 @@
+//! Telemetry against a faulty server and against recorded answers.
+
+#![allow(clippy::unwrap_used, missing_docs)]
+
+mod client;
+mod clients;
+mod cometbft;
+mod contracts;
+mod decode;
+mod described;
+mod fuzz;
+mod garbage;
+mod hostile;
+mod jail;
+mod pages;
+mod parity;
+mod reference;
+mod rows;
+mod runner;
+mod series;
+
+use std::{net::SocketAddr, time::Duration};
+
+use mainstay_core::signal::{Poll, Signal, Unknown, Value, Wall};
+use mainstay_net::{Client, Clock, SystemClock, address::Reach};
+use mainstay_telemetry::{Endpoint, Expected, cometbft::CometBft};
+
+const STATUS: &str = include_str!("cometbft/status.json");
+const NET_INFO: &str = include_str!("cometbft/net_info.json");
+const ERROR: &str = include_str!("cometbft/error.json");
+const CHAIN: &str = "cosmoshub-2";
+
+/// 2.5 s after the time of the recorded block, to the millisecond.
+const WALL: Wall = Wall(1_564_660_345_318);
+
+/// The real monotonic clock with the wall time of the recording.
+struct Recorded(SystemClock);
+
+impl Clock for Recorded {
+    fn mono(&self) -> mainstay_core::signal::Mono {
+        self.0.mono()
+    }
+
+    fn wall(&self) -> Wall {
+        WALL
+    }
+}
+
+fn clock() -> Recorded {
+    Recorded(SystemClock::start())
+}
+
+fn client() -> Client {
+    Client::new(Reach::Anywhere, &[]).unwrap()
+}
+
+/// The RPC of the node at `address`, on the recorded chain.
+fn node(address: SocketAddr, timeout: Duration) -> CometBft {
+    let endpoint = Endpoint::new(client(), Ok(format!("http://{address}")), timeout);
+    CometBft::new(endpoint, Expected::exactly(CHAIN), None)
+}
+
+fn of(poll: &Poll, signal: Signal) -> &Result<Value, Unknown> {
+    let mut found = poll.values.iter().filter(|(of, _)| *of == signal);
+    let (_, value) = found.next().unwrap();
+    assert!(found.next().is_none(), "two values of {signal:?}");
+    value
+}

@@ -1,0 +1,178 @@
+//! Consecutive pages with a series for each of several chains, validators or stages.
+
+use mainstay_core::{
+    policy::SYNC_PROGRESS,
+    signal::{Mono, Poll, Signal, Value, Wall},
+};
+use mainstay_resources::policy::Exporter;
+use mainstay_telemetry::{PageParser, exposition::Format};
+
+/// The signals of the last page; the pages are one minute apart.
+fn last(reads: Exporter, pages: &[String]) -> Poll {
+    let mut gauger = PageParser::new(reads);
+    let polls = pages.iter().zip(0..).map(|(page, minute)| {
+        let at = minute * 60_000;
+        gauger.page(page.as_bytes(), Format::Text, Mono(at), Wall(1_766_000_000_000 + at.cast_signed())).0
+    });
+    polls.last().unwrap()
+}
+
+fn known(poll: &Poll, signal: Signal) -> Option<Value> {
+    poll.value(signal).and_then(|value| value.clone().ok())
+}
+
+#[test]
+fn stalled_chain_decides_the_age_of_relayer_events() {
+    for (reads, metric) in [
+        (Exporter::Hermes, "ws_events"),
+        (Exporter::Hermes, "ws_events_total"),
+        (Exporter::Rly, "cosmos_relayer_chain_latest_height"),
+        (Exporter::Hyperlane, "hyperlane_block_height"),
+    ] {
+        let page = |alive: u64| format!("{metric}{{chain=\"a\"}} {alive}\n{metric}{{chain=\"b\"}} 7\n");
+        let poll = last(reads, &[page(1), page(2), page(3)]);
+        assert_eq!(known(&poll, Signal::RelayEventsAge), Some(Value::Micros(120_000_000)), "{metric}");
+        // The relayer no longer serves chain b.
+        let poll = last(reads, &[page(1), page(2), format!("{metric}{{chain=\"a\"}} 3\n")]);
+        assert_eq!(known(&poll, Signal::RelayEventsAge), Some(Value::Micros(0)), "{metric}");
+    }
+}
+
+#[test]
+fn backlog_age_is_that_of_the_oldest_channel() {
+    let page = |one: u64, other: u64| {
+        format!("backlog_size{{channel=\"1\"}} {one}\nbacklog_size{{channel=\"2\"}} {other}\n")
+    };
+    let poll = last(Exporter::Hermes, &[page(1, 0), page(0, 1), page(1, 1)]);
+    assert_eq!(known(&poll, Signal::RelayBacklogAge), Some(Value::Micros(60_000_000)));
+}
+
+#[test]
+fn validator_client_has_an_attestation_age_but_no_head() {
+    let page = |one: u64, other: u64| {
+        format!(
+            "validator_last_attested_slot{{pubkey=\"1\"}} {one}\nvalidator_last_attested_slot{{pubkey=\"2\"}} {other}\n"
+        )
+    };
+    let poll = last(Exporter::EthereumValidator, &[page(100, 90), page(100, 110), page(100, 110)]);
+    assert_eq!(known(&poll, Signal::Head), None);
+    assert_eq!(known(&poll, Signal::LastSignedAge), Some(Value::Micros(60_000_000)), "since any of them attested");
+}
+
+#[test]
+fn delinquency_of_other_validators_is_ignored() {
+    let page = |identity: &str, own: u64| {
+        format!(
+            "solana_node_identity{{identity=\"{identity}\"}} 1\n\
+             solana_validator_delinquent{{nodekey=\"me\",votekey=\"v\"}} {own}\n\
+             solana_validator_delinquent{{nodekey=\"other\",votekey=\"w\"}} 1\n\
+             solana_validator_leader_slots_total{{nodekey=\"me\",status=\"skipped\"}} 2\n\
+             solana_validator_leader_slots_total{{nodekey=\"other\",status=\"skipped\"}} 900\n"
+        )
+    };
+    let reported = |page: String| {
+        let poll = last(Exporter::Solana, &[page]);
+        (known(&poll, Signal::Jailed), known(&poll, Signal::MissedBlocks))
+    };
+    assert_eq!(reported(page("me", 0)), (Some(Value::Whole(0)), Some(Value::Whole(2))));
+    assert_eq!(reported(page("me", 1)), (Some(Value::Whole(1)), Some(Value::Whole(2))));
+    assert_eq!(reported(page("spare", 0)), (None, None), "a node that runs neither validator");
+    let nameless = page("me", 0).lines().skip(1).collect::<Vec<_>>().join("\n");
+    assert_eq!(reported(nameless), (None, None), "the node's identity is missing");
+}
+
+#[test]
+fn head_rises_during_block_sync() {
+    let page = |height: u64| {
+        format!(
+            "cometbft_consensus_height{{chain_id=\"hub\"}} 1\ncometbft_blocksync_latest_block_height{{chain_id=\"hub\"}} {height}\n\
+             cometbft_blocksync_syncing{{chain_id=\"hub\"}} 1\n"
+        )
+    };
+    let poll = last(Exporter::CometBFT, &[page(4_000)]);
+    assert_eq!(
+        (known(&poll, Signal::Head), known(&poll, Signal::Syncing)),
+        (Some(Value::Whole(4_000)), Some(Value::Whole(1)))
+    );
+    let state_sync = "cometbft_statesync_syncing{chain_id=\"hub\"} 1\n".to_owned();
+    assert_eq!(known(&last(Exporter::CometBFT, &[state_sync]), Signal::Syncing), Some(Value::Whole(1)));
+}
+
+#[test]
+fn first_sync_progress_is_read_from_metrics() {
+    let progress = |page: &str| known(&last(Exporter::EthereumExecution, &[page.to_owned()]), SYNC_PROGRESS);
+    let geth = "chain_head_block 0\nchain_head_header 70\nchain_head_receipt 50\np2p_ingress_snap_1_0x07 3\n";
+    assert_eq!(progress(geth), Some(Value::Whole(123)));
+    let reth = "reth_sync_checkpoint{stage=\"Headers\"} 90\nreth_sync_checkpoint{stage=\"Execution\"} 10\n\
+                reth_sync_entities_processed{stage=\"Execution\"} 600000000000000\n";
+    assert_eq!(progress(reth), Some(Value::Whole(600_000_000_000_100)));
+    assert_eq!(progress("sync{stage=\"headers\"} 9\nsync{stage=\"execution\"} 4\n"), Some(Value::Whole(13)));
+    let blocks = "tendermint_state_block_processing_time_count{chain_id=\"hub\"} 12\n".to_owned();
+    assert_eq!(known(&last(Exporter::CometBFT, &[blocks]), SYNC_PROGRESS), Some(Value::Whole(12)));
+}
+
+fn read(reads: Exporter, page: &str, signal: Signal) -> Option<String> {
+    known(&last(reads, &[page.to_owned()]), signal).map(|value| value.to_string())
+}
+
+#[test]
+fn balances_of_relayers_are_compared_in_coins() {
+    let wallets = |series: &[&str]| {
+        let lines: Vec<_> = series.iter().map(|of| format!("wallet_balance{{denom={of}\n")).collect();
+        read(Exporter::Hermes, &lines.concat(), Signal::WalletBalance)
+    };
+    assert_eq!(wallets(&[r#""uatom"} 7000000"#, r#""aevmos"} 2500000000000000000"#]).unwrap(), "2.5");
+    assert_eq!(wallets(&[r#""inj"} 4e19"#]).unwrap(), "40");
+    assert_eq!(wallets(&[r#""ibc/27394F"} 12"#]), None);
+}
+
+#[test]
+fn backlog_of_a_busy_channel_is_as_old_as_its_oldest_packet() {
+    let age = |sequences: [u64; 3]| {
+        let pages = sequences.map(|oldest| format!("backlog_size 3\nbacklog_oldest_sequence {oldest}\n"));
+        known(&last(Exporter::Hermes, &pages), Signal::RelayBacklogAge).unwrap().to_string()
+    };
+    assert_eq!([age([4, 9, 15]), age([4, 4, 4]), age([0, 0, 0])], ["0", "120", "0"]);
+    let times = "backlog_oldest_timestamp{channel=\"1\"} 1765999993\nbacklog_oldest_timestamp{channel=\"2\"} 0\n";
+    assert_eq!(read(Exporter::Hermes, times, Signal::RelayBacklogAge).unwrap(), "7");
+}
+
+#[test]
+fn slashed_key_is_seen_beside_an_exited_one_and_after_its_own_exit() {
+    let tombstoned = |states: &[u8]| {
+        let page =
+            |state| format!("validator_statuses{{pubkey=\"1\"}} 6\nvalidator_statuses{{pubkey=\"2\"}} {state}\n");
+        let pages: Vec<_> = states.iter().map(page).collect();
+        known(&last(Exporter::EthereumValidator, &pages), Signal::Tombstoned).unwrap().to_string()
+    };
+    assert_eq!([tombstoned(&[3, 6]), tombstoned(&[5]), tombstoned(&[5, 6])], ["0", "1", "1"]);
+}
+
+#[test]
+fn late_head_votes_are_no_missed_attestations() {
+    for (missed, late) in
+        [("attester_miss", "head_attester_miss"), ("source_attester_miss_total", "head_attester_miss_total")]
+    {
+        let prefix = "validator_monitor_prev_epoch_on_chain";
+        let page = format!("{prefix}_{missed} 2\n{prefix}_{late} 9\n");
+        assert_eq!(read(Exporter::EthereumConsensus, &page, Signal::MissedBlocks).unwrap(), "2");
+    }
+}
+
+#[test]
+fn names_of_single_clients_are_known() {
+    for (reads, page, signal, expected) in [
+        (
+            Exporter::EthereumExecution,
+            "sync{stage=\"headers\"} 90\nsync{stage=\"finish\"} 70\n",
+            Signal::Head,
+            "70",
+        ),
+        (Exporter::EthereumValidator, "vc_beacon_health 0\n", Signal::Peers, "1"),
+        (Exporter::EthereumValidator, "vc_beacon_health 2\n", Signal::Peers, "0"),
+        (Exporter::CometBFT, "cometbft_consensus_fast_syncing{chain_id=\"hub\"} 1\n", Signal::Syncing, "1"),
+        (Exporter::Solana, "solana_node_slot_height 500\n", Signal::Finalized, "500"),
+    ] {
+        assert_eq!(read(reads, page, signal).as_deref(), Some(expected), "{page}");
+    }
+}

@@ -1,0 +1,142 @@
+//! Clients that send requests to a Service continuously, and nodes that are cut off from their peers.
+
+use std::{
+    collections::BTreeSet,
+    io::{self, Read, Write},
+    net::{SocketAddr, TcpStream},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+use serde_json::{Value, json};
+
+use crate::cluster::{
+    rig::{apply, block, get, now, remediations, wait},
+    stage::{LATER, SOON, Stage},
+};
+
+/// The interval between polls, and the delay of the cluster's controllers and of kube-proxy, which updates its rules once a
+/// second (milliseconds).
+pub const INTERVAL: i64 = 2_000;
+pub const PROPAGATION: i64 = 1_500;
+
+/// The label by which the Service selects its pods.
+pub const LABEL: &str = "mainstay.dev/in-rotation";
+
+/// One request: when it connected (Unix milliseconds), and which node answered.
+pub type Seen = (i64, Result<String, String>);
+
+/// A client that sends requests continuously, each over a new connection.
+pub struct Client {
+    seen: Arc<Mutex<Vec<Seen>>>,
+    end: Arc<AtomicBool>,
+    task: Option<JoinHandle<()>>,
+}
+
+impl Client {
+    pub fn of(service: SocketAddr) -> Self {
+        let (seen, end) = (Arc::new(Mutex::new(Vec::new())), Arc::new(AtomicBool::new(false)));
+        let (mine, ends) = (Arc::clone(&seen), Arc::clone(&end));
+        let task = thread::spawn(move || {
+            while !ends.load(Relaxed) {
+                let at = now();
+                let answer = moniker(service).map_err(|error| error.to_string());
+                mine.lock().expect("a lock").push((at, answer));
+                thread::sleep(Duration::from_millis(10));
+            }
+        });
+        Self { seen, end, task: Some(task) }
+    }
+
+    pub fn seen(&self) -> Vec<Seen> {
+        self.seen.lock().expect("a lock").clone()
+    }
+
+    /// When this node last answered a new connection, and when it first did after `since`.
+    pub fn answered(&self, node: &str, since: i64) -> (Option<i64>, Option<i64>) {
+        let seen = self.seen();
+        let of = || seen.iter().filter(|(_, who)| who.as_deref() == Ok(node)).map(|(at, _)| *at);
+        (of().next_back(), of().find(|at| *at > since))
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        self.end.store(true, Relaxed);
+        drop(self.task.take().map(JoinHandle::join));
+    }
+}
+
+/// Requests the name of a node over a new connection.
+pub fn moniker(at: SocketAddr) -> io::Result<String> {
+    let mut stream = TcpStream::connect_timeout(&at, Duration::from_secs(2))?;
+    stream.set_read_timeout(Some(Duration::from_secs(2)))?;
+    write!(stream, "GET /status HTTP/1.0\r\nHost: rpc\r\n\r\n")?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text)?;
+    let (_, body) = text.split_once("\r\n\r\n").unwrap_or_default();
+    let body: Value = serde_json::from_str(body).map_err(io::Error::other)?;
+    Ok(body["result"]["node_info"]["moniker"].as_str().unwrap_or_default().to_owned())
+}
+
+/// Cuts a node off from its peers, or reconnects it. Its RPC stays reachable.
+pub fn peers(stage: &Stage, pod: &str, cut: bool) {
+    for side in ["--dport", "--sport"] {
+        block(&stage.namespace, pod, side, "26656", cut).expect("iptables");
+    }
+}
+
+/// Rolls out a change of the full nodes' template, and creates a Service with this selector. Returns its address.
+pub fn service(stage: &Stage, template: &Value, selector: &Value) -> SocketAddr {
+    let change = json!({"spec": {"template": template}});
+    stage.kubectl(&["patch", "statefulset", "full", "-p", &change.to_string()]);
+    stage.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=180s"]);
+    let service = json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": stage.namespace},
+        "spec": {
+            "selector": selector,
+            "ports": [{"name": "rpc", "port": 26657, "targetPort": "rpc"}],
+        },
+    });
+    apply(&service.to_string()).expect("a Service");
+    let address = get(&["-n", &stage.namespace, "service", "rpc"])["spec"]["clusterIP"].clone();
+    format!("{}:26657", address.as_str().unwrap_or_default()).parse().expect("an address")
+}
+
+pub fn policy(stage: &Stage) {
+    stage.policy_on(
+        "full-nodes",
+        "FullNode",
+        "Enforce",
+        "{app: cometbft, role: full}",
+        "{name: behind, signal: head_lag, above: 5, for: 2s, clear: {below: 2, for: 3s}}",
+        "{reroute: {within: 10m, stay: 5s}, page: {}}",
+        "{minHealthy: 1, warmUp: 1s}",
+    );
+}
+
+/// Waits until all three nodes answer at this address.
+pub fn all_three(address: SocketAddr) {
+    wait("all three to serve", SOON, || {
+        let who: BTreeSet<_> = (0..40).filter_map(|_| moniker(address).ok()).collect();
+        (who.len() == 3).then_some(())
+    })
+    .expect("three nodes");
+}
+
+/// Waits until a `reroute` or `rejoin` of a pod, detected after `since`, has succeeded. Returns its remediation.
+pub fn rotated(stage: &Stage, pod: &str, action: &str, since: i64) -> Value {
+    wait(&format!("{action} of {pod}"), LATER, || {
+        remediations(&stage.namespace).into_iter().find(|remediation| {
+            remediation["spec"]["target"]["pod"] == pod
+                && !remediation["spec"]["action"][action].is_null()
+                && remediation["status"]["phase"] == "Succeeded"
+                && remediation["spec"]["detectedAt"].as_i64().unwrap_or(0) >= since
+        })
+    })
+    .expect("a change of rotation")
+}

@@ -1,0 +1,16 @@
+//! What several test binaries and the benchmarks share.
+
+// A helper of tests reads the clock, and fails by a panic.
+#![allow(clippy::disallowed_methods, clippy::missing_panics_doc, clippy::unwrap_used)]
+
+pub mod chart;
+pub mod cluster;
+pub mod ports;
+pub mod signing_records;
+
+use std::path::{Path, PathBuf};
+
+/// The absolute path of a file or folder of the repository.
+pub fn repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the crate is two folders deep").join(path)
+}
