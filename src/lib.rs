@@ -6,7 +6,7 @@
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]
 
-pub use mainstay_resources as api;
+pub use mainstay_api as api;
 
 #[doc(hidden)]
 pub mod cli;

@@ -7,6 +7,7 @@ pub mod chart;
 pub mod cluster;
 pub mod ports;
 pub mod signing_records;
+pub mod wait;
 
 use std::path::{Path, PathBuf};
 

@@ -1,0 +1,109 @@
+//! Durations in manifests: `500ms`, `30s`, `5m`, `4h`.
+
+use std::{fmt, str::FromStr};
+
+use schemars::json_schema;
+use serde::{Deserialize, Serialize};
+
+use super::schema::inline_schema;
+
+/// A positive duration, written as a whole number and one unit (`ms`, `s`, `m` or `h`).
+///
+/// One unit only: CEL's `duration()` would also accept mistakes such as `1h1h`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Duration {
+    millis: u64,
+}
+
+/// A text is not a duration.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("`{text}` is not a duration: {HELP}")]
+pub struct DurationError {
+    text: String,
+}
+
+const HELP: &str = "write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one";
+const PATTERN: &str = "^[1-9][0-9]{0,5}(ms|s|m|h)$";
+
+impl Duration {
+    /// A duration of `millis` milliseconds; at least 1.
+    #[must_use]
+    pub const fn from_millis(millis: u64) -> Self {
+        Self { millis: if millis == 0 { 1 } else { millis } }
+    }
+
+    /// A duration of `secs` seconds.
+    #[must_use]
+    pub const fn from_secs(secs: u64) -> Self {
+        Self::from_millis(secs * 1000)
+    }
+
+    /// Its length in milliseconds; never 0.
+    #[must_use]
+    pub const fn as_millis(self) -> u64 {
+        self.millis
+    }
+
+    /// The duration as a type of the standard library.
+    #[must_use]
+    pub const fn as_std(self) -> std::time::Duration {
+        std::time::Duration::from_millis(self.millis)
+    }
+}
+
+impl FromStr for Duration {
+    type Err = DurationError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let refuse = || DurationError { text: text.chars().take(40).collect() };
+        let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+        if digits == 0 || digits > 6 || text.starts_with('0') {
+            return Err(refuse());
+        }
+        let number: u64 = text[..digits].parse().map_err(|_| refuse())?;
+        let unit = match &text[digits..] {
+            "ms" => 1,
+            "s" => 1000,
+            "m" => 60_000,
+            "h" => 3_600_000,
+            _ => return Err(refuse()),
+        };
+        Ok(Self { millis: number * unit })
+    }
+}
+
+impl TryFrom<String> for Duration {
+    type Error = DurationError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse()
+    }
+}
+
+impl From<Duration> for String {
+    fn from(duration: Duration) -> Self {
+        duration.to_string()
+    }
+}
+
+impl fmt::Display for Duration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (value, unit) = match self.millis {
+            ms if ms % 3_600_000 == 0 => (ms / 3_600_000, "h"),
+            ms if ms % 60_000 == 0 => (ms / 60_000, "m"),
+            ms if ms % 1000 == 0 => (ms / 1000, "s"),
+            ms => (ms, "ms"),
+        };
+        write!(f, "{value}{unit}")
+    }
+}
+
+inline_schema!(Duration, {
+    // A CEL rule instead of `pattern`, because a rule has a message.
+    json_schema!({
+        "type": "string",
+        "maxLength": 10,
+        "x-kubernetes-validations": [{"rule": format!("self.matches('{PATTERN}')"), "message": HELP}],
+    })
+});

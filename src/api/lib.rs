@@ -1,0 +1,96 @@
+//! Mainstay's custom resources of schema 8, for programs that create or read them: group `mainstay.dev`, version `v1alpha1`.
+//!
+//! These types are frozen. A new field would break struct literals, and a new variant exhaustive matches, so the operator
+//! has its own types, which grow. Objects that are built from these stay valid in every later release.
+//!
+//! Fields of later schemas are not in them. To change an object that may have such fields, patch it instead of replacing it.
+
+// kube's derive repeats its own attribute for each print column.
+#![allow(clippy::duplicated_attributes)]
+#![warn(missing_docs)]
+#![warn(clippy::must_use_candidate)]
+
+mod approval;
+mod duration;
+mod failover;
+mod governance;
+mod handover;
+mod ledger;
+mod network;
+mod other_fields;
+pub mod policy;
+mod remediation;
+mod schema;
+mod signing;
+mod threshold;
+mod witnesses;
+
+pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
+pub use duration::{Duration, DurationError};
+pub use failover::{
+    AdoptOrder, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder, MemberStatus,
+    OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec, SigningOrderStatus, Standby, SwitchOrder,
+};
+pub use governance::{Governance, UpgradeImage};
+pub use handover::{
+    GateHandover, Handover, JobHandover, KeymanagerHandover, LabelHandover, LauncherHandover, SolanaHandover, Way,
+};
+pub use ledger::{
+    ActionRecord, LedgerSeat, NetworkLedger, NetworkLedgerSpec, PolicyRef, RemediationRef, SeatStep, SlotRecord,
+};
+pub use network::{
+    Family, Network, NetworkReference, NetworkSpec, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
+    UpgradeStatus, Upgrades,
+};
+pub use other_fields::OtherFields;
+pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};
+pub use remediation::{
+    Action, FailoverAction, JobAction, MAINSTAY, NodeRemediation, NodeRemediationSpec, NodeRemediationStatus,
+    PageAction, Phase, PolicyIdentity, RestartAction, RestartMethod, RotationAction, TargetIdentity, Transition,
+};
+pub use signing::{
+    CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
+    SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,
+};
+pub use threshold::{HealthyShare, Threshold, ThresholdError};
+pub use witnesses::{WitnessParty, Witnesses};
+
+/// The API group of every kind in this module.
+pub const GROUP: &str = "mainstay.dev";
+
+/// The only served version.
+pub const VERSION: &str = "v1alpha1";
+
+/// Finalizer that keeps a `NodeRemediation` until its phase is final and its concurrency lock is released.
+pub const FINALIZER: &str = "mainstay.dev/remediation";
+
+/// Pods with this annotation or label set to `true` are observed but never touched.
+pub const IGNORE: &str = "mainstay.dev/ignore";
+
+/// Label by which Services select pods in rotation: `"true"` in the pod template, `"false"` on a pod that Mainstay took out
+/// of rotation. Without Mainstay every pod stays in rotation: it fails open. Also the condition type of the readiness gate
+/// that pods may use instead: a pod is in rotation only while it is `True`, so it fails closed.
+pub const IN_ROTATION: &str = "mainstay.dev/in-rotation";
+
+/// Label by which a Service selects the active signer, where a remote signer has the key: `"true"` only on the pod of that
+/// member.
+pub const SIGNING: &str = "mainstay.dev/signing";
+
+/// Annotation on a pod whose rotation label Mainstay has changed: uid of the policy that requested it.
+pub const ROTATED_BY: &str = "mainstay.dev/rotated-by";
+
+/// Annotation on the same pod: time of that change (Unix milliseconds, API server's clock).
+pub const ROTATED_AT: &str = "mainstay.dev/rotated-at";
+
+/// Annotation on a `NodeRemediation` whose target has recovered: time at which its alert was resolved.
+pub const ALERT_ENDED: &str = "mainstay.dev/alert-ended";
+
+/// Label of a `Network` with the name of the shard that manages it, and of the operator's pods in that shard.
+pub const SHARD: &str = "mainstay.dev/shard";
+
+/// Annotation on each CRD with the number of its schema; an operator process that finds an older one only observes.
+pub const SCHEMA_ANNOTATION: &str = "mainstay.dev/schema";
+
+/// The schema of this build. Increase it with every change of a CRD that this build cannot do without: with an older one it
+/// only observes. It can do without optional fields that only users write.
+pub const SCHEMA: u32 = 8;

@@ -1,0 +1,120 @@
+//! The escalation: steps in a fixed order, least disruptive first.
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
+
+use crate::Duration;
+
+/// The steps that Mainstay may take, least disruptive first. An omitted step is skipped.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Remediation {
+    /// Take the pod out of its Services, and back in when it is healthy. Only for `FullNode` and `Sentry`, and only for pods
+    /// with the label `mainstay.dev/in-rotation: "true"` in their template and a Service that selects by it, or with a
+    /// readiness gate of that name.
+    pub reroute: Option<Reroute>,
+    /// Remove the pod, so that its controller recreates it.
+    pub restart: Option<Restart>,
+    /// Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
+    /// and
+    /// `Signer`.
+    pub job: Option<Job>,
+    /// Let another member of a `FailoverGroup` sign, when restarts are used up or cannot help. Only for `Validator` and
+    /// `Signer`.
+    pub failover: Option<Failover>,
+    /// Alert an operator when no other step is left, or when a guard has blocked a restart for longer than `restart.within`.
+    pub page: Option<Page>,
+}
+
+/// Take the pod out of its Services, and back in when it is healthy.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("!has(self.stay) || !self.stay.matches('^[0-9]{1,6}(ms|s|m|h)$') || duration(self.stay) >= duration('5s')").message("stay: at least 5s").field_path(".stay"))]
+pub struct Reroute {
+    /// How long the pod may recover out of rotation before the next step. Default: the preset's.
+    pub within: Option<Duration>,
+    /// Maximum number in one incident. Default: the preset's.
+    #[schemars(range(min = 1, max = 10))]
+    pub attempts: Option<i32>,
+    /// Minimum time in rotation, and out of it. Default: the preset's.
+    pub stay: Option<Duration>,
+    /// Take out a target on another chain (severity `Quarantine`) even if it is the last ready pod of its Service.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub quarantine_the_last: bool,
+}
+
+/// Remove the pod, so that its controller recreates it.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('10s') && duration(self.within) <= duration('168h'))").message("within: between 10s and 168h, and longer than the pod's own grace period").field_path(".within"))]
+pub struct Restart {
+    /// Time from the removal of the pod to a healthy target. It must be longer than the pod's grace period. Default: the
+    /// preset's.
+    pub within: Option<Duration>,
+    /// Maximum number of restarts in one incident. Default: the preset's.
+    #[schemars(range(min = 1, max = 10))]
+    pub attempts: Option<i32>,
+    /// Minimum time between two restarts of one replica. Default: the preset's.
+    pub cooldown: Option<Duration>,
+    /// How the cooldown grows with every restart of an incident. Default: the preset's.
+    pub backoff: Option<Backoff>,
+}
+
+/// Run a suspended `CronJob` once, when restarts are used up or cannot help.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('1m') && duration(self.within) <= duration('168h'))").message("within: between 1m and 168h").field_path(".within"))]
+pub struct Job {
+    /// Name of the `CronJob`. It must be suspended: Mainstay runs no other.
+    #[schemars(length(min = 1, max = 52), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub cron_job: String,
+    /// Time from the creation of the job to a healthy target. Default: 1h.
+    pub within: Option<Duration>,
+    /// Maximum number of jobs in one incident. Default: 1.
+    #[schemars(range(min = 1, max = 5))]
+    pub attempts: Option<i32>,
+    /// Minimum time between two jobs for one replica. Default: 1h.
+    pub cooldown: Option<Duration>,
+    /// How the cooldown grows with every job of an incident. Default: twice as long each time, at most 4h.
+    pub backoff: Option<Backoff>,
+}
+
+/// Let another member of a `FailoverGroup` sign, when restarts are used up or cannot help.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('30s') && duration(self.within) <= duration('24h'))").message("within: between 30s and 24h: the previous signer needs ten seconds of it to seal its term").field_path(".within"))]
+pub struct Failover {
+    /// Name of the group, in this namespace.
+    #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub group: String,
+    /// Time from the order to the takeover by another member. Default: 2m.
+    pub within: Option<Duration>,
+    /// Maximum number of failovers in one incident. Default: 1.
+    #[schemars(range(min = 1, max = 5))]
+    pub attempts: Option<i32>,
+    /// Minimum time between two failovers away from one replica. Default: 1h.
+    pub cooldown: Option<Duration>,
+}
+
+/// How a cooldown grows.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Backoff {
+    /// Each cooldown is the previous one times this factor.
+    #[schemars(range(min = 1, max = 10))]
+    pub factor: i32,
+    /// Longest cooldown.
+    pub max: Duration,
+}
+
+/// Alert an operator.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Page {}

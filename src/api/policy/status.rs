@@ -1,0 +1,96 @@
+//! Status of a policy. For display only: no decision depends on it.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
+
+/// Observed state of the targets, written by the leader on changes.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeHealthPolicyStatus {
+    /// The generation of the spec that this status describes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub observed_generation: Option<i64>,
+    /// Number of targets in each health state.
+    #[serde(default)]
+    pub counts: Counts,
+    /// The targets that are not healthy, at most 32.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub targets: Vec<TargetStatus>,
+    /// `Ready`, `Healthy`, `Acting`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
+    /// `Invalid`; while they are true, `RunningOut`, `Forecast` and `Anomalous`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
+    pub conditions: Vec<Condition>,
+}
+
+/// Number of targets in each health state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Counts {
+    /// All targets.
+    #[serde(default)]
+    pub targets: i32,
+    /// Targets whose critical rules are all evaluated, and none is breached.
+    #[serde(default)]
+    pub healthy: i32,
+    /// Targets with a breached critical rule that does not fire yet.
+    #[serde(default)]
+    pub suspect: i32,
+    /// Targets with a firing critical rule.
+    #[serde(default)]
+    pub unhealthy: i32,
+    /// Targets with a critical rule that cannot be evaluated.
+    #[serde(default)]
+    pub unknown: i32,
+    /// Targets with a remediation in progress.
+    #[serde(default)]
+    pub acting: i32,
+}
+
+/// A target that is not healthy. Its evidence is of the time when the health state changed.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetStatus {
+    /// The pod's name.
+    pub pod: String,
+    /// Its health state.
+    pub verdict: String,
+    /// Start of this health state.
+    pub since: Option<Time>,
+    /// The evidence for the health state.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub evidence: String,
+    /// The next step, such as `restart` or `page`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub next: String,
+    /// The guard that blocks the next step.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub guard: String,
+    /// Why it blocks the step.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub guard_message: String,
+    /// When it stops blocking the step, if known.
+    pub until: Option<Time>,
+    /// Every guard that blocks the next step, in the order of evaluation; all others of that step pass.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub holding: Vec<HeldGuard>,
+}
+
+/// A guard that blocks a step.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HeldGuard {
+    /// Its name.
+    pub guard: String,
+    /// Why it blocks the step.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// When it stops blocking the step, if known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+}
