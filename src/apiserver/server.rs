@@ -12,14 +12,14 @@ use http::{
     HeaderMap, HeaderValue, Response,
     header::{ACCEPT, CONTENT_TYPE, DATE, RETRY_AFTER, WARNING},
 };
-use hyper::{body::Incoming, server::conn::http1, service::service_fn};
+use hyper::{server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use jiff::{SignedDuration, Timestamp, fmt::rfc2822};
 use reqwest::Url;
 use serde_json::Value;
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::watch::{Receiver, Sender},
+    sync::Notify,
     time::{Instant, sleep, sleep_until},
 };
 
@@ -45,40 +45,53 @@ pub struct ApiServer(Arc<Shared>);
 
 struct Shared {
     cluster: Mutex<Cluster>,
-    version: Sender<u64>,
+    /// Not a `watch` channel, which wakes its receivers in a random order.
+    changed: Notify,
+    clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
+    /// The last moment, from which the next random number follows.
+    moment: Mutex<Moment>,
     faults: Faults,
 }
 
 /// Next state of a watch.
 enum Turn {
-    Next(Box<Watch>, Receiver<u64>),
+    Next(Box<Watch>),
     /// The connection is closed without the end of the body.
     Break,
     End,
 }
 
 /// The connection is closed without a response.
-#[derive(Debug, thiserror::Error)]
-#[error("injected fault")]
-struct Lost;
+fn connection_lost() -> io::Error {
+    io::Error::new(io::ErrorKind::ConnectionReset, "injected fault")
+}
 
 impl Default for ApiServer {
     fn default() -> Self {
-        let shared = Shared {
-            cluster: Mutex::new(Cluster::new(moment())),
-            version: Sender::new(0),
-            faults: Faults::default(),
-        };
-        Self(Arc::new(shared))
+        Self::new(Timestamp::now, RandomState::new().hash_one(()))
     }
 }
 
-fn moment() -> Moment {
-    let random = || u128::from(RandomState::new().hash_one(()));
-    Moment { now: Timestamp::now(), random: (random() << 64) | random() }
-}
-
 impl ApiServer {
+    /// With this wall clock. Uids and generated names follow from `seed`.
+    pub fn new(clock: impl Fn() -> Timestamp + Send + Sync + 'static, seed: u64) -> Self {
+        let moment = Moment { now: clock(), random: seed.into() }.again();
+        Self(Arc::new(Shared {
+            cluster: Mutex::new(Cluster::new(moment)),
+            changed: Notify::new(),
+            clock: Box::new(clock),
+            moment: Mutex::new(moment),
+            faults: Faults::default(),
+        }))
+    }
+
+    fn moment(&self) -> Moment {
+        let mut last = self.0.moment.lock().unwrap_or_else(PoisonError::into_inner);
+        // A request goes on from its moment with `again`: the complement keeps the next one out of that sequence.
+        *last = Moment { now: (self.0.clock)(), random: !last.random }.again();
+        *last
+    }
+
     pub fn faults(&self) -> &Faults {
         &self.0.faults
     }
@@ -86,9 +99,11 @@ impl ApiServer {
     /// Changes the cluster from within this process, without a request.
     pub fn change<T>(&self, act: impl FnOnce(&mut Cluster, Moment) -> T) -> T {
         let mut cluster = self.cluster();
-        let result = act(&mut cluster, moment());
-        let version = cluster.store.version();
-        self.0.version.send_if_modified(|known| std::mem::replace(known, version) != version);
+        let before = cluster.store.version();
+        let result = act(&mut cluster, self.moment());
+        if cluster.store.version() != before {
+            self.0.changed.notify_waiters();
+        }
         result
     }
 
@@ -113,9 +128,17 @@ impl ApiServer {
         cluster.store.list(&kind.resource, "").map(|(_, object)| Arc::clone(object)).collect()
     }
 
-    /// Notifies of every change.
-    pub fn changes(&self) -> Receiver<u64> {
-        self.0.version.subscribe()
+    /// The version of the last change.
+    pub fn version(&self) -> u64 {
+        self.cluster().store.version()
+    }
+
+    /// Waits for a change after this version.
+    pub async fn changed_since(&self, version: u64) {
+        let changed = self.0.changed.notified();
+        if self.version() == version {
+            changed.await;
+        }
     }
 
     fn cluster(&self) -> MutexGuard<'_, Cluster> {
@@ -136,19 +159,21 @@ impl ApiServer {
     async fn connection(self, stream: TcpStream) {
         // Events of watches are small and must not be delayed.
         let _ = stream.set_nodelay(true);
-        let service = service_fn(|request| self.request(request));
+        let none = Faults::default();
+        let service = service_fn(|request: http::Request<_>| self.answer(request.map(Body::new), &none));
         // A client may close its connection at any time.
         drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
     }
 
-    async fn request(&self, request: http::Request<Incoming>) -> Result<Response<Body>, Lost> {
+    /// Answers one request. `of_client`: faults of its sender, in addition to the server's.
+    pub async fn answer(&self, request: http::Request<Body>, of_client: &Faults) -> io::Result<Response<Body>> {
         let (head, body) = request.into_parts();
-        let read = read(&head, to_bytes(Body::new(body), MOST).await.ok());
+        let read = read(&head, to_bytes(body, MOST).await.ok());
         let is_watch = read.as_ref().is_ok_and(|read| read.is("watch"));
         let method = if is_watch { "WATCH" } else { head.method.as_str() };
-        let effects = self.0.faults.take(method, head.uri.path());
+        let effects = [&self.0.faults, of_client].map(|faults| faults.take(method, head.uri.path())).concat();
         if effects.contains(&Effect::Lost) {
-            return Err(Lost);
+            return Err(connection_lost());
         }
         let reply = read.and_then(|read| self.reply(&read, &effects, is_watch));
         let mut answer = match reply {
@@ -159,7 +184,7 @@ impl ApiServer {
         let mut ahead = 0;
         for effect in effects {
             match effect {
-                Effect::AnswerLost => return Err(Lost),
+                Effect::AnswerLost => return Err(connection_lost()),
                 Effect::Late(by) => sleep(by).await,
                 Effect::Clock(by) => ahead += by,
                 Effect::Refused(_, Some(seconds)) => {
@@ -168,7 +193,7 @@ impl ApiServer {
                 _ => {}
             }
         }
-        let date = Timestamp::now().checked_add(SignedDuration::from_secs(ahead)).unwrap_or(Timestamp::MAX);
+        let date = (self.0.clock)().checked_add(SignedDuration::from_secs(ahead)).unwrap_or(Timestamp::MAX);
         let date = rfc2822::DateTimePrinter::new().timestamp_to_rfc9110_string(&date).ok();
         if let Some(date) = date.and_then(|date| HeaderValue::try_from(date).ok()) {
             answer.headers_mut().insert(DATE, date);
@@ -208,25 +233,25 @@ impl ApiServer {
     fn stream(&self, watch: Watch, effects: &[Effect]) -> Body {
         let (cut, expired) = (effects.contains(&Effect::Cut), effects.contains(&Effect::Expired));
         let until = Instant::now() + watch.lasts;
-        let begin = Turn::Next(Box::new(watch), self.changes());
+        let begin = Turn::Next(Box::new(watch));
         let server = self.clone();
         Body::from_stream(futures::stream::unfold(begin, move |turn| {
             let server = server.clone();
             async move {
-                let (mut watch, mut changes) = match turn {
-                    Turn::Next(watch, changes) => (watch, changes),
-                    Turn::Break => return Some((Err(io::Error::other(Lost)), Turn::End)),
+                let mut watch = match turn {
+                    Turn::Next(watch) => watch,
+                    Turn::Break => return Some((Err(connection_lost()), Turn::End)),
                     Turn::End => return None,
                 };
                 if expired {
                     return Some((Ok(Bytes::from(failure(&Refusal::expired(0)))), Turn::End));
                 }
-                let (events, then) = match server.next(&mut watch, &mut changes, until).await {
+                let (events, then) = match server.next(&mut watch, until).await {
                     Ok(Some(events)) if cut => {
                         let mut events = Bytes::from(events);
                         return Some((Ok(events.split_to(events.len() / 2)), Turn::Break));
                     }
-                    Ok(Some(events)) => (events, Turn::Next(watch, changes)),
+                    Ok(Some(events)) => (events, Turn::Next(watch)),
                     Ok(None) if watch.bookmarks => (watch.bookmark(false), Turn::End),
                     Ok(None) => return None,
                     Err(refusal) => (failure(&refusal), Turn::End),
@@ -237,22 +262,18 @@ impl ApiServer {
     }
 
     /// The next events of a watch, or `None` at its end.
-    async fn next(
-        &self,
-        watch: &mut Watch,
-        changes: &mut Receiver<u64>,
-        until: Instant,
-    ) -> Result<Option<String>, Refusal> {
+    async fn next(&self, watch: &mut Watch, until: Instant) -> Result<Option<String>, Refusal> {
         loop {
-            changes.mark_unchanged();
-            let events = watch.events(&self.cluster(), Timestamp::now())?;
+            let version = self.version();
+            let events = watch.events(&self.cluster(), (self.0.clock)())?;
             if !events.is_empty() {
                 return Ok(Some(events));
             }
             tokio::select! {
+                biased;
                 () = sleep_until(until) => return Ok(None),
                 () = sleep(BOOKMARK), if watch.bookmarks => return Ok(Some(watch.bookmark(false))),
-                _ = changes.changed() => {}
+                () = self.changed_since(version) => {}
             }
         }
     }

@@ -94,7 +94,7 @@ async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Optio
         .clone();
     let config = config.map_or_else(|| Ok(Config::default()), |file| Config::load(Some(file)))?;
     let (client, clock) = (Client::new(Reach::Anywhere, &[])?, SystemClock::start());
-    let notifier = Notifier::new(&config, Metrics::default())?;
+    let notifier = Notifier::new(&config, Metrics::default(), &mainstay_net::Environment::system())?;
     let mut observer = Observer::new(network.clone(), listed, &client, &clock);
     let before = if Path::new(file).exists() { terminal::read(file)? } else { String::new() };
     if !before.is_empty() && !before.contains("\"signature\"") {

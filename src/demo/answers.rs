@@ -21,6 +21,8 @@ pub(super) struct Node {
     pub syncing: bool,
     /// Time of height 0.
     pub genesis: Timestamp,
+    /// Milliseconds.
+    pub block_time: u64,
     pub votes: Votes,
 }
 
@@ -58,7 +60,7 @@ fn hash_of(key: &[u8]) -> String {
 
 impl Node {
     pub fn time(&self, height: u64) -> Timestamp {
-        let since = i64::try_from(height * self.software.block_time()).unwrap_or(0);
+        let since = i64::try_from(height * self.block_time).unwrap_or(0);
         self.genesis.checked_add(SignedDuration::from_millis(since)).unwrap_or(self.genesis)
     }
 }
@@ -174,6 +176,7 @@ mod tests {
             head: 1_000,
             syncing: false,
             genesis: Timestamp::UNIX_EPOCH,
+            block_time: 1_000,
             votes: Votes::default(),
         }
     }

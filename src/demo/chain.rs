@@ -1,5 +1,8 @@
 //! PURE. A simulated chain and its nodes. Times are milliseconds since the start of the demonstration.
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use mainstay_core::encoding::to_hex;
 use sha2::{Digest, Sha256};
 
@@ -18,7 +21,7 @@ pub(super) enum Software {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Condition {
+pub enum Condition {
     Well,
     /// It accepts connections and sends no responses.
     Hung,
@@ -31,8 +34,10 @@ pub(super) enum Condition {
 }
 
 /// Both chains have the same heights; they differ in their block time.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Chain {
+    /// Of the `CometBFT` chain (milliseconds). Ethereum has twice as much.
+    pub block_time: u64,
     /// When the chain halted.
     pub halted: Option<u64>,
     /// When only Ethereum halted. The relayer gets no events while it does.
@@ -53,20 +58,29 @@ impl Software {
             app => Self::CometBft { signs: app == "validators" },
         }
     }
+}
 
-    /// Milliseconds.
-    pub const fn block_time(self) -> u64 {
-        match self {
-            Self::Geth => 2_000,
-            Self::CometBft { .. } | Self::Signer | Self::Hermes | Self::Described => 1_000,
-        }
+/// That of the demonstration.
+impl Default for Chain {
+    fn default() -> Self {
+        Self { block_time: 1_000, halted: None, ethereum_halted: None }
     }
 }
 
 impl Chain {
+    /// Milliseconds.
+    pub fn block_time_of(self, software: Software) -> u64 {
+        if software == Software::Geth { 2 * self.block_time } else { self.block_time }
+    }
+
+    /// The time of height 0, if the simulation began at `began`.
+    pub fn genesis(self, software: Software, began: Timestamp) -> Timestamp {
+        began.checked_sub(Duration::from_millis(BEGIN * self.block_time_of(software))).unwrap_or(began)
+    }
+
     pub fn height(self, software: Software, now: u64) -> u64 {
         let ethereum = self.ethereum_halted.filter(|_| matches!(software, Software::Geth | Software::Hermes));
-        BEGIN + ethereum.or(self.halted).unwrap_or(now).min(now) / software.block_time()
+        BEGIN + ethereum.or(self.halted).unwrap_or(now).min(now) / self.block_time_of(software)
     }
 }
 
@@ -78,13 +92,13 @@ impl Condition {
     }
 
     /// The head of a node, and whether it catches up.
-    pub fn head(self, chain: Chain, software: Software, now: u64) -> (u64, bool) {
+    pub(super) fn head(self, chain: Chain, software: Software, now: u64) -> (u64, bool) {
         let height = chain.height(software, now);
         match self {
             Self::Well | Self::Hung | Self::RunsOut(_) => (height, false),
             Self::Stuck(at) => (at, false),
             Self::CatchesUp(from, since) => {
-                let head = from + now.saturating_sub(since) * CATCHES_UP / software.block_time();
+                let head = from + now.saturating_sub(since) * CATCHES_UP / chain.block_time_of(software);
                 (head.min(height), head < height)
             }
         }
@@ -93,7 +107,7 @@ impl Condition {
 
 /// The hash of a block, the same on every node.
 pub(super) fn hash(software: Software, height: u64) -> String {
-    to_hex(&Sha256::digest(format!("{}/{height}", software.block_time())))
+    to_hex(&Sha256::digest(format!("{}/{height}", software == Software::Geth)))
 }
 
 #[cfg(test)]

@@ -5,10 +5,6 @@ kind: Namespace
 metadata: {name: demo}
 ---
 apiVersion: v1
-kind: Namespace
-metadata: {name: mainstay-system}
----
-apiVersion: v1
 kind: Node
 metadata: {name: machine-1, labels: {for: nodes}}
 ---
@@ -27,33 +23,6 @@ metadata: {name: machine-a, labels: {for: signer-a}}
 apiVersion: v1
 kind: Node
 metadata: {name: machine-b, labels: {for: signer-b}}
----
-# The object that `mainstay stop` annotates.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: mainstay-stop
-  namespace: mainstay-system
-  labels: {app.kubernetes.io/name: mainstay}
----
-# Without a holder, the operator process gets the lease at once.
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata: {name: mainstay, namespace: mainstay-system}
-spec: {}
----
-# Mode Approve needs this admission policy of the chart, by which users can approve only under their own names.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: mainstay-system.mainstay-approval, annotations: {mainstay.dev/schema: "8"}}
-spec:
-  failurePolicy: Fail
-  validations: [{expression: object.spec.approver == request.userInfo.username}]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: mainstay-system.mainstay-approval}
-spec: {policyName: mainstay-system.mainstay-approval, validationActions: [Deny]}
 ---
 apiVersion: mainstay.dev/v1alpha1
 kind: Network

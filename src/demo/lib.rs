@@ -1,4 +1,5 @@
 //! `mainstay demo`: the real operator process, an API server in memory, and simulated nodes on loopback.
+//! [`virtual_time`] has the same without processes and sockets.
 
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]
@@ -12,17 +13,19 @@ mod scenario;
 pub mod signer;
 mod stage;
 mod trials;
+pub mod virtual_time;
 mod votes;
 
 use std::{env, io};
 
+pub use chain::Condition;
 pub use described::Described;
 use event_log::{Outcome, print};
 pub use machine::{Machines, serve_node};
 use mainstay_apiserver::Refusal;
 use scenario::{End, HELP, SCENARIOS, Scenario, Typed};
 use serde_json::Value;
-pub use stage::Stage;
+pub use stage::{FLEET, Stage};
 use tokio::{signal::unix, sync::mpsc::unbounded_channel};
 pub use trials::Shortage;
 

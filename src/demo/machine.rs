@@ -1,10 +1,11 @@
-//! Runs the simulated nodes; each has its own sockets on loopback.
+//! Runs the simulated nodes: each with its own sockets on loopback, or with its own address in memory.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    hash::{DefaultHasher, Hash, Hasher},
     net::{IpAddr, Ipv4Addr, TcpListener},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use axum::{
@@ -14,13 +15,13 @@ use axum::{
     http::{StatusCode, Uri, header::CONTENT_TYPE},
     response::{IntoResponse, Response},
 };
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use kube::Client;
 use mainstay_apiserver::controllers::Runtime;
 use mainstay_signer::registry::Identity;
 use mainstay_signing::{Boot, Pod, signing};
 use serde_json::{Value, json};
-use tokio::task::AbortHandle;
+use tokio::{task::AbortHandle, time::Instant};
 
 use super::{
     answers::{Node, answer},
@@ -38,8 +39,17 @@ const ASKS: Duration = Duration::from_millis(250);
 const STARTS: Duration = Duration::from_millis(800);
 /// Number of blocks that a restarted node is behind.
 const MISSED: u64 = 20;
-/// Age of the chains at the start (seconds).
-const AGE: i64 = 1_000;
+/// The address before that of the first pod in memory.
+const POD_NETWORK: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 1);
+
+/// How the nodes are reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Addressing {
+    /// At free ports of 127.0.0.1.
+    Loopback,
+    /// At an address per pod, by [`Machines::answer_at`].
+    InMemory,
+}
 
 /// All simulated nodes.
 #[derive(Clone)]
@@ -47,7 +57,8 @@ pub struct Machines(Arc<Shared>);
 
 struct Shared {
     began: Instant,
-    genesis: Timestamp,
+    began_at: Timestamp,
+    addressing: Addressing,
     client: Client,
     described: Option<Described>,
     state: Mutex<Running>,
@@ -62,6 +73,8 @@ struct Running {
     /// Machines without network, whose processes keep running.
     lost: BTreeSet<String>,
     votes: Votes,
+    /// The uid of the pod that each address was given to. None is given twice.
+    addresses: BTreeMap<IpAddr, String>,
 }
 
 struct Process {
@@ -74,6 +87,12 @@ struct Process {
     tasks: Vec<AbortHandle>,
 }
 
+impl Process {
+    fn is_ready(&self, now: Instant) -> bool {
+        self.started.is_some_and(|started| now >= started + STARTS)
+    }
+}
+
 impl Drop for Process {
     fn drop(&mut self) {
         self.tasks.iter().for_each(AbortHandle::abort);
@@ -82,10 +101,19 @@ impl Drop for Process {
 
 impl Machines {
     /// `client`: for the signers' access to the API server.
-    pub(super) fn new(client: Client, described: Option<Described>) -> Self {
-        let genesis =
-            Timestamp::now().checked_sub(SignedDuration::from_secs(AGE)).unwrap_or(Timestamp::UNIX_EPOCH);
-        Self(Arc::new(Shared { began: Instant::now(), genesis, client, described, state: Mutex::default() }))
+    pub(super) fn new(
+        client: Client,
+        described: Option<Described>,
+        addressing: Addressing,
+        now: Timestamp,
+    ) -> Self {
+        let state = Mutex::default();
+        Self(Arc::new(Shared { began: Instant::now(), began_at: now, addressing, client, described, state }))
+    }
+
+    /// Sets the block time of `CometBFT`; Ethereum has twice as much. Call it before a node starts.
+    pub fn set_block_time(&self, time: Duration) {
+        self.state().chain.block_time = u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1);
     }
 
     fn now(&self) -> u64 {
@@ -110,7 +138,7 @@ impl Machines {
 
     /// Changes the condition of a node, given its former condition, its height and the time. Returns whether the node
     /// exists.
-    pub(super) fn set(&self, name: &str, condition: impl Fn(Condition, u64, u64) -> Condition) -> bool {
+    pub fn set(&self, name: &str, condition: impl Fn(Condition, u64, u64) -> Condition) -> bool {
         let (mut state, now) = (self.state(), self.now());
         let chain = state.chain;
         let found = state.processes.values_mut().find(|process| process.name == name);
@@ -126,7 +154,7 @@ impl Machines {
     }
 
     /// Halts or resumes the chains.
-    pub(super) fn halt(&self, halted: bool) {
+    pub fn halt(&self, halted: bool) {
         let now = self.now();
         let chain = &mut self.state().chain;
         (chain.halted, chain.ethereum_halted) = (halted.then_some(now), chain.ethereum_halted.filter(|_| halted));
@@ -138,7 +166,7 @@ impl Machines {
     }
 
     /// Disconnects the machine of a node from everything except the peers of its chain. Returns whether the node exists.
-    pub(super) fn lose(&self, name: &str) -> bool {
+    pub fn lose(&self, name: &str) -> bool {
         let mut state = self.state();
         let machine = state.processes.values().find(|process| process.name == name);
         let machine = machine.map(|process| process.machine.clone());
@@ -154,7 +182,7 @@ impl Machines {
             .map_or(0.0, |process| process.condition.used(self.now()))
     }
 
-    pub(super) fn signatures(&self) -> Vec<Signature> {
+    pub fn signatures(&self) -> Vec<Signature> {
         self.state().signatures.clone()
     }
 
@@ -166,12 +194,19 @@ impl Machines {
             return None;
         }
         let (head, syncing) = process.condition.head(state.chain, process.software, now);
-        // Geth has twice the block time and the same heights, so its chain started twice as long ago.
-        let more =
-            if process.software == Software::Geth { SignedDuration::from_secs(AGE) } else { SignedDuration::ZERO };
-        let genesis = self.0.genesis.checked_sub(more).unwrap_or(self.0.genesis);
-        let votes = state.votes.clone();
-        Some(Node { name: process.name.clone(), software: process.software, head, syncing, genesis, votes })
+        let (name, software, votes) = (process.name.clone(), process.software, state.votes.clone());
+        let (genesis, block_time) =
+            (state.chain.genesis(software, self.0.began_at), state.chain.block_time_of(software));
+        Some(Node { name, software, head, syncing, genesis, block_time, votes })
+    }
+
+    /// The answer of the pod with this address, at any of its ports; `None` if no pod has it.
+    pub(super) async fn answer_at(&self, address: IpAddr, uri: Uri, body: Bytes) -> Option<Response> {
+        let uid = {
+            let state = self.state();
+            state.addresses.get(&address).filter(|uid| state.processes.contains_key(*uid))?.clone()
+        };
+        Some(Self::serve(State((self.clone(), uid)), uri, body).await)
     }
 
     async fn serve(State((machines, uid)): State<(Self, String)>, uri: Uri, body: Bytes) -> Response {
@@ -227,10 +262,18 @@ pub async fn serve_node(listener: tokio::net::TcpListener) -> std::io::Result<()
     let (began, software) = (Timestamp::now(), Software::CometBft { signs: false });
     let serve = move |uri: Uri, body: Bytes| async move {
         let now = u64::try_from(Timestamp::now().duration_since(began).as_millis()).unwrap_or_default();
-        let genesis = began.checked_sub(SignedDuration::from_secs(AGE)).unwrap_or(began);
-        let head = Chain::default().height(software, now);
-        let votes = Votes::default();
-        let node = Node { name: "node".into(), software, head, syncing: false, genesis, votes };
+        let chain = Chain::default();
+        let (genesis, head, block_time) =
+            (chain.genesis(software, began), chain.height(software, now), chain.block_time);
+        let node = Node {
+            name: "node".into(),
+            software,
+            head,
+            syncing: false,
+            genesis,
+            block_time,
+            votes: Votes::default(),
+        };
         respond(&node, &uri, &body)
     };
     axum::serve(listener, Router::new().fallback(serve)).await
@@ -254,7 +297,8 @@ impl Runtime for Machines {
         let (name, machine) = (text(&pod["metadata"]["name"]), text(&pod["spec"]["nodeName"]));
         let (uid, mut listeners) = (uid(pod), Vec::new());
         let containers = pod["spec"]["containers"].as_array_mut().into_iter().flatten();
-        for port in containers.flat_map(|container| container["ports"].as_array_mut().into_iter().flatten()) {
+        let ports = containers.flat_map(|container| container["ports"].as_array_mut().into_iter().flatten());
+        for port in ports.filter(|_| self.0.addressing == Addressing::Loopback) {
             let Ok(listener) = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)) else { continue };
             if let Ok(address) = listener.local_addr() {
                 port["containerPort"] = json!(address.port());
@@ -272,6 +316,12 @@ impl Runtime for Machines {
 
     fn start(&self, pod: &Value) -> IpAddr {
         let (mut state, now, uid) = (self.state(), self.now(), uid(pod));
+        let mut address = IpAddr::V4(Ipv4Addr::LOCALHOST);
+        if self.0.addressing == Addressing::InMemory {
+            let given = u32::try_from(state.addresses.len()).unwrap_or_default();
+            address = Ipv4Addr::from_bits(POD_NETWORK.to_bits() + 1 + given).into();
+            state.addresses.insert(address, uid.clone());
+        }
         let chain = state.chain;
         if let Some(process) = state.processes.get_mut(&uid) {
             let missed = chain.height(process.software, now).saturating_sub(MISSED);
@@ -279,7 +329,7 @@ impl Runtime for Machines {
             process.started = Some(Instant::now());
             let (name, height) = (process.name.clone(), chain.height(process.software, now));
             state.votes.set(&name, true, height);
-            let Some(process) = state.processes.get_mut(&uid) else { return IpAddr::V4(Ipv4Addr::LOCALHOST) };
+            let Some(process) = state.processes.get_mut(&uid) else { return address };
             for listener in std::mem::take(&mut process.listeners) {
                 let _ = listener.set_nonblocking(true);
                 let Ok(listener) = tokio::net::TcpListener::from_std(listener) else { continue };
@@ -293,13 +343,12 @@ impl Runtime for Machines {
                 process.tasks.push(tokio::spawn(gate).abort_handle());
             }
         }
-        IpAddr::V4(Ipv4Addr::LOCALHOST)
+        address
     }
 
     /// Like a probe of the port: a hung node is ready, because it accepts connections.
     fn is_ready(&self, pod: &Value) -> bool {
-        let started = self.state().processes.get(&uid(pod)).and_then(|process| process.started);
-        started.is_some_and(|started| started.elapsed() >= STARTS)
+        self.state().processes.get(&uid(pod)).is_some_and(|process| process.is_ready(Instant::now()))
     }
 
     /// A hung node must be killed.
@@ -316,5 +365,12 @@ impl Runtime for Machines {
 
     fn is_connected(&self, machine: &str) -> bool {
         !self.state().lost.contains(machine)
+    }
+
+    fn fingerprint(&self) -> Option<u64> {
+        let (state, now, mut hasher) = (self.state(), Instant::now(), DefaultHasher::new());
+        // A process stays ready until its pod changes, so their number is enough.
+        (state.processes.values().filter(|process| process.is_ready(now)).count(), &state.lost).hash(&mut hasher);
+        Some(hasher.finish())
     }
 }

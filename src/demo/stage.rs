@@ -21,12 +21,19 @@ use tokio::{
     time::sleep,
 };
 
-use super::{DemoError, Described, event_log::EventLog, machine::Machines};
+use super::{
+    DemoError, Described,
+    event_log::EventLog,
+    machine::{Addressing, Machines},
+};
 
 const LOG: &str = "operator.log";
 /// How often the log is read for the addresses.
 const STARTS_WITHIN: u32 = 200;
-const FLEET: &str = include_str!("fleet.yaml");
+/// The cluster of the demonstration, with short times in its policies.
+pub const FLEET: &str = include_str!("fleet.yaml");
+/// What the chart creates, as far as the operator reads it.
+pub(super) const INSTALLATION: &str = include_str!("installation.yaml");
 /// Start of the message of an active alert.
 const FIRING: &str = "alert firing";
 /// Interval at which the cluster is read.
@@ -53,7 +60,7 @@ impl Stage {
         described: Option<Described>,
     ) -> Result<Self, DemoError> {
         let server = ApiServer::default();
-        let mut objects = documents(FLEET).collect::<Result<_, _>>()?;
+        let mut objects = documents(INSTALLATION).chain(documents(FLEET)).collect::<Result<_, _>>()?;
         if let Some(described) = &described {
             described.adopt(&mut objects);
         }
@@ -64,7 +71,7 @@ impl Stage {
         // By name, not address: Mainstay never probes the address of the API server, and here all nodes share that address.
         let url = format!("http://localhost:{}", listener.local_addr()?.port());
         tokio::spawn(server.clone().serve(listener));
-        let machines = Machines::new(connect(&url)?, described);
+        let machines = Machines::new(connect(&url)?, described, Addressing::Loopback, jiff::Timestamp::now());
         tokio::spawn(controllers::run(server.clone(), Arc::new(machines.clone())));
 
         let folder = tempfile::Builder::new().prefix("mainstay-demo-").tempdir()?;
@@ -188,7 +195,7 @@ impl Addresses {
     }
 }
 
-fn documents(text: &str) -> impl Iterator<Item = Result<Value, serde_yaml::Error>> {
+pub(super) fn documents(text: &str) -> impl Iterator<Item = Result<Value, serde_yaml::Error>> {
     serde_yaml::Deserializer::from_str(text).map(Value::deserialize)
 }
 

@@ -19,6 +19,7 @@ use super::{
     address::{self, Forbidden, Reach},
     failure::{no_answer, no_end},
     tls,
+    transport::{Canned, Transport},
 };
 
 pub use super::failure::Failure;
@@ -43,11 +44,8 @@ pub struct Client {
     closes: bool,
     reach: Reach,
     denied: Arc<[IpAddr]>,
-    canned: Option<Arc<Canned>>,
+    transport: Transport,
 }
-
-/// Answers without a network: takes the URL and body of a request, and returns the HTTP status and body of the answer.
-pub type Canned = dyn Fn(&str, &[u8]) -> (u16, Vec<u8>) + Send + Sync;
 
 /// The time by which an answer must be complete.
 #[derive(Clone, Copy, Debug)]
@@ -95,11 +93,16 @@ impl fmt::Debug for Client {
 impl Client {
     /// A client for the addresses that `reach` allows, except `denied`.
     pub fn new(reach: Reach, denied: &[IpAddr]) -> Result<Self, BuildError> {
-        Self::trusting(reach, denied, &[])
+        Self::over(Transport::Sockets, reach, denied, &[])
     }
 
-    /// The same, which also trusts these certificate authorities.
-    pub fn trusting(reach: Reach, denied: &[IpAddr], authorities: &[Certificate]) -> Result<Self, BuildError> {
+    /// The same over a given transport. It also trusts these certificate authorities.
+    pub fn over(
+        transport: Transport,
+        reach: Reach,
+        denied: &[IpAddr],
+        authorities: &[Certificate],
+    ) -> Result<Self, BuildError> {
         tls::install();
         let denied: Arc<[IpAddr]> = denied.into();
         let settings = |idle| {
@@ -118,22 +121,26 @@ impl Client {
         // A minimal image may have no certificate authorities. Then https:// references are not trusted, but pods are polled
         // all the same.
         let built = |idle| {
+            if matches!(transport, Transport::InMemory(_)) {
+                return settings(idle).tls_certs_only([]).build().map_err(BuildError);
+            }
             let http = settings(idle).build().or_else(|error| {
                 tracing::warn!(%error, "no usable certificate authorities: https:// references are not trusted");
                 settings(idle).tls_certs_only([]).build()
             });
             http.map_err(BuildError)
         };
-        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, closes: false, reach, denied, canned: None })
+        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, closes: false, reach, denied, transport })
     }
 
     /// A client without a network: `canned` has every answer. Tests and fuzzing use it to run the production code.
     pub fn canned(canned: Arc<Canned>) -> Result<Self, BuildError> {
-        Ok(Self { canned: Some(canned), ..Self::new(Reach::Anywhere, &[])? })
+        Self::over(Transport::InMemory(Arc::new(canned)), Reach::Anywhere, &[], &[])
     }
 
     /// For a source that is polled at this interval. A kept connection takes more memory than all else about a target, which
     /// pays only for frequent polls.
+    #[must_use]
     pub fn polling_every(&self, every: Duration) -> Self {
         Self { closes: every >= Duration::from_secs(15), ..self.clone() }
     }
@@ -245,15 +252,7 @@ impl Client {
         on: &mut (impl FnMut(Piece<'_>) + Send),
     ) -> Result<(u16, Duration), Failure> {
         let sent = Instant::now();
-        if let Some(canned) = &self.canned {
-            let request = request.build().map_err(|error| no_answer(&error))?;
-            let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
-            let (status, body) = canned(request.url().as_str(), body);
-            on(Piece::ContentType(""));
-            on(Piece::Body(body.get(..cap).unwrap_or(&body)));
-            return Ok((status, sent.elapsed()));
-        }
-        let begun = timeout_at(deadline.at, request.send()).await;
+        let begun = timeout_at(deadline.at, self.transport.send(request)).await;
         let mut response = begun.map_err(|_| Failure::Silent)?.map_err(|error| no_answer(&error))?;
         let status = response.status();
         if status.is_redirection() {
@@ -336,7 +335,6 @@ fn permitted(
 mod tests {
     use super::*;
 
-    /// T15
     #[test]
     fn name_resolving_to_forbidden_addresses_is_refused() {
         let inside: Vec<SocketAddr> = vec!["127.0.0.1:0".parse().unwrap(), "169.254.169.254:0".parse().unwrap()];

@@ -41,3 +41,31 @@ impl Clock for SystemClock {
         Wall(millis)
     }
 }
+
+/// Clocks that follow tokio's. If that is paused, time passes only while every task waits, and then at once.
+#[derive(Clone, Copy, Debug)]
+pub struct VirtualClock {
+    origin: tokio::time::Instant,
+    wall_at_origin: Wall,
+}
+
+impl VirtualClock {
+    /// Starts a monotonic clock, and a wall clock that shows `wall` now.
+    pub fn start(wall: Wall) -> Self {
+        Self { origin: tokio::time::Instant::now(), wall_at_origin: wall }
+    }
+
+    fn elapsed_millis(&self) -> u64 {
+        u64::try_from(self.origin.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+impl Clock for VirtualClock {
+    fn mono(&self) -> Mono {
+        Mono(self.elapsed_millis().saturating_add(START))
+    }
+
+    fn wall(&self) -> Wall {
+        Wall(self.wall_at_origin.0.saturating_add_unsigned(self.elapsed_millis()))
+    }
+}

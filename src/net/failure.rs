@@ -5,7 +5,7 @@ use std::{error::Error, io};
 use mainstay_core::signal::Unknown;
 use mainstay_core::signal::text::excerpt;
 
-use super::{address::Forbidden, client::Deadline};
+use super::{address::Forbidden, client::Deadline, transport::SendError};
 
 /// Why a request failed.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ impl From<Forbidden> for Failure {
 }
 
 /// Classifies an error that came before the head of an answer was complete.
-pub(super) fn no_answer(error: &reqwest::Error) -> Failure {
+pub(super) fn no_answer(error: &SendError) -> Failure {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, TimedOut};
     let text = innermost(error);
     if error.is_dns() {
@@ -81,11 +81,11 @@ pub(super) fn no_end(error: &reqwest::Error) -> Failure {
 }
 
 /// The chain of causes, outermost first.
-fn causes(error: &reqwest::Error) -> impl Iterator<Item = &(dyn Error + 'static)> {
-    std::iter::successors(Some(error as &(dyn Error + 'static)), |&error| error.source())
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| error.source())
 }
 
 /// The innermost cause: the outer errors only repeat the address and "error sending request".
-fn innermost(error: &reqwest::Error) -> String {
+fn innermost(error: &(dyn Error + 'static)) -> String {
     causes(error).last().map(|cause| excerpt(cause.to_string().as_bytes())).unwrap_or_default()
 }

@@ -7,11 +7,15 @@
 pub mod address;
 mod client;
 mod clock;
+mod environment;
 mod failure;
 mod listener;
 mod server;
 pub mod tls;
+mod transport;
 
-pub use client::{Answer, BODY_CAP, BuildError, Canned, Client, Deadline, Failure, Piece};
-pub use clock::{Clock, SystemClock};
+pub use client::{Answer, BODY_CAP, BuildError, Client, Deadline, Failure, Piece};
+pub use clock::{Clock, SystemClock, VirtualClock};
+pub use environment::Environment;
 pub use server::{ServeError, listen, serve};
+pub use transport::{Canned, SendError, Servers, Transport};

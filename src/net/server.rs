@@ -40,6 +40,7 @@ pub async fn serve(
     };
     let server = axum::serve(listener::Bounded::new(listener), router).with_graceful_shutdown(stop);
     tokio::select! {
+        biased;
         ended = server => ended.map_err(ServeError::Serve),
         // A client that never finishes its request must not delay the exit.
         () = async { while left.changed().await.is_ok() {} time::sleep(SHUTDOWN_TIMEOUT).await } => Ok(()),

@@ -11,6 +11,7 @@ mod compatibility;
 mod dice;
 mod docs;
 mod faults;
+mod operator;
 mod outside;
 mod signer;
 mod telemetry;

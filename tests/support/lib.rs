@@ -5,6 +5,7 @@
 
 pub mod chart;
 pub mod cluster;
+pub mod fleet;
 pub mod ports;
 pub mod signing_records;
 pub mod wait;

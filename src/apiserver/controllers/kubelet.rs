@@ -31,6 +31,10 @@ pub trait Runtime: Send + Sync + 'static {
         let _ = node;
         true
     }
+    /// A number that changes whenever an answer of `is_ready` or `is_connected` does. Without one they are asked all the time.
+    fn fingerprint(&self) -> Option<u64> {
+        None
+    }
 }
 
 pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {

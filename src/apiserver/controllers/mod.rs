@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{
     ApiServer,
     cluster::{At, Cluster, How},
-    kinds::Kind,
+    kinds::{Kind, PODS},
     moment::Moment,
     store::Object,
 };
@@ -26,21 +26,42 @@ const EVERY: Duration = Duration::from_millis(250);
 /// Changes within this time are processed together. Requests wait during each round, so there must be time between two.
 const TOGETHER: Duration = Duration::from_millis(100);
 
+/// The kinds whose every change concerns the controllers. Of others, only creation and deletion do.
+const CONTROLLED: [&str; 7] =
+    ["Deployment", "EndpointSlice", "Node", "Pod", "ReplicaSet", "Service", "StatefulSet"];
+
 /// Runs the controllers for as long as it is polled.
 pub async fn run(server: ApiServer, runtime: Arc<impl Runtime>) {
-    let mut changes = server.changes();
+    let (mut version, mut containers, mut has_deadlines) = (0, None, true);
     loop {
-        changes.mark_unchanged();
+        let containers_before = std::mem::replace(&mut containers, runtime.fingerprint());
         server.change(|cluster, moment| {
+            let since = std::mem::replace(&mut version, cluster.store.version());
+            let containers_changed = containers.is_none() || containers != containers_before;
+            // A round reads every object, which would be most of the cost of a simulated hour.
+            if !has_deadlines && !containers_changed && !needs_round(cluster, since) {
+                return;
+            }
             let mut hands = ClusterAccess { cluster, moment };
             garbage::collect(&mut hands);
             workloads::reconcile(&mut hands);
             kubelet::sync(&mut hands, &*runtime);
             endpoints::sync(&mut hands);
+            let pods = hands.kind("", PODS).map(|pods| hands.list(&pods, ""));
+            has_deadlines = pods.iter().flatten().any(|pod| is_ending(pod));
         });
         tokio::time::sleep(TOGETHER).await;
-        drop(tokio::time::timeout(EVERY, changes.changed()).await);
+        drop(tokio::time::timeout(EVERY, server.changed_since(version)).await);
     }
+}
+
+fn needs_round(cluster: &Cluster, since: u64) -> bool {
+    cluster.store.since(since).is_none_or(|mut changes| {
+        changes.any(|change| {
+            let is_controlled = change.object["kind"].as_str().is_some_and(|kind| CONTROLLED.contains(&kind));
+            is_controlled || change.deleted || change.before.is_none() || is_ending(&change.object)
+        })
+    })
 }
 
 /// Access of the controllers to the cluster during one round.

@@ -72,7 +72,8 @@ impl Server {
         let configured = Config::load(self.config.as_deref())?.prometheus;
         let server =
             configured.ok_or("--query needs --prometheus URL, or --config with a section `prometheus`")?.server;
-        let client = Client::trusting(Reach::Anywhere, &[], &server.access.authorities()?)?;
+        let client =
+            Client::over(mainstay_net::Transport::Sockets, Reach::Anywhere, &[], &server.access.authorities()?)?;
         Ok(Prometheus::new(client, server.url.as_str(), server.access.headers()?))
     }
 }

@@ -4,7 +4,7 @@ use tokio::task::JoinSet;
 
 use super::{
     context::{FailoverStores, Stores},
-    run::named,
+    operator::named,
 };
 use crate::{
     cluster::watch::{Counters, Scope, StreamEvent, WatchEnv, watch},

@@ -86,8 +86,9 @@ pub struct Context {
     pub notifier: Notifier,
     pub events: Events,
     pub metrics: Metrics,
-    /// The clocks of this machine.
+    /// The clocks of this machine: those of `environment`.
     pub clock: Arc<dyn Clock>,
+    pub environment: mainstay_net::Environment,
     pub config: Config,
     pub installation: Installation,
     pub known: Known,

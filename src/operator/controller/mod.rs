@@ -1,4 +1,5 @@
-//! The controllers: caches, observation and reconcilers, which perform what `core` decides. `run` starts and stops them.
+//! The controllers: caches, observation and reconcilers, which perform what `core` decides. [`Operator`] starts and stops
+//! them.
 
 mod caches;
 mod clocks;
@@ -12,21 +13,23 @@ mod installation;
 mod learning;
 mod network;
 mod observation;
+mod operator;
 mod options;
 mod own_health;
 mod peers;
 mod policy;
+mod process;
 mod queries;
 mod queue;
 mod readiness;
 mod remediation;
 pub mod report;
 mod rotation;
-mod run;
 mod running;
 mod schema;
 mod witnesses_and_governance;
 
 pub use installation::Shards;
+pub use operator::{Operator, RunError};
 pub use options::Options;
-pub use run::{RunError, run};
+pub use process::run;

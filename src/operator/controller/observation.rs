@@ -17,7 +17,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    compared_heights::ComparedHeights, context::Context, queries::Queries, readiness, run::named,
+    compared_heights::ComparedHeights, context::Context, operator::named, queries::Queries, readiness,
     running::Running, witnesses_and_governance::adapted,
 };
 use crate::server;

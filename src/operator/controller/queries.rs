@@ -136,6 +136,6 @@ async fn server(ctx: &Context, client: &Client, name: &str) -> Result<(Prometheu
     let access = prometheus.server.access.clone();
     // Credentials are read at each use, because they may rotate.
     let headers =
-        tokio::task::spawn_blocking(move || access.headers()).await.map_err(|error| error.to_string())??;
+        ctx.environment.spawn_blocking(move || access.headers()).await.map_err(|error| error.to_string())??;
     Ok((Prometheus::new(client.clone(), prometheus.server.url.as_str(), headers), text.clone()))
 }

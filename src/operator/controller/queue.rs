@@ -121,6 +121,7 @@ pub async fn run<K, W, F>(
         }
         let sleep = wait.map_or(60_000, |at| at.since(clock.mono()).max(1));
         tokio::select! {
+            biased;
             Some(done) = running.join_next_with_id() => {
                 let (id, again) = match done {
                     Ok((id, again)) => (id, again),

@@ -11,7 +11,7 @@
 mod shell;
 mod step;
 
-pub use shell::{Clock, LeadError, Leadership, campaign, client};
+pub use shell::{LeadError, Leadership, campaign, client};
 pub use step::{Answer, Candidate, Effect, Event, Input, Lease, Term, Timing, step};
 
 pub use mainstay_core::signal::Mono;

@@ -1,25 +1,17 @@
 //! Sends the requests of a candidate to the API server.
 
-use std::{
-    future::Future,
-    hash::{BuildHasher, RandomState},
-    pin::pin,
-    sync::Arc,
-    time::Duration,
-};
+use std::{future::Future, pin::pin, sync::Arc, time::Duration};
 
-use jiff::Timestamp;
 use k8s_openapi::{
     api::coordination::v1 as coordination,
     apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta},
 };
 use kube::{Api, Client, Config, api::PostParams};
+use mainstay_net::{Clock, Environment, Transport};
 use tokio::{sync::watch, task::JoinHandle, time};
 
 use super::{Answer, Candidate, Effect, Event, Input, Lease, Mono, Term, Timing, step};
-
-/// Reads the monotonic clock that the whole process shares.
-pub type Clock = Arc<dyn Fn() -> Mono + Send + Sync>;
+use crate::cluster::clients::client_builder;
 
 /// Why leader election could not start.
 #[derive(Debug, thiserror::Error)]
@@ -34,18 +26,18 @@ pub struct Leadership {
     term: watch::Receiver<Term>,
     /// Until when a replica is known to lead.
     led_until: watch::Receiver<Mono>,
-    clock: Clock,
+    clock: Arc<dyn Clock>,
     reported: bool,
 }
 
 /// A client for the election, without retries and with short timeouts.
-pub fn client(mut config: Config) -> Result<Client, LeadError> {
+pub fn client(mut config: Config, transport: &Transport) -> Result<Client, LeadError> {
     // By default kube retries a failed write up to 15 times, when the decision behind it is outdated.
     config.default_retry = false;
     let call = Duration::from_millis(Timing::default().call);
     config.connect_timeout = Some(call);
     config.read_timeout = Some(call);
-    Client::try_from(config).map_err(LeadError::Client)
+    Ok(client_builder(config, transport).map_err(LeadError::Client)?.build())
 }
 
 /// Takes part in the election until `leave`, then releases the lease.
@@ -59,7 +51,7 @@ pub fn campaign(
     name: &str,
     identity: &str,
     timing: Timing,
-    clock: Clock,
+    environment: &Environment,
     leave: impl Future<Output = ()> + Send + 'static,
 ) -> (Leadership, JoinHandle<()>) {
     let (publish, term) = watch::channel(Term::default());
@@ -69,25 +61,25 @@ pub fn campaign(
         name: name.to_owned(),
         identity: identity.to_owned(),
         timing,
+        environment: environment.clone(),
         last: None,
     };
-    let task = tokio::spawn(run(client, (publish, publish_led), Arc::clone(&clock), leave));
-    (Leadership { term, led_until, clock, reported: false }, task)
+    let task = tokio::spawn(run(client, (publish, publish_led), leave));
+    (Leadership { term, led_until, clock: Arc::clone(&environment.clock), reported: false }, task)
 }
 
 async fn run(
     mut client: LeaseClient,
     (publish, publish_led): (watch::Sender<Term>, watch::Sender<Mono>),
-    clock: Clock,
     leave: impl Future<Output = ()>,
 ) {
-    let dice = RandomState::new();
     let mut leave = pin!(leave);
     let mut leaving = false;
     let mut candidate = Candidate::new(&client.identity, client.timing);
     let mut input = Input::Woke;
-    for turn in 0_u64.. {
-        let (next, effect) = step(candidate, Event { now: clock(), dice: dice.hash_one(turn), input });
+    loop {
+        let (now, dice) = (client.environment.clock.mono(), client.environment.random());
+        let (next, effect) = step(candidate, Event { now, dice, input });
         candidate = next;
         let term = candidate.term();
         publish.send_if_modified(|known| std::mem::replace(known, term) != term);
@@ -96,8 +88,9 @@ async fn run(
             Effect::Done => return,
             Effect::Wait(_) if leaving => Input::Leave,
             Effect::Wait(millis) => tokio::select! {
-                () = time::sleep(Duration::from_millis(millis)) => Input::Woke,
+                biased;
                 () = &mut leave => { leaving = true; Input::Leave }
+                () = time::sleep(Duration::from_millis(millis)) => Input::Woke,
             },
             call => Input::Answered(client.carry(call).await),
         };
@@ -109,6 +102,7 @@ struct LeaseClient {
     name: String,
     identity: String,
     timing: Timing,
+    environment: Environment,
     /// The object as last read or written, so that a write keeps the fields of others.
     last: Option<coordination::Lease>,
 }
@@ -168,7 +162,7 @@ impl LeaseClient {
     /// The times are informational: no candidate compares them with its clock.
     fn signed(&self, mut lease: coordination::Lease, holder: Option<String>) -> coordination::Lease {
         let spec = lease.spec.get_or_insert_default();
-        let now = MicroTime(Timestamp::now());
+        let now = MicroTime(self.environment.timestamp());
         if spec.holder_identity != holder {
             if holder.is_some() {
                 spec.acquire_time = Some(now.clone());
@@ -210,7 +204,7 @@ impl Leadership {
     /// Waits until leadership differs from the last value that this handle returned (initially `false`), and returns it.
     pub async fn changed(&mut self) -> bool {
         loop {
-            let now = (self.clock)();
+            let now = self.clock.mono();
             let term = *self.term.borrow_and_update();
             let leads = term.contains(now);
             if leads != self.reported {
@@ -220,6 +214,7 @@ impl Leadership {
             let turn = if leads { term.until.since(now) } else { term.from.since(now) };
             let by_itself = leads || (turn > 0 && term.from < term.until);
             tokio::select! {
+                biased;
                 Ok(()) = self.term.changed() => {}
                 () = time::sleep(Duration::from_millis(turn)), if by_itself => {}
                 // The election has ended, so the value is final.

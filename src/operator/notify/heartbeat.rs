@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, future::Future, time::Duration};
 
-use jiff::Timestamp;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::{Delivery, Notice, Notifier, Severity};
@@ -23,7 +22,7 @@ where
 {
     let Heartbeat { every, sinks } = config;
     notifier.metrics.heartbeat_period.set(every.as_secs_f64());
-    let started = Timestamp::now();
+    let started = notifier.environment.timestamp();
     let mut tick = interval(every);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut silent = false;
@@ -43,7 +42,7 @@ where
             continue;
         }
         if sinks.is_empty() {
-            notifier.metrics.heartbeat.set(Timestamp::now().as_duration().as_secs_f64());
+            notifier.metrics.heartbeat.set(notifier.environment.timestamp().as_duration().as_secs_f64());
             continue;
         }
         let notice = Notice {
@@ -58,7 +57,7 @@ where
         let expires_after = every.saturating_mul(MISSED).max(SHORTEST_EXPIRY);
         let delivery = notifier.send_within(&sinks, notice, (expires_after, every)).await;
         if delivery == Ok(Delivery::Delivered) {
-            notifier.metrics.heartbeat.set(Timestamp::now().as_duration().as_secs_f64());
+            notifier.metrics.heartbeat.set(notifier.environment.timestamp().as_duration().as_secs_f64());
         }
     }
 }

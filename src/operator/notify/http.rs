@@ -9,13 +9,13 @@ use std::{
 
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp, fmt::rfc2822};
+use mainstay_net::Environment;
 use reqwest::{
     Client, ClientBuilder, Response, StatusCode, Url,
     header::{CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER},
     redirect, retry,
 };
 use serde::Deserialize;
-use tokio::task::spawn_blocking;
 
 use super::{
     outbox::{Outcome, PendingNotice},
@@ -49,7 +49,6 @@ pub enum SinkClientError {
 pub(super) fn client(
     plain: bool,
     access: &Access,
-    timeout: Duration,
     more: impl FnOnce(ClientBuilder) -> ClientBuilder,
 ) -> Result<Client, SinkClientError> {
     // Fails only if a provider is already installed, which is fine.
@@ -59,8 +58,7 @@ pub(super) fn client(
         .redirect(redirect::Policy::none())
         .retry(retry::never())
         .no_proxy()
-        .referer(false)
-        .timeout(timeout);
+        .referer(false);
     // Plain HTTP must also work in an image without CA certificates.
     let builder = if plain { builder.tls_certs_only([]) } else { builder };
     let builder = builder.tls_certs_merge(access.authorities().map_err(SinkClientError::Authorities)?);
@@ -74,6 +72,8 @@ pub(super) struct HttpSinkClient {
     targets: Vec<Target>,
     body: Body,
     dashboard: Option<Url>,
+    timeout: Duration,
+    environment: Environment,
 }
 
 struct Target {
@@ -101,14 +101,19 @@ enum Address {
 }
 
 impl HttpSinkClient {
-    pub(super) fn new(sink: &Sink, dashboard: Option<&Url>) -> Result<Self, SinkClientError> {
-        Self::within(sink, dashboard, TIMEOUT)
+    pub(super) fn new(
+        sink: &Sink,
+        dashboard: Option<&Url>,
+        environment: &Environment,
+    ) -> Result<Self, SinkClientError> {
+        Self::within(sink, dashboard, TIMEOUT, environment)
     }
 
     pub(super) fn within(
         sink: &Sink,
         dashboard: Option<&Url>,
         timeout: Duration,
+        environment: &Environment,
     ) -> Result<Self, SinkClientError> {
         let target = |address, access: &Access, replicas| Target {
             address,
@@ -161,7 +166,7 @@ impl HttpSinkClient {
                 (vec![target], Box::new(services::pagerduty))
             }
         };
-        Ok(Self { targets, body, dashboard: dashboard.cloned() })
+        Ok(Self { targets, body, dashboard: dashboard.cloned(), timeout, environment: environment.clone() })
     }
 }
 
@@ -194,9 +199,9 @@ fn merge(outcomes: Vec<Outcome>) -> Outcome {
 
 impl Target {
     /// The address, the headers and the credential in the body of the next request.
-    async fn request(&self) -> Result<(Url, HeaderMap, String), String> {
+    async fn request(&self, environment: &Environment) -> Result<(Url, HeaderMap, String), String> {
         let (address, access, key_file) = (self.address.clone(), self.access.clone(), self.key_file.clone());
-        let read = spawn_blocking(move || {
+        let read = environment.spawn_blocking(move || {
             let url = match address {
                 Address::Url(url) => url,
                 Address::File(file) => config::text(&file, MAX_ADDRESS)
@@ -226,11 +231,11 @@ impl Target {
 
     async fn post_at(&self, posts: &[PendingNotice], of: &HttpSinkClient, ahead: i64) -> Outcome {
         let later = |why| Outcome::Later { why, not_before: None, arrived: false };
-        let (url, headers, key) = match self.request().await {
+        let (url, headers, key) = match self.request(&of.environment).await {
             Ok(request) => request,
             Err(why) => return later(why),
         };
-        let now = Timestamp::now();
+        let now = of.environment.timestamp();
         let moment = Moment {
             now: now.checked_add(SignedDuration::from_millis(ahead)).unwrap_or(now),
             dashboard: of.dashboard.as_ref(),
@@ -238,30 +243,29 @@ impl Target {
             chat: Some(self.chat.load(Ordering::Relaxed)).filter(|chat| *chat != 0),
         };
         let body = (of.body)(posts, &moment).to_string();
-        let clients = match self.replicas.clients().await {
+        let clients = match self.replicas.clients(&of.environment.transport).await {
             Ok(clients) => clients,
             Err(why) => return later(why),
         };
         let hidden = secrets(&url, &headers, &key);
         let post = |client: Client| {
             let hidden = hidden.clone();
-            let request = client.post(url.clone()).headers(headers.clone());
+            let request = client.post(url.clone()).headers(headers.clone()).timeout(of.timeout);
             let request = request.header(CONTENT_TYPE, "application/json").body(body.clone());
             async move {
-                match request.send().await {
+                match of.environment.transport.send(request).await {
                     Ok(answer) => {
                         if let Some(date) = date(answer.headers()) {
                             self.ahead.store(
-                                date.as_millisecond() - Timestamp::now().as_millisecond(),
+                                date.as_millisecond() - of.environment.timestamp().as_millisecond(),
                                 Ordering::Relaxed,
                             );
                         }
-                        self.evaluate(answer, &hidden).await
+                        self.evaluate(answer, &hidden, of.environment.timestamp()).await
                     }
-                    // Without the URL, because chat services put a secret into its path.
                     Err(error) => {
                         let arrived = !error.is_connect();
-                        Outcome::Later { why: chain(&error.without_url()), not_before: None, arrived }
+                        Outcome::Later { why: chain(&error), not_before: None, arrived }
                     }
                 }
             }
@@ -273,7 +277,7 @@ impl Target {
     /// given up at once.
     ///
     /// `hidden`: what an error page may repeat, and must not be logged.
-    async fn evaluate(&self, answer: Response, hidden: &[String]) -> Outcome {
+    async fn evaluate(&self, answer: Response, hidden: &[String], now: Timestamp) -> Outcome {
         let status = answer.status();
         if status.is_success() {
             return Outcome::Delivered;
@@ -282,7 +286,7 @@ impl Target {
             let why = format!("it answered {status}: redirects are not followed, configure the final address");
             return Outcome::Refused { why };
         }
-        let named = quiet(answer.headers(), Timestamp::now());
+        let named = quiet(answer.headers(), now);
         let text = words(answer).await;
         let detail: Detail = serde_json::from_str(&text).unwrap_or_default();
         let not_before = named.or_else(|| detail.pause());

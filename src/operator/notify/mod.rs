@@ -12,6 +12,7 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mainstay_net::Environment;
 use tokio::{sync::oneshot, time::Instant};
 
 use crate::{
@@ -86,6 +87,7 @@ pub struct Notifier {
     /// Alerts that this process has ended, with their owners: an outdated cache may still show them as active.
     ended: Arc<Mutex<BTreeMap<String, String>>>,
     metrics: Metrics,
+    environment: Environment,
 }
 
 /// The notices that a sink gets.
@@ -114,18 +116,25 @@ impl Notice {
 
 impl Notifier {
     /// Opens one outbox per sink. Must be called within a tokio runtime.
-    pub fn new(config: &Config, metrics: Metrics) -> Result<Self, SinkClientError> {
+    pub fn new(config: &Config, metrics: Metrics, environment: &Environment) -> Result<Self, SinkClientError> {
         let (mut open, mut selections) = (BTreeMap::new(), BTreeMap::new());
         for (name, named) in &config.sinks {
             let NamedSink { sink, namespaces, min_severity, .. } = named;
             let selection = Selection { namespaces: namespaces.clone(), min_severity: *min_severity };
             selections.insert(name.clone(), selection);
-            let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref())?;
+            let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref(), environment)?;
             let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
-            open.insert(name.clone(), sink::OutboxHandle::open(name, kind, pacing, client, &metrics));
+            open.insert(name.clone(), sink::OutboxHandle::open(name, kind, pacing, client, &metrics, environment));
         }
         let (standing, ended) = (Arc::default(), Arc::default());
-        Ok(Self { sinks: Arc::new(open), selections: Arc::new(selections), standing, ended, metrics })
+        Ok(Self {
+            sinks: Arc::new(open),
+            selections: Arc::new(selections),
+            standing,
+            ended,
+            metrics,
+            environment: environment.clone(),
+        })
     }
 
     /// The names without a configured sink that this namespace may use.
@@ -262,7 +271,7 @@ impl Notifier {
             // Keeps the start time: otherwise Alertmanager would treat it as a new alert after an end.
             notice.starts_at = known.starts_at;
             let left: Vec<_> = known.sinks.iter().filter(|name| !sinks.contains(name)).cloned().collect();
-            self.close(&notice.dedupe_key, &left, Timestamp::now());
+            self.close(&notice.dedupe_key, &left, self.environment.timestamp());
         }
         self.ended().remove(&notice.dedupe_key);
         let now = ActiveAlert {
@@ -317,9 +326,12 @@ impl Notifier {
 
 /// Sends one alert and its end to a sink, each in one attempt. Returns why it was not accepted.
 pub async fn test(config: &Config, sink: &Sink, notice: Notice) -> Result<(), String> {
-    let client =
-        http::HttpSinkClient::new(sink, config.dashboard_url.as_ref()).map_err(|error| error.to_string())?;
-    for state in [State::Firing { expires_after: ACCEPTED_WITHIN }, State::Resolved { at: Timestamp::now() }] {
+    let environment = Environment::system();
+    let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref(), &environment)
+        .map_err(|error| error.to_string())?;
+    for state in
+        [State::Firing { expires_after: ACCEPTED_WITHIN }, State::Resolved { at: environment.timestamp() }]
+    {
         let post = outbox::PendingNotice::of(notice.clone(), state);
         match sink::SinkClient::post(&client, &[post]).await {
             outbox::Outcome::Delivered => {}

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use mainstay_net::Transport;
 use reqwest::{Client, Url};
 use tokio::sync::Mutex;
 
@@ -32,7 +33,7 @@ pub(super) struct Replicas {
 impl Replicas {
     /// One request to any address of the name.
     pub(super) fn one(plain: bool, access: &Access, timeout: Duration) -> Result<Self, SinkClientError> {
-        let any = client(plain, access, timeout, |plain| plain)?;
+        let any = client(plain, access, |plain| plain)?;
         Ok(Self { all: None, access: access.clone(), timeout, plain: any, each: None })
     }
 
@@ -50,8 +51,8 @@ impl Replicas {
     }
 
     /// A client for each current address of the name.
-    pub(super) async fn clients(&self) -> Result<Vec<Client>, String> {
-        let (Some(each), Some(url)) = (&self.each, &self.all) else {
+    pub(super) async fn clients(&self, transport: &Transport) -> Result<Vec<Client>, String> {
+        let (Some(each), Some(url), Transport::Sockets) = (&self.each, &self.all, transport) else {
             return Ok(vec![self.plain.clone()]);
         };
         let host = url.host_str().unwrap_or_default();
@@ -68,7 +69,7 @@ impl Replicas {
             let client = match known.remove(&ip) {
                 Some(client) => client,
                 // TLS and the Host header still use the name.
-                None => client(url.scheme() == "http", &self.access, self.timeout, |new| {
+                None => client(url.scheme() == "http", &self.access, |new| {
                     new.resolve(host, SocketAddr::new(ip, port))
                 })
                 .map_err(|error| error.to_string())?,

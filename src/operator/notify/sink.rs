@@ -2,12 +2,12 @@
 
 use std::{
     future::Future,
-    hash::{BuildHasher, RandomState},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use jiff::Timestamp;
+use mainstay_net::Environment;
 use tokio::{
     sync::Notify,
     time::{Instant, sleep_until, timeout_at},
@@ -50,13 +50,14 @@ impl OutboxHandle {
         pacing: Pacing,
         client: impl SinkClient,
         metrics: &Metrics,
+        environment: &Environment,
     ) -> Self {
         let shared = Arc::new(Shared { outbox: Mutex::new(Outbox::new(name, pacing)), changed: Notify::new() });
         // Begin at 0, so that the first failure is an increase.
         for result in ["delivered", "gave_up", "queue_full"] {
             drop(metrics.notices.get_or_create(&NoticeResult { sink_kind: kind, result }));
         }
-        tokio::spawn(run(Arc::clone(&shared), kind, client, metrics.clone()));
+        tokio::spawn(run(Arc::clone(&shared), kind, client, metrics.clone(), environment.clone()));
         Self { kind, metrics: metrics.clone(), shared }
     }
 
@@ -106,8 +107,13 @@ impl OutboxHandle {
     }
 }
 
-async fn run(shared: Arc<Shared>, kind: &'static str, client: impl SinkClient, metrics: Metrics) {
-    let dice = RandomState::new();
+async fn run(
+    shared: Arc<Shared>,
+    kind: &'static str,
+    client: impl SinkClient,
+    metrics: Metrics,
+    environment: Environment,
+) {
     let tally = |counted: Vec<Counted>| {
         for counted in counted {
             let result = match counted {
@@ -131,6 +137,7 @@ async fn run(shared: Arc<Shared>, kind: &'static str, client: impl SinkClient, m
                 }
             };
             tokio::select! {
+                biased;
                 () = wait => {}
                 () = shared.changed.notified() => {}
             }
@@ -143,6 +150,6 @@ async fn run(shared: Arc<Shared>, kind: &'static str, client: impl SinkClient, m
             arrived: true,
         });
         let now = Instant::now();
-        tally(shared.outbox().answered(&posts, &outcome, now, dice.hash_one(now)));
+        tally(shared.outbox().answered(&posts, &outcome, now, environment.random()));
     }
 }

@@ -7,7 +7,7 @@ use std::{
 
 use kube::Config;
 use mainstay_apiserver::{ApiServer, Effect, Fault};
-use mainstay_operator::leader::{Clock, Leadership, Mono, Timing, campaign, client};
+use mainstay_operator::leader::{Leadership, Timing, campaign, client};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, sync::oneshot, task::JoinHandle, time::sleep};
 
@@ -21,7 +21,7 @@ struct Election {
 
 struct Replica {
     leadership: Leadership,
-    clock: Clock,
+    clock: mainstay_operator::cluster::clients::MonoClock,
     leave: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
@@ -42,13 +42,14 @@ impl Election {
     }
 
     fn replica(&self, identity: &str) -> Replica {
-        let birth = Instant::now();
-        let clock: Clock = Arc::new(move || Mono(u64::try_from(birth.elapsed().as_millis()).unwrap()));
+        let environment = mainstay_net::Environment::system();
+        let own = environment.clock.clone();
+        let clock: mainstay_operator::cluster::clients::MonoClock = Arc::new(move || own.mono());
         let (leave, left) = oneshot::channel();
         let leave_asked = async { drop(left.await) };
-        let client = client(self.config.clone()).unwrap();
+        let client = client(self.config.clone(), &environment.transport).unwrap();
         let (leadership, task) =
-            campaign(client, "default", "mainstay", identity, TIMING, Arc::clone(&clock), leave_asked);
+            campaign(client, "default", "mainstay", identity, TIMING, &environment, leave_asked);
         Replica { leadership, clock, leave, task }
     }
 

@@ -7,7 +7,7 @@ use mainstay_apiserver::Definition;
 use mainstay_core::plan::Stop;
 use mainstay_operator::{
     cluster::{StopRef, read_stop},
-    leader::{Mono, Timing, campaign},
+    leader::{Timing, campaign},
 };
 use mainstay_resources::crds;
 use mainstay_resources::{
@@ -161,9 +161,17 @@ async fn emergency_stop_of_every_release_is_read() {
 async fn lease_of_every_release_is_taken_over_only_after_its_duration() {
     for lease in VERSIONS.into_iter().flat_map(|version| kept(version, "leases")) {
         let ((client, mut writes), begun) = (serving(&lease), time::Instant::now());
-        let clock = Arc::new(move || Mono(begun.elapsed().as_millis().try_into().expect("a short time")));
-        let (_leadership, task) =
-            campaign(client, "mainstay-system", "mainstay", "new", Timing::default(), clock, future::pending());
+        let clock = Arc::new(mainstay_net::VirtualClock::start(mainstay_core::signal::Wall(0)));
+        let environment = mainstay_net::Environment::new(clock, mainstay_net::Transport::Sockets, 1);
+        let (_leadership, task) = campaign(
+            client,
+            "mainstay-system",
+            "mainstay",
+            "new",
+            Timing::default(),
+            &environment,
+            future::pending(),
+        );
         let written = time::timeout(time::Duration::from_secs(600), writes.recv()).await;
         let written = written.ok().flatten().expect("a write");
         task.abort();

@@ -1,6 +1,7 @@
 //! The three clients of the API server, its estimated clock, and the age of the caches.
 
 mod cache_age;
+mod connection;
 mod estimate;
 mod retry_after;
 mod server_clock;
@@ -9,10 +10,12 @@ mod skew;
 use std::{future::Future, sync::Arc, time::Duration};
 
 use http::header::{HeaderValue, USER_AGENT};
-use kube::{Client, Config, client::ClientBuilder};
+use kube::{Client, Config};
+use mainstay_net::Transport;
 use tower::util::MapResponseLayer;
 
 pub use cache_age::{CacheAge, Pulse};
+pub use connection::client_builder;
 pub use server_clock::ServerClock;
 pub use skew::Skew;
 
@@ -63,7 +66,7 @@ pub enum CallError {
 impl Clients {
     /// Creates the clients without sending anything. Each renews its own credentials: kube reads a mounted token, and
     /// the certificate authority of the cluster, again within a minute (kube-client 5.0, `ReloadingVerifier`).
-    pub fn connect(mut config: Config, clock: &MonoClock) -> Result<Self, ConnectError> {
+    pub fn connect(mut config: Config, transport: &Transport, clock: &MonoClock) -> Result<Self, ConnectError> {
         let agent = HeaderValue::from_static(concat!("mainstay/", env!("CARGO_PKG_VERSION")));
         config.headers.push((USER_AGENT, agent));
         let mut watcher = config.clone();
@@ -76,18 +79,23 @@ impl Clients {
         actuator.default_retry = false;
         let server = ServerClock::default();
         Ok(Self {
-            reader: client(reader, &server, clock)?,
-            actuator: client(actuator, &server, clock)?,
-            watcher: client(watcher, &server, clock)?,
+            reader: client(reader, transport, &server, clock)?,
+            actuator: client(actuator, transport, &server, clock)?,
+            watcher: client(watcher, transport, &server, clock)?,
             server,
             cache_age: CacheAge::default(),
         })
     }
 }
 
-fn client(config: Config, server: &ServerClock, clock: &MonoClock) -> Result<Client, kube::Error> {
+fn client(
+    config: Config,
+    transport: &Transport,
+    server: &ServerClock,
+    clock: &MonoClock,
+) -> Result<Client, kube::Error> {
     let hears = server.hears(clock);
-    let builder = ClientBuilder::try_from(config)?;
+    let builder = client_builder(config, transport)?;
     let builder = builder.with_layer(&MapResponseLayer::new(retry_after::explained));
     Ok(builder.with_layer(&MapResponseLayer::new(hears)).build())
 }
@@ -142,7 +150,7 @@ mod tests {
     #[tokio::test]
     async fn actuator_does_not_retry_and_reads_the_date() {
         let (config, mut heard) = server(BUSY).await;
-        let clients = Clients::connect(config, &clock()).unwrap();
+        let clients = Clients::connect(config, &Transport::Sockets, &clock()).unwrap();
         assert_eq!(clients.server.now(Mono(1_000)), None);
         let maps: Api<ConfigMap> = Api::namespaced(clients.actuator.clone(), "default");
         let answer = deadline(DEADLINE, maps.get("a")).await;
@@ -160,7 +168,7 @@ mod tests {
              content-length: 43\r\nconnection: close\r\n\r\nToo many requests, please try again later.\n",
         )
         .await;
-        let clients = Clients::connect(config, &clock()).unwrap();
+        let clients = Clients::connect(config, &Transport::Sockets, &clock()).unwrap();
         let maps: Api<ConfigMap> = Api::namespaced(clients.actuator.clone(), "default");
         let error = deadline(DEADLINE, maps.get("a")).await.unwrap_err();
         let CallError::Kube(kube::Error::Api(status)) = error else { panic!("{error}") };
@@ -170,14 +178,14 @@ mod tests {
     #[tokio::test]
     async fn reader_retries_and_watcher_does_not() {
         let (config, mut heard) = server(BUSY).await;
-        let clients = Clients::connect(config, &clock()).unwrap();
+        let clients = Clients::connect(config, &Transport::Sockets, &clock()).unwrap();
         let maps: Api<ConfigMap> = Api::namespaced(clients.reader.clone(), "default");
         let answer = deadline(Duration::from_millis(200), maps.get("a")).await;
         assert!(matches!(answer, Err(CallError::Deadline(_))));
         assert!(heard.recv().await.is_some() && heard.recv().await.is_some());
         // A separate server, because a late retry of the reader may still arrive at the first.
         let (config, mut heard) = server(BUSY).await;
-        let clients = Clients::connect(config, &clock()).unwrap();
+        let clients = Clients::connect(config, &Transport::Sockets, &clock()).unwrap();
         let maps: Api<ConfigMap> = Api::namespaced(clients.watcher.clone(), "default");
         assert!(deadline(DEADLINE, maps.get("a")).await.is_err());
         assert!(heard.try_recv().is_ok() && heard.try_recv().is_err());

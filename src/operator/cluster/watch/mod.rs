@@ -16,12 +16,13 @@ use std::{future::Future, sync::Arc};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{Client, Resource};
+use mainstay_net::Environment;
 use serde::de::DeserializeOwned;
 
 pub use guarded::read;
 pub use store::{Changes, Store};
 
-use super::clients::{CacheAge, MonoClock};
+use super::clients::CacheAge;
 
 pub use mainstay_core::fleet::Key;
 
@@ -132,8 +133,7 @@ pub struct WatchEnv {
     pub client: Client,
     /// Records when a stream was last alive.
     pub cache_age: CacheAge,
-    /// This process's monotonic clock.
-    pub clock: MonoClock,
+    pub process: Environment,
     pub counters: Arc<dyn Counters>,
 }
 

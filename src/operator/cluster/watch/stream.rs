@@ -1,10 +1,6 @@
 //! One stream: lists and watches in a loop.
 
-use std::{
-    fmt::Display,
-    hash::{BuildHasher, RandomState},
-    time::Duration,
-};
+use std::{fmt::Display, time::Duration};
 
 use futures::{StreamExt, pin_mut};
 use kube::{
@@ -80,13 +76,13 @@ impl<K: Kind> Stream<K> {
         let mut failures = 0;
         let mut list_at = Mono(0);
         loop {
-            let began = (self.env.clock)();
+            let began = self.env.process.clock.mono();
             if version.is_none() || began >= list_at {
                 version = None;
-                list_at = began.plus(LIST_AGAIN + chance() % (LIST_AGAIN / 2));
+                list_at = began.plus(LIST_AGAIN + self.env.process.random() % (LIST_AGAIN / 2));
             }
             let turn = self.turn(version.take()).await;
-            let lasted = (self.env.clock)().since(began);
+            let lasted = self.env.process.clock.mono().since(began);
             if lasted >= WELL {
                 failures = 0;
             }
@@ -96,13 +92,13 @@ impl<K: Kind> Stream<K> {
                     version = Some(seen);
                     if lasted < SHORT {
                         failures += 1;
-                        pause = pause_after(failures, chance());
+                        pause = pause_after(failures, self.env.process.random());
                     }
                 }
                 Err(Interruption { why, retry_after, resume }) => {
                     version = resume;
                     failures += 1;
-                    pause = pause_after(failures, chance()).max(retry_after);
+                    pause = pause_after(failures, self.env.process.random()).max(retry_after);
                     self.count(StreamEvent::Failed);
                     tracing::debug!(kind = self.kind, why, pause, "a watch failed");
                     // A broken connection is not reported as long as the watch can continue.
@@ -126,13 +122,13 @@ impl<K: Kind> Stream<K> {
     }
 
     async fn list(&self) -> Result<String, Interruption> {
-        let asked = (self.env.clock)();
+        let asked = self.env.process.clock.mono();
         let mut all = Vec::new();
         let mut page = self.page(None).await?;
         let version = loop {
             let ListMeta { continue_, resource_version, .. } = page.metadata.clone();
             // On another thread, so that the API server prepares the next page meanwhile.
-            let decoding = tokio::task::spawn_blocking(|| page.decode::<K>());
+            let decoding = self.env.process.spawn_blocking(|| page.decode::<K>());
             let next = match continue_.filter(|token| !token.is_empty()) {
                 Some(token) => Some(self.page(Some(token)).await?),
                 None => None,
@@ -225,7 +221,7 @@ impl<K: Kind> Stream<K> {
     }
 
     fn alive(&self) {
-        self.pulse.beat((self.env.clock)());
+        self.pulse.beat(self.env.process.clock.mono());
         if self.store.set_state(self.index, WatchState::Live) {
             tracing::info!(kind = self.kind, "the cache follows the API server");
         }
@@ -236,12 +232,8 @@ impl<K: Kind> Stream<K> {
     }
 }
 
-/// A random number, so that replicas and streams that failed together do not retry together.
-fn chance() -> u64 {
-    RandomState::new().hash_one(())
-}
-
-/// Exponential backoff with jitter: between half of the current limit and all of it.
+/// Exponential backoff with jitter, so that replicas and streams that failed together do not retry together:
+/// between half of the current limit and all of it.
 fn pause_after(failures: u32, chance: u64) -> u64 {
     let doublings = failures.saturating_sub(1).min(16);
     let full = (FIRST_PAUSE << doublings).min(LONGEST_PAUSE);

@@ -1,6 +1,8 @@
 use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 
 use mainstay_core::signal::Mono;
+use mainstay_core::signal::Wall;
+use mainstay_net::{Clock, Transport};
 use mainstay_resources::Network;
 use serde_json::{Value, json};
 
@@ -19,26 +21,37 @@ impl Counters for Counts {
     }
 }
 
+/// Begins at 0, and follows paused time.
+struct TestClock(tokio::time::Instant);
+
+impl Clock for TestClock {
+    fn mono(&self) -> Mono {
+        Mono(self.0.elapsed().as_millis().try_into().unwrap())
+    }
+
+    fn wall(&self) -> Wall {
+        Wall(0)
+    }
+}
+
 /// A running watch in paused time.
 struct Rig {
     store: Store<Network>,
     fake: Arc<Fake>,
     counts: Arc<Counts>,
-    clock: MonoClock,
+    clock: Arc<TestClock>,
     task: tokio::task::JoinHandle<()>,
 }
 
 impl Rig {
     fn new(answers: impl IntoIterator<Item = Answer>) -> Self {
         let (client, fake) = Fake::answering(answers);
-        let origin = tokio::time::Instant::now();
-        let clock: MonoClock =
-            Arc::new(move || Mono(u64::try_from((tokio::time::Instant::now() - origin).as_millis()).unwrap()));
+        let clock = Arc::new(TestClock(tokio::time::Instant::now()));
         let counts = Arc::new(Counts::default());
         let env = WatchEnv {
             client,
             cache_age: CacheAge::default(),
-            clock: Arc::clone(&clock),
+            process: Environment::new(clock.clone(), Transport::Sockets, 1),
             counters: Arc::clone(&counts) as _,
         };
         let (store, run) = watch::<Network>(&env, &Scope::All);
@@ -69,7 +82,7 @@ impl Rig {
     }
 
     fn age(&self) -> Option<u64> {
-        self.store.age((self.clock)())
+        self.store.age(self.clock.mono())
     }
 }
 
@@ -345,8 +358,12 @@ async fn lists_are_repeated_regularly() {
 async fn several_namespaces_share_one_store() {
     let pod = |namespace: &str| json!({"metadata": {"namespace": namespace, "name": "val-0", "uid": namespace, "resourceVersion": "1"}});
     let (client, fake) = Fake::answering([list(10, &[pod("a")]), Answer::status(403, "Forbidden")]);
-    let env =
-        WatchEnv { client, cache_age: CacheAge::default(), clock: Arc::new(|| Mono(7)), counters: Arc::new(()) };
+    let env = WatchEnv {
+        client,
+        cache_age: CacheAge::default(),
+        process: Environment::system(),
+        counters: Arc::new(()),
+    };
     let scope = Scope::Namespaces(vec!["b".into(), "a".into(), "b".into()]);
     let (store, run) = watch::<mainstay_core::fleet::PodView>(&env, &scope);
     let task = tokio::spawn(run);

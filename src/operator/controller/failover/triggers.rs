@@ -18,6 +18,7 @@ impl Controller {
         let (mut orders, mut pods) = (stores.orders.subscribe(), ctx.stores.pods.subscribe());
         while !stop.is_cancelled() {
             let concerns = tokio::select! {
+                biased;
                 () = stop.cancelled() => false,
                 _ = groups.changed() => true,
                 _ = identities.changed() => true,

@@ -84,7 +84,7 @@ async fn answer(With(server): With<Server>, uri: Uri, headers: HeaderMap, body: 
 
 pub async fn post_to(sink: &Sink, timeout: Duration) -> Outcome {
     let post = PendingNotice::of(page("k"), State::Firing { expires_after: Duration::from_secs(60) });
-    HttpSinkClient::within(sink, None, timeout).unwrap().post(&[post]).await
+    HttpSinkClient::within(sink, None, timeout, &mainstay_net::Environment::system()).unwrap().post(&[post]).await
 }
 
 fn why(outcome: Outcome) -> String {
@@ -103,7 +103,7 @@ async fn failed_request_is_retried() {
         ("alerts".to_owned(), for_all(alertmanager(vec![server.base()]))),
     ];
     let config = Config { sinks: sinks.into(), ..Config::default() };
-    let notifier = Notifier::new(&config, metrics.clone()).unwrap();
+    let notifier = Notifier::new(&config, metrics.clone(), &mainstay_net::Environment::system()).unwrap();
     assert_eq!(notifier.send(&["hook".into()], page("k")).await, Ok(Delivery::Delivered));
     assert_eq!(notifier.send(&["alerts".into()], page("k")).await, Ok(Delivery::Delivered));
     let asked = server.asked();
@@ -281,7 +281,7 @@ async fn sink_gets_nothing_from_a_namespace_that_it_does_not_serve() {
     let server = Server::start(|_| 200.into_status()).await;
     let sink = NamedSink { namespaces: Some(vec!["cosmos".into()]), ..for_all(Sink::Webhook(server.base())) };
     let config = Config { sinks: [("team".to_owned(), sink)].into(), ..Config::default() };
-    let notifier = Notifier::new(&config, Metrics::default()).unwrap();
+    let notifier = Notifier::new(&config, Metrics::default(), &mainstay_net::Environment::system()).unwrap();
     let sinks = ["team".to_owned()];
     for (namespace, served) in [("osmosis", false), ("cosmos", true)] {
         let notice = |kind| {

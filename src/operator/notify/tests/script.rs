@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use mainstay_net::Environment;
 use tokio::time::Instant;
 
 use crate::{
@@ -72,11 +73,14 @@ pub fn notifier<const N: usize>(scripts: [(&str, &Script); N]) -> Notifier {
         spacing: Duration::ZERO,
     };
     let open = |(name, script): (&str, &Script)| {
-        (name.to_owned(), OutboxHandle::open(name, "webhook", pacing, script.clone(), &metrics))
+        (
+            name.to_owned(),
+            OutboxHandle::open(name, "webhook", pacing, script.clone(), &metrics, &Environment::system()),
+        )
     };
     let sinks: BTreeMap<_, _> = scripts.into_iter().map(open).collect();
     let (selections, standing, ended) = (Arc::default(), Arc::default(), Arc::default());
-    Notifier { sinks: Arc::new(sinks), selections, standing, ended, metrics }
+    Notifier { sinks: Arc::new(sinks), selections, standing, ended, metrics, environment: Environment::system() }
 }
 
 pub fn names(names: &[&str]) -> Vec<String> {

@@ -265,7 +265,12 @@ async fn converted_telegram_group_still_gets_its_messages() {
 async fn deliver(sinks: &[(&str, NamedSink)], alerts: usize) -> Vec<Delivery> {
     let sinks: BTreeMap<_, _> = sinks.iter().map(|(name, sink)| ((*name).to_owned(), sink.clone())).collect();
     let names: Vec<_> = sinks.keys().cloned().collect();
-    let notifier = Notifier::new(&Config { sinks, ..Config::default() }, Metrics::default()).unwrap();
+    let notifier = Notifier::new(
+        &Config { sinks, ..Config::default() },
+        Metrics::default(),
+        &mainstay_net::Environment::system(),
+    )
+    .unwrap();
     let alert = |number| Alert { sinks: names.clone(), notice: page(&format!("k{number}")) };
     let sent: Vec<_> = (0..alerts).map(|number| notifier.fire("test", alert(number))).collect();
     futures::future::join_all(sent).await.into_iter().map(Result::unwrap).collect()
@@ -305,7 +310,7 @@ async fn sink_gets_only_notices_of_its_severity() {
     let hook = file(&format!("{}/hook", server.base));
     let sink = NamedSink { min_severity: Severity::Page, ..for_all(Sink::Slack(hook.path().into())) };
     let config = Config { sinks: [("chat".to_owned(), sink)].into(), ..Config::default() };
-    let notifier = Notifier::new(&config, Metrics::default()).unwrap();
+    let notifier = Notifier::new(&config, Metrics::default(), &mainstay_net::Environment::system()).unwrap();
     let notify = Notice { severity: Severity::Notify, ..page("n") };
     assert_eq!(notifier.send(&["chat".into()], notify).await, Ok(Delivery::NoSink));
     assert_eq!(notifier.send(&["chat".into()], page("p")).await, Ok(Delivery::Delivered));

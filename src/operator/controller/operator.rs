@@ -7,11 +7,8 @@ use mainstay_core::{
     signal::PeerObservation,
 };
 use mainstay_net::ServeError;
-use mainstay_net::{Clock, SystemClock, address::Reach};
-use tokio::{
-    signal::unix::{SignalKind, signal},
-    task::JoinSet,
-};
+use mainstay_net::{Environment, Transport, address::Reach};
+use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
@@ -68,151 +65,161 @@ const UNHEARD: Duration = Duration::from_secs(60);
 /// How long a shutdown waits for running work.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs until SIGTERM or SIGINT.
-pub async fn run(options: Options) -> Result<(), RunError> {
-    let Some((namespace, name)) = options.installation.split_once('/') else {
-        return Err(RunError::Installation(options.installation));
-    };
-    let config = Config::load(options.config.as_deref())?;
-    let clock: Arc<dyn Clock> = Arc::new(SystemClock::start());
-    let vitals = ServedState::default();
-    let stop = CancellationToken::new();
-    let mut essential = JoinSet::new();
+/// One running replica of Mainstay. Dropping it stops its tasks without waiting for them.
+pub struct Operator {
+    ctx: Arc<Context>,
+    vitals: ServedState,
+    pub(super) dashboard: Arc<dashboard::Source>,
+    pub(super) stop: CancellationToken,
+    /// Tasks that never end before `stop`. Each returns its name.
+    pub(super) essential: JoinSet<&'static str>,
+    /// Tasks that act, and must end before the lease is released.
+    acted: TaskTracker,
+    campaign: JoinHandle<()>,
+}
 
-    serve(&options.listen, &vitals, &mut essential, &stop).await?;
+impl Operator {
+    /// Starts all tasks. They take time, random numbers and the network from `environment`.
+    pub fn start(
+        options: Options,
+        config: Config,
+        cluster: kube::Config,
+        environment: Environment,
+    ) -> Result<Self, RunError> {
+        let Some((namespace, name)) = options.installation.split_once('/') else {
+            return Err(RunError::Installation(options.installation));
+        };
+        let vitals = ServedState::default();
+        let stop = CancellationToken::new();
+        let mut essential = JoinSet::new();
 
-    let cluster = kube::Config::infer().await?;
-    let mono: MonoClock = {
-        let clock = Arc::clone(&clock);
-        Arc::new(move || clock.mono())
-    };
-    let clients = Clients::connect(cluster.clone(), &mono)?;
-    let lease = options.shards.qualified(name);
-    let acted = TaskTracker::new();
-    let no_more_acts = {
-        let (stop, acted) = (stop.clone(), acted.clone());
-        async move {
-            stop.cancelled().await;
-            acted.wait().await;
-        }
-    };
-    let (lead, mut campaign) = leader::campaign(
-        leader::client(cluster.clone())?,
-        namespace,
-        &lease,
-        &options.identity,
-        leader::Timing::default(),
-        Arc::clone(&mono),
-        no_more_acts,
-    );
+        let (transport, denied) = (&environment.transport, addresses(&cluster));
+        let mono: MonoClock = {
+            let clock = Arc::clone(&environment.clock);
+            Arc::new(move || clock.mono())
+        };
+        let clients = Clients::connect(cluster.clone(), transport, &mono)?;
+        let lease = options.shards.qualified(name);
+        let acted = TaskTracker::new();
+        let no_more_acts = {
+            let (stop, acted) = (stop.clone(), acted.clone());
+            async move {
+                stop.cancelled().await;
+                acted.wait().await;
+            }
+        };
+        let (lead, campaign) = leader::campaign(
+            leader::client(cluster, transport)?,
+            namespace,
+            &lease,
+            &options.identity,
+            leader::Timing::default(),
+            &environment,
+            no_more_acts,
+        );
 
-    let reach = if options.probe_loopback { Reach::Anywhere } else { Reach::PodsOnly };
-    let metrics = vitals.metrics.clone();
-    let scope = scope(&options.namespaces);
-    let env = WatchEnv {
-        client: clients.watcher.clone(),
-        cache_age: clients.cache_age.clone(),
-        clock: mono,
-        counters: Arc::new(CountRestarts(metrics.clone())),
-    };
-    let stores = watch_all(&env, &scope, options.failover, &mut essential);
-    let queries = Queries::new(prometheus(&config, reach, &addresses(&cluster))?);
-    let ctx = Arc::new(Context {
-        events: Events::new(clients.actuator.clone(), Some(options.identity.clone())),
-        notifier: Notifier::new(&config, metrics.clone())?,
-        stores,
-        queues: Queues::default(),
-        fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
-        probes: mainstay_net::Client::new(reach, &addresses(&cluster))?,
-        lead,
-        foresight: std::sync::Mutex::default(),
-        metrics,
-        clock,
-        config,
-        installation: Installation {
-            name: options.installation.clone(),
-            namespaces: options.namespaces,
-            namespace: namespace.to_owned(),
-            pod: options.pod,
-            shards: options.shards,
-            stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
-            // The name that the chart gives to cluster-scoped objects of this release.
-            approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
-        },
-        known: super::context::Known::default(),
-        clients,
-    });
-    let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
-    start(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
-    let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
-    acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
-    show_details(&ctx, &vitals, options.dashboard, &stop);
-
-    let mut terminate = signal(SignalKind::terminate()).map_err(|_| RunError::Task("signals"))?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(|_| RunError::Task("signals"))?;
-    let result = tokio::select! {
-        _ = terminate.recv() => Ok(()),
-        _ = interrupt.recv() => Ok(()),
-        _ = &mut campaign => Err(RunError::Task("leadership")),
-        Some(ended) = essential.join_next() => Err(RunError::Task(ended.unwrap_or("panic"))),
-    };
-    tracing::info!("shutting down: running actions continue to their next safe point");
-    stop.cancel();
-    acted.close();
-    let farewell = async {
-        acted.wait().await;
-        if result.is_ok() {
-            // Releases the lease, now that no action runs.
-            let _ = campaign.await;
-        }
-        ctx.notifier.idle().await;
-    };
-    if tokio::time::timeout(SHUTDOWN_TIMEOUT, farewell).await.is_err() {
-        tracing::warn!("shutdown timed out; the next leader resumes unfinished remediations");
+        let reach = if options.probe_loopback { Reach::Anywhere } else { Reach::PodsOnly };
+        let metrics = vitals.metrics.clone();
+        let env = WatchEnv {
+            client: clients.watcher.clone(),
+            cache_age: clients.cache_age.clone(),
+            process: environment.clone(),
+            counters: Arc::new(CountRestarts(metrics.clone())),
+        };
+        let stores = watch_all(&env, &scope(&options.namespaces), options.failover, &mut essential);
+        let queries = Queries::new(prometheus(&config, transport, reach, &denied)?);
+        let ctx = Arc::new(Context {
+            events: Events::new(clients.actuator.clone(), Some(options.identity.clone())),
+            notifier: Notifier::new(&config, metrics.clone(), &environment)?,
+            stores,
+            queues: Queues::default(),
+            fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
+            probes: mainstay_net::Client::over(transport.clone(), reach, &denied, &[])?,
+            lead,
+            foresight: std::sync::Mutex::default(),
+            metrics,
+            clock: Arc::clone(&environment.clock),
+            environment,
+            config,
+            installation: Installation {
+                name: options.installation.clone(),
+                namespaces: options.namespaces,
+                namespace: namespace.to_owned(),
+                pod: options.pod,
+                shards: options.shards,
+                stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
+                // The name that the chart gives to cluster-scoped objects of this release.
+                approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
+            },
+            known: super::context::Known::default(),
+            clients,
+        });
+        let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
+        start_tasks(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
+        let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
+        acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
+        let dashboard = Arc::new(dashboard::Source::new(Arc::clone(&ctx)));
+        dashboard.describe(&vitals.details_api);
+        Ok(Self { ctx, vitals, dashboard, stop, essential, acted, campaign })
     }
-    result
+
+    /// Health, metrics, peer observations and the details of targets.
+    pub fn routes(&self) -> axum::Router {
+        server::router(self.vitals.clone())
+    }
+
+    /// The pages of the dashboard, for any host name.
+    pub fn dashboard_routes(&self) -> axum::Router {
+        crate::dashboard::router(self.dashboard.clone(), false)
+    }
+
+    /// Runs until `shutdown` or a failure. Then actions reach their next safe point, and the lease is released.
+    pub async fn run_until(mut self, shutdown: impl Future<Output = ()>) -> Result<(), RunError> {
+        let result = tokio::select! {
+            biased;
+            () = shutdown => Ok(()),
+            _ = &mut self.campaign => Err(RunError::Task("leadership")),
+            Some(ended) = self.essential.join_next() => Err(RunError::Task(ended.unwrap_or("panic"))),
+        };
+        tracing::info!("shutting down: running actions continue to their next safe point");
+        self.stop.cancel();
+        self.acted.close();
+        let farewell = async {
+            self.acted.wait().await;
+            if result.is_ok() {
+                // Releases the lease, now that no action runs.
+                let _ = (&mut self.campaign).await;
+            }
+            self.ctx.notifier.idle().await;
+        };
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, farewell).await.is_err() {
+            tracing::warn!("shutdown timed out; the next leader resumes unfinished remediations");
+        }
+        result
+    }
 }
 
-/// Serves health and metrics.
-async fn serve(
-    address: &str,
-    vitals: &ServedState,
-    essential: &mut JoinSet<&'static str>,
-    stop: &CancellationToken,
-) -> Result<(), ServeError> {
-    let listener = mainstay_net::listen(address).await?;
-    let (router, ended) = (server::router(vitals.clone()), stop.clone());
-    essential.spawn(async move {
-        if let Err(error) = mainstay_net::serve(listener, router, ended.cancelled_owned()).await {
-            tracing::error!(%error, "the HTTP server stopped");
-        }
-        "serve"
-    });
-    Ok(())
-}
-
-/// Serves the details of targets, and the dashboard if it has an address.
-fn show_details(ctx: &Arc<Context>, vitals: &ServedState, address: Option<String>, stop: &CancellationToken) {
-    let source = Arc::new(dashboard::Source::new(Arc::clone(ctx)));
-    source.describe(&vitals.details_api);
-    let (Some(address), stop) = (address, stop.clone()) else { return };
-    // Not essential: healing goes on without it.
-    tokio::spawn(async move {
-        if let Err(error) = dashboard::serve(source, &address, stop).await {
-            tracing::error!(%error, "the dashboard is not served");
-        }
-    });
+impl Drop for Operator {
+    fn drop(&mut self) {
+        self.stop.cancel();
+        self.campaign.abort();
+    }
 }
 
 /// The client for the configured Prometheus server.
-fn prometheus(config: &Config, reach: Reach, denied: &[IpAddr]) -> Result<mainstay_net::Client, RunError> {
+fn prometheus(
+    config: &Config,
+    transport: &Transport,
+    reach: Reach,
+    denied: &[IpAddr],
+) -> Result<mainstay_net::Client, RunError> {
     let access = config.prometheus.as_ref().map(|prometheus| &prometheus.server.access);
     let authorities = access.map(Access::authorities).transpose().map_err(RunError::Authorities)?;
-    Ok(mainstay_net::Client::trusting(reach, denied, &authorities.unwrap_or_default())?)
+    Ok(mainstay_net::Client::over(transport.clone(), reach, denied, &authorities.unwrap_or_default())?)
 }
 
 /// Starts the tasks that observe, decide and act.
-fn start(
+fn start_tasks(
     ctx: &Arc<Context>,
     failover: &Arc<failover::Controller>,
     queries: Queries,

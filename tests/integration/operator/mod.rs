@@ -1,0 +1,3 @@
+//! The operator that ships, in virtual time, with the shipped presets.
+
+mod fleet_hour;
