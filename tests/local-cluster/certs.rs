@@ -1,12 +1,12 @@
 //! Certificates and keys, made with the `openssl` program.
-use crate::place::Place;
+use crate::state_dir::StateDir;
 use crate::run::{Result, command, make_dir, output, write};
 use std::path::Path;
 
 /// Creates a certificate authority, the API server's certificate for `names`, its client certificate for kubelets, and the
 /// key of service accounts.
-pub fn create(place: &Place, names: &[&str]) -> Result<()> {
-    let dir = place.at("pki");
+pub fn create(folder: &StateDir, names: &[&str]) -> Result<()> {
+    let dir = folder.at("pki");
     make_dir(&dir)?;
     openssl(
         &dir,

@@ -2,7 +2,7 @@
 use crate::client::{get, kubectl, provide};
 use crate::genesis;
 use crate::manifest::{RPC, governing, service, stateful_set};
-use crate::place::{Place, State};
+use crate::state_dir::{StateDir, State};
 use crate::run::{Context, Failure, Result, feed, output, wait_for};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::{Value, json};
@@ -81,17 +81,17 @@ impl Member {
 }
 
 /// Starts a chain and waits for its first blocks.
-pub fn up(place: &Place, state: &State, spec: &Spec) -> Result<()> {
+pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
     let started = Instant::now();
     if state.nodes == 0 {
         return Err(Failure::refused("this cluster has no nodes to run a chain on"));
     }
-    let homes = place.at("chains").join(&spec.namespace);
+    let homes = folder.at("chains").join(&spec.namespace);
     if homes.is_dir() {
         say!("a chain is already there in {}", spec.namespace);
         return status(state, &spec.namespace);
     }
-    provide(place, state, spec.kind)?;
+    provide(folder, state, spec.kind)?;
     let members = spec.members();
     if output(kubectl(state)?.args(["get", "namespace", &spec.namespace])).is_err() {
         let namespace = json!({"apiVersion": "v1", "kind": "Namespace",
@@ -147,7 +147,7 @@ pub fn status(state: &State, namespace: &str) -> Result<()> {
 }
 
 /// Ends a chain and removes its data.
-pub fn down(place: &Place, state: &State, namespace: &str) -> Result<()> {
+pub fn down(folder: &StateDir, state: &State, namespace: &str) -> Result<()> {
     let kinds = "statefulset,service,pod";
     output(
         kubectl(state)?
@@ -158,7 +158,7 @@ pub fn down(place: &Place, state: &State, namespace: &str) -> Result<()> {
     if found["items"].as_array().is_some_and(|items| !items.is_empty()) {
         output(kubectl(state)?.args(["delete", "namespace", namespace, "--request-timeout=0", "--timeout=90s"]))?;
     }
-    let homes = place.at("chains").join(namespace);
+    let homes = folder.at("chains").join(namespace);
     if homes.is_dir() {
         fs::remove_dir_all(&homes).context(format_args!("removing {}", homes.display()))?;
     }

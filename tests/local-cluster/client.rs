@@ -1,9 +1,9 @@
 //! Clients of the cluster of this folder, or of the user's own one.
 use crate::image;
 use crate::node;
-use crate::place::{Place, State};
+use crate::state_dir::{StateDir, State};
 use crate::run::{Context, Failure, Result, command, output, wait_for};
-use crate::tools::{CONTAINERD, KUBERNETES};
+use crate::tools::{CONTAINERD, prebuilt};
 use mainstay_local_cluster::go_runtime;
 use mainstay_local_cluster::kind::Kind;
 use serde_json::Value;
@@ -12,17 +12,17 @@ use std::process::Command;
 use std::time::Duration;
 
 /// The user's own cluster, if `KUBECONFIG` names one that this program has not created.
-pub fn foreign(place: &Place) -> Option<PathBuf> {
+pub fn foreign(folder: &StateDir) -> Option<PathBuf> {
     let set = std::env::var_os("KUBECONFIG").filter(|value| !value.is_empty())?;
     let set = PathBuf::from(set);
-    let ours = set == place.at("kubeconfig") || set.with_file_name("cluster.json").is_file();
+    let ours = set == folder.at("kubeconfig") || set.with_file_name("cluster.json").is_file();
     (!ours).then_some(set)
 }
 
 /// Checks that the user's own cluster answers.
 pub fn verify(kubeconfig: &Path) -> Result<()> {
     let kubectl =
-        crate::host::find("kubectl").map_or_else(|| KUBERNETES.ensure().map(|dir| dir.join("kubectl")), Ok)?;
+        crate::host::find("kubectl").map_or_else(|| prebuilt("kubectl"), Ok)?;
     let shown = kubeconfig.display();
     output(command(kubectl, ["--request-timeout=10s", "get", "--raw", "/version"]).env("KUBECONFIG", kubeconfig))
         .map_err(|error| Failure::refused(format!("KUBECONFIG={shown} does not answer: {error}")))?;
@@ -41,12 +41,7 @@ pub fn refuse_images(kubeconfig: &Path) -> Failure {
 
 /// `kubectl` as the cluster's administrator.
 pub fn kubectl(state: &State) -> Result<Command> {
-    let given = std::env::var_os("KUBEBUILDER_ASSETS").map(|dir| Path::new(&dir).join("kubectl"));
-    let program = match given.filter(|program| state.control_plane_only && program.is_file()) {
-        Some(program) => program,
-        None => KUBERNETES.ensure()?.join("kubectl"),
-    };
-    let mut command = Command::new(program);
+    let mut command = Command::new(prebuilt("kubectl")?);
     command.envs(go_runtime::CLIENT).env("KUBECONFIG", &state.kubeconfig).arg("--request-timeout=20s");
     Ok(command)
 }
@@ -58,14 +53,14 @@ pub fn get(state: &State, args: &[&str]) -> Result<Value> {
 }
 
 /// `ctr` against one node's containerd.
-fn ctr(place: &Place, n: u32) -> Result<Command> {
+fn ctr(folder: &StateDir, n: u32) -> Result<Command> {
     let mut command = Command::new(CONTAINERD.program("ctr")?);
-    command.arg("--address").arg(node::socket(place, n)).args(["--namespace", "k8s.io"]);
+    command.arg("--address").arg(node::socket(folder, n)).args(["--namespace", "k8s.io"]);
     Ok(command)
 }
 
 /// Imports an image archive into every node.
-pub fn load(place: &Place, state: &State, tar: &Path) -> Result<()> {
+pub fn load(folder: &StateDir, state: &State, tar: &Path) -> Result<()> {
     if state.nodes == 0 {
         return Err(Failure::refused("this cluster has no nodes to load images into"));
     }
@@ -73,8 +68,8 @@ pub fn load(place: &Place, state: &State, tar: &Path) -> Result<()> {
         return Err(Failure::refused(format!("{}: no such file", tar.display())));
     }
     for n in 1..=state.nodes {
-        wait_for("containerd", Duration::from_secs(30), || output(ctr(place, n)?.arg("version")).map(drop))?;
-        output(ctr(place, n)?.args(["images", "import", "--digests=false"]).arg(tar)).context(format_args!(
+        wait_for("containerd", Duration::from_secs(30), || output(ctr(folder, n)?.arg("version")).map(drop))?;
+        output(ctr(folder, n)?.args(["images", "import", "--digests=false"]).arg(tar)).context(format_args!(
             "loading {} into {}",
             tar.display(),
             node::name(n)
@@ -84,12 +79,12 @@ pub fn load(place: &Place, state: &State, tar: &Path) -> Result<()> {
 }
 
 /// Loads the image of a chain's nodes if it is missing. That of the default kind is loaded with the cluster.
-pub fn provide(place: &Place, state: &State, kind: Kind) -> Result<()> {
+pub fn provide(folder: &StateDir, state: &State, kind: Kind) -> Result<()> {
     let name = image::chain_name(kind)?;
     for n in 1..=state.nodes {
-        let known = output(ctr(place, n)?.args(["images", "list", "--quiet"]))?;
+        let known = output(ctr(folder, n)?.args(["images", "list", "--quiet"]))?;
         if !known.lines().any(|known| known == name) {
-            return load(place, state, &image::chain(kind)?);
+            return load(folder, state, &image::chain(kind)?);
         }
     }
     Ok(())

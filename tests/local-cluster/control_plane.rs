@@ -1,8 +1,9 @@
 //! etcd, the API server, the controllers and the scheduler: their flags and files.
 use crate::network::Network;
-use crate::place::Place;
+use crate::state_dir::StateDir;
 use crate::run::{Context, Result, line, output, write};
 use crate::supervise::Component;
+use crate::tools::prebuilt;
 use serde_json::json;
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -72,7 +73,7 @@ rules:
 ";
 
 /// Writes tokens, kubeconfigs and the audit policy.
-pub fn write_files(place: &Place, endpoints: &Endpoints, nodes: u32) -> Result<()> {
+pub fn write_files(folder: &StateDir, endpoints: &Endpoints, nodes: u32) -> Result<()> {
     let mut users: Vec<(String, String, &str)> =
         USERS.iter().map(|&(name, user, groups)| (name.into(), user.into(), groups)).collect();
     users.extend((1..=nodes).map(|n| (format!("kubelet-{n}"), format!("system:node:node{n}"), "system:nodes")));
@@ -86,10 +87,10 @@ pub fn write_files(place: &Place, endpoints: &Endpoints, nodes: u32) -> Result<(
         } else {
             (format!("{name}.kubeconfig"), inside)
         };
-        write_kubeconfig(place, &file, server, &token)?;
+        write_kubeconfig(folder, &file, server, &token)?;
     }
-    write_secret(&place.at("tokens.csv"), &tokens)?;
-    write(&place.at("audit-policy.yaml"), AUDIT_POLICY)
+    write_secret(&folder.at("tokens.csv"), &tokens)?;
+    write(&folder.at("audit-policy.yaml"), AUDIT_POLICY)
 }
 
 fn random_token() -> Result<String> {
@@ -97,9 +98,9 @@ fn random_token() -> Result<String> {
     Ok(token.trim().to_owned())
 }
 
-fn write_kubeconfig(place: &Place, file: &str, server: SocketAddr, token: &str) -> Result<()> {
+fn write_kubeconfig(folder: &StateDir, file: &str, server: SocketAddr, token: &str) -> Result<()> {
     // Embedded, so that a copy of the file works elsewhere.
-    let authority = output(line("openssl base64 -A -in ca.crt").current_dir(place.at("pki")))?;
+    let authority = output(line("openssl base64 -A -in ca.crt").current_dir(folder.at("pki")))?;
     let config = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "mainstay",
         "clusters": [{"name": "mainstay", "cluster": {
@@ -107,7 +108,7 @@ fn write_kubeconfig(place: &Place, file: &str, server: SocketAddr, token: &str) 
         "users": [{"name": "mainstay", "user": {"token": token}}],
         "contexts": [{"name": "mainstay", "context": {"cluster": "mainstay", "user": "mainstay"}}],
     });
-    write_secret(&place.at(file), &format!("{config:#}\n"))
+    write_secret(&folder.at(file), &format!("{config:#}\n"))
 }
 
 fn write_secret(path: &Path, text: &str) -> Result<()> {
@@ -118,10 +119,10 @@ fn write_secret(path: &Path, text: &str) -> Result<()> {
 }
 
 /// etcd. Without fsync: nothing here outlives the machine.
-pub fn etcd(place: &Place, program: PathBuf, endpoints: &Endpoints) -> Component {
+pub fn etcd(folder: &StateDir, program: PathBuf, endpoints: &Endpoints) -> Component {
     let (client, peer) = (format!("http://{}", endpoints.etcd), format!("http://{}", endpoints.etcd_peer));
     let args = [
-        format!("--data-dir={}", place.at("etcd").display()),
+        format!("--data-dir={}", folder.at("etcd").display()),
         format!("--listen-client-urls={client}"),
         format!("--advertise-client-urls={client}"),
         format!("--listen-peer-urls={peer}"),
@@ -133,8 +134,8 @@ pub fn etcd(place: &Place, program: PathBuf, endpoints: &Endpoints) -> Component
 }
 
 /// The API server. `bare` is the one without controllers and nodes.
-pub fn apiserver(place: &Place, program: PathBuf, endpoints: &Endpoints, bare: bool) -> Component {
-    let pki = |name: &str| place.at("pki").join(name).display().to_string();
+pub fn apiserver(folder: &StateDir, program: PathBuf, endpoints: &Endpoints, bare: bool) -> Component {
+    let pki = |name: &str| folder.at("pki").join(name).display().to_string();
     let mut args = vec![
         format!("--etcd-servers=http://{}", endpoints.etcd),
         format!("--bind-address={}", endpoints.bind.ip()),
@@ -146,11 +147,11 @@ pub fn apiserver(place: &Place, program: PathBuf, endpoints: &Endpoints, bare: b
         format!("--service-account-signing-key-file={}", pki("service-accounts.key")),
         "--service-account-issuer=https://kubernetes.default.svc".into(),
         format!("--service-cluster-ip-range={}", endpoints.services),
-        format!("--token-auth-file={}", place.at("tokens.csv").display()),
+        format!("--token-auth-file={}", folder.at("tokens.csv").display()),
         "--authorization-mode=Node,RBAC".into(),
         "--allow-privileged=true".into(),
-        format!("--audit-policy-file={}", place.at("audit-policy.yaml").display()),
-        format!("--audit-log-path={}", place.at("audit.log").display()),
+        format!("--audit-policy-file={}", folder.at("audit-policy.yaml").display()),
+        format!("--audit-log-path={}", folder.at("audit.log").display()),
         // Measurements read this file, so it must not be rotated. The default is 100 MB.
         "--audit-log-maxsize=4096".into(),
     ];
@@ -171,9 +172,9 @@ pub fn apiserver(place: &Place, program: PathBuf, endpoints: &Endpoints, bare: b
 }
 
 /// The controllers and the scheduler.
-pub fn controllers(place: &Place, bin: &Path) -> Vec<Component> {
-    let pki = |name: &str| place.at("pki").join(name).display().to_string();
-    let kubeconfig = |name: &str| format!("--kubeconfig={}", place.at(&format!("{name}.kubeconfig")).display());
+pub fn controllers(folder: &StateDir, ) -> Result<Vec<Component>> {
+    let pki = |name: &str| folder.at("pki").join(name).display().to_string();
+    let kubeconfig = |name: &str| format!("--kubeconfig={}", folder.at(&format!("{name}.kubeconfig")).display());
     let manager = vec![
         kubeconfig("kube-controller-manager"),
         "--bind-address=127.0.0.1".into(),
@@ -185,6 +186,7 @@ pub fn controllers(place: &Place, bin: &Path) -> Vec<Component> {
     let scheduler =
         vec![kubeconfig("kube-scheduler"), "--bind-address=127.0.0.1".into(), "--leader-elect=false".into()];
     [("kube-controller-manager", manager), ("kube-scheduler", scheduler)]
-        .map(|(name, args)| Component { name: name.into(), program: bin.join(name), args, listens: None })
-        .into()
+        .into_iter()
+        .map(|(name, args)| Ok(Component { name: name.into(), program: prebuilt(name)?, args, listens: None }))
+        .collect()
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 type Need = (&'static str, &'static str);
 
 const CONTROL_PLANE: &[Need] =
-    &[("etcd", "etcd-server"), ("openssl", "openssl"), ("setpriv", "util-linux"), ("setsid", "util-linux")];
+    &[("openssl", "openssl"), ("setpriv", "util-linux"), ("setsid", "util-linux")];
 const NODES: &[Need] = &[
     ("runc", "runc"),
     ("iptables", "iptables"),
@@ -32,11 +32,10 @@ pub fn require(control_plane_only: bool, build: bool) -> Result<()> {
             "the local cluster needs Linux; elsewhere set KUBECONFIG to a cluster of your own",
         ));
     }
-    let assets = std::env::var_os("KUBEBUILDER_ASSETS").is_some();
     let mut missing: Vec<&str> = CONTROL_PLANE
         .iter()
         .chain(if control_plane_only { &[] } else { NODES })
-        .filter(|(program, _)| find(program).is_none() && !(assets && control_plane_only && *program == "etcd"))
+        .filter(|(program, _)| find(program).is_none())
         .map(|&(_, package)| package)
         .collect();
     if !control_plane_only && !Path::new(CNI_PLUGINS).join("bridge").is_file() {
@@ -52,7 +51,7 @@ pub fn require(control_plane_only: bool, build: bool) -> Result<()> {
         ));
     }
     if build && find("go").is_none() {
-        problems.push("missing Go 1.26 or newer (https://go.dev/dl), which builds Kubernetes once".into());
+        problems.push("missing Go 1.26 or newer (https://go.dev/dl), which builds containerd and CometBFT once".into());
     }
     if !control_plane_only && !is_root() {
         problems.push("nodes need root: run as root, or use --control-plane-only".into());

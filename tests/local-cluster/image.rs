@@ -1,7 +1,7 @@
 //! Images without a registry or a container engine: docker-archive files with one layer, identical for equal content.
-use crate::place;
+use crate::state_dir;
 use crate::run::{Context, Failure, Result, command, make_dir, output};
-use crate::tools::{Family, PAUSE};
+use crate::tools::{GoModule, PAUSE};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -41,7 +41,7 @@ pub fn pause_name() -> Result<String> {
 
 /// The name of the image of a chain's nodes.
 pub fn chain_name(kind: Kind) -> Result<String> {
-    Ok(format!("mainstay.test/{}:{}", kind.program(), Family::of(kind).version()?))
+    Ok(format!("mainstay.test/{}:{}", kind.program(), GoModule::of(kind).version()?))
 }
 
 /// Writes the pause image into the cache, if it is not there.
@@ -51,16 +51,16 @@ pub fn pause() -> Result<PathBuf> {
 
 /// Writes the image of a chain's nodes into the cache, if it is not there.
 pub fn chain(kind: Kind) -> Result<PathBuf> {
-    cached(Family::of(kind), &SHELL, &chain_name(kind)?, &format!("{USER}:{USER}"))
+    cached(GoModule::of(kind), &SHELL, &chain_name(kind)?, &format!("{USER}:{USER}"))
 }
 
 /// Writes the same image with another program, for nodes that are started by a launcher. It is created every time, because
 /// the program may have changed.
 pub fn chain_beside(kind: Kind, other: &Path) -> Result<PathBuf> {
-    let family = Family::of(kind);
-    let folder = family.ensure()?;
+    let module = GoModule::of(kind);
+    let folder = module.ensure()?;
     let tools = [&SHELL[..], &OWNERS[..]].concat();
-    let mut image = Image::of(family, &folder, &tools, &format!("{USER}:{USER}"))?;
+    let mut image = Image::of(module, &folder, &tools, &format!("{USER}:{USER}"))?;
     let program = other.file_name().unwrap_or_default().to_string_lossy();
     image.add_linked(format!("/usr/bin/{program}"), other)?;
     let tar = archive(&folder, &format!("-{program}"))?;
@@ -68,19 +68,19 @@ pub fn chain_beside(kind: Kind, other: &Path) -> Result<PathBuf> {
     Ok(tar)
 }
 
-fn cached(family: Family, tools: &[&str], name: &str, user: &str) -> Result<PathBuf> {
-    let folder = family.ensure()?;
+fn cached(module: GoModule, tools: &[&str], name: &str, user: &str) -> Result<PathBuf> {
+    let folder = module.ensure()?;
     let tar = archive(&folder, if tools.is_empty() { "" } else { "-shell" })?;
     if !tar.is_file() {
-        Image::of(family, &folder, tools, user)?.write(name, &tar)?;
+        Image::of(module, &folder, tools, user)?.write(name, &tar)?;
     }
     Ok(tar)
 }
 
-/// The path of the archive with a family's program.
+/// The path of the archive with a module's program.
 fn archive(folder: &Path, what: &str) -> Result<PathBuf> {
     let stem = folder.file_name().unwrap_or_default().to_string_lossy();
-    Ok(place::cache()?.join("images").join(format!("{stem}{what}.tar")))
+    Ok(state_dir::cache()?.join("images").join(format!("{stem}{what}.tar")))
 }
 
 /// Packs a dynamically linked program with every library it loads, and folders that it reads.
@@ -142,12 +142,12 @@ impl FromStr for Folder {
 }
 
 impl Image {
-    /// A family's program, with tools beside it.
-    fn of(family: Family, folder: &Path, tools: &[&str], user: &str) -> Result<Self> {
-        let program = family.name;
+    /// A module's program, with tools beside it.
+    fn of(module: GoModule, folder: &Path, tools: &[&str], user: &str) -> Result<Self> {
+        let program = module.name;
         let (path, from) = (format!("/bin/{program}"), folder.join(program));
         let mut image = Self { entrypoint: path.clone(), user: user.into(), ..Self::default() };
-        if family.is_linked() {
+        if module.is_linked() {
             image.add_linked(path, &from)?;
         } else {
             image.add(path, &from)?;

@@ -1,4 +1,4 @@
-//! The kinds of chains, and all differences between them. The end-to-end tests include this file by path.
+//! The kinds of chains, and all differences between them.
 
 use clap::ValueEnum;
 
@@ -14,7 +14,10 @@ pub enum Kind {
 
 impl Kind {
     /// The kind for tests: `MAINSTAY_CHAIN`, or the default.
-    #[allow(dead_code, reason = "the launcher has an argument instead")]
+    ///
+    /// # Panics
+    ///
+    /// If the variable names no kind.
     pub fn wanted() -> Self {
         let name = std::env::var("MAINSTAY_CHAIN").ok().filter(|name| !name.is_empty());
         name.map_or_else(Self::default, |name| {

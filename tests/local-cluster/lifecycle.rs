@@ -2,16 +2,14 @@
 use crate::client::kubectl;
 use crate::control_plane::Endpoints;
 use crate::network::Network;
-use crate::place::{Place, Process, State, cache};
+use crate::state_dir::{StateDir, Process, State, cache};
 use crate::run::{Context, Failure, Result, command, make_dir, output, tail, wait_for};
 use crate::supervise::Component;
-use crate::tools::{COMETBFT, CONTAINERD, KUBERNETES, PAUSE};
-use crate::{client, ending, host, image, node, plan, process, sandbox};
+use crate::{client, teardown, host, image, node, plan, process, sandbox, tools};
 use mainstay_local_cluster::kind::Kind;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs::{self, File};
-use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -25,11 +23,11 @@ pub struct Wanted {
 }
 
 /// Starts a cluster and waits until it can be used.
-pub fn up(place: &Place, wanted: Wanted) -> Result<()> {
-    if let Some(state) = place.running().filter(|state| state.ready) {
+pub fn up(folder: &StateDir, wanted: Wanted) -> Result<()> {
+    if let Some(state) = folder.running().filter(|state| state.ready) {
         let same = state.control_plane_only == wanted.control_plane_only
             && (state.control_plane_only || state.nodes == wanted.nodes);
-        let text = describe(place, &state);
+        let text = describe(folder, &state);
         if !same {
             return Err(Failure::refused(format!(
                 "another kind of cluster is already up: end it with `cluster down`\n{text}"
@@ -40,18 +38,14 @@ pub fn up(place: &Place, wanted: Wanted) -> Result<()> {
     }
     let _lock = if wanted.control_plane_only { None } else { Some(lock()?) };
     let started = Instant::now();
-    let assets = std::env::var_os("KUBEBUILDER_ASSETS").filter(|_| wanted.control_plane_only).map(PathBuf::from);
-    let families =
-        if wanted.control_plane_only { &[KUBERNETES][..] } else { &[KUBERNETES, CONTAINERD, COMETBFT, PAUSE] };
-    let build = assets.is_none() && families.iter().any(|family| family.dir().is_ok_and(|dir| !dir.is_dir()));
+    let modules = if wanted.control_plane_only { &[][..] } else { &tools::ALL };
+    let build = modules.iter().any(|module| module.dir().is_ok_and(|dir| !dir.is_dir()));
     host::require(wanted.control_plane_only, build)?;
-    if assets.is_none() {
-        for family in families {
-            family.ensure()?;
-        }
+    for module in modules {
+        module.ensure()?;
     }
-    ending::clean(place)?;
-    make_dir(&place.at("logs"))?;
+    teardown::clean(folder)?;
+    make_dir(&folder.at("logs"))?;
     let network = if wanted.control_plane_only { Network::default() } else { Network::free()? };
     let endpoints =
         if wanted.control_plane_only { Endpoints::loopback(network)? } else { Endpoints::inside(network) };
@@ -60,23 +54,23 @@ pub fn up(place: &Place, wanted: Wanted) -> Result<()> {
         control_plane_only: wanted.control_plane_only,
         nodes: if wanted.control_plane_only { 0 } else { wanted.nodes },
         server: format!("https://{}", endpoints.advertise),
-        kubeconfig: place.at("kubeconfig"),
-        audit_log: place.at("audit.log"),
+        kubeconfig: folder.at("kubeconfig"),
+        audit_log: folder.at("audit.log"),
         ready: false,
         init: None,
     };
-    place.write(&state)?;
+    folder.write(&state)?;
     if !wanted.control_plane_only {
         sandbox::make_cgroups(network, wanted.nodes)?;
     }
-    let plan = plan::components(place, &state, &endpoints, assets.as_deref())?;
-    crate::run::write(&place.at("plan.json"), serde_json::to_string_pretty(&plan).context("plan.json")?)?;
-    state.init = Some(start(place, &state)?);
-    place.write(&state)?;
-    settle(place, &state).map_err(|error| explain(place, &plan, &error))?;
+    let plan = plan::components(folder, &state, &endpoints)?;
+    crate::run::write(&folder.at("plan.json"), serde_json::to_string_pretty(&plan).context("plan.json")?)?;
+    state.init = Some(start(folder, &state)?);
+    folder.write(&state)?;
+    settle(folder, &state).map_err(|error| explain(folder, &plan, &error))?;
     state.ready = true;
-    place.write(&state)?;
-    say!("up in {} s\n{}", started.elapsed().as_secs(), describe(place, &state));
+    folder.write(&state)?;
+    say!("up in {} s\n{}", started.elapsed().as_secs(), describe(folder, &state));
     Ok(())
 }
 
@@ -90,15 +84,15 @@ fn lock() -> Result<File> {
 }
 
 /// Starts the supervisor in its own session, and returns the process whose end stops all others.
-fn start(place: &Place, state: &State) -> Result<Process> {
+fn start(folder: &StateDir, state: &State) -> Result<Process> {
     let program = std::env::current_exe().context("finding this program")?;
     let supervisor: Vec<String> =
-        [&program.display().to_string(), "supervise", "--dir", &place.0.display().to_string()]
+        [&program.display().to_string(), "supervise", "--dir", &folder.0.display().to_string()]
             .map(String::from)
             .into();
     let mut wrapped =
         if state.control_plane_only { command("setsid", &supervisor) } else { sandbox::wrap(&supervisor) };
-    let log = place.log("supervisor");
+    let log = folder.log("supervisor");
     let log = File::create(&log).context(format_args!("making {}", log.display()))?;
     let child = wrapped
         .stdin(Stdio::null())
@@ -114,7 +108,7 @@ fn start(place: &Place, state: &State) -> Result<Process> {
 }
 
 /// Waits for the API server, loads the images, and waits for the nodes.
-fn settle(place: &Place, state: &State) -> Result<()> {
+fn settle(folder: &StateDir, state: &State) -> Result<()> {
     wait_for("the API server", Duration::from_secs(90), || {
         if state.init.as_ref().is_some_and(Process::alive) {
             output(kubectl(state)?.args(["get", "--raw", "/readyz"])).map(|_| true)
@@ -127,7 +121,7 @@ fn settle(place: &Place, state: &State) -> Result<()> {
     for tar in
         if state.control_plane_only { vec![] } else { vec![image::pause()?, image::chain(Kind::default())?] }
     {
-        client::load(place, state, &tar)?;
+        client::load(folder, state, &tar)?;
     }
     for n in 1..=state.nodes {
         let name = node::name(n);
@@ -147,16 +141,16 @@ fn settle(place: &Place, state: &State) -> Result<()> {
 }
 
 /// Adds the ends of the logs that may show the reason to an error.
-fn explain(place: &Place, plan: &[Component], error: &Failure) -> Failure {
-    let mut text = format!("{error}\nlogs are in {}", place.at("logs").display());
+fn explain(folder: &StateDir, plan: &[Component], error: &Failure) -> Failure {
+    let mut text = format!("{error}\nlogs are in {}", folder.at("logs").display());
     for name in ["supervisor"].into_iter().chain(plan.iter().take(2).map(|component| component.name.as_str())) {
-        let _ = write!(text, "\nthe end of {name}.log:\n  {}", tail(&place.log(name)));
+        let _ = write!(text, "\nthe end of {name}.log:\n  {}", tail(&folder.log(name)));
     }
     text.into()
 }
 
 /// How to use a running cluster.
-pub fn describe(place: &Place, state: &State) -> String {
+pub fn describe(folder: &StateDir, state: &State) -> String {
     let kind = match state.nodes {
         0 => "control plane only".to_owned(),
         1 => "1 node".to_owned(),
@@ -165,15 +159,15 @@ pub fn describe(place: &Place, state: &State) -> String {
     format!(
         "  {kind}, {}\n  state   {}\n  audit   {}\n  export KUBECONFIG={}",
         state.server,
-        place.0.display(),
+        folder.0.display(),
         state.audit_log.display(),
         state.kubeconfig.display()
     )
 }
 
 /// The process ids of the components, on the machine.
-pub fn components(place: &Place, state: &State) -> Result<BTreeMap<String, u32>> {
-    let text = fs::read(place.at("pids.json")).context("reading pids.json")?;
+pub fn components(folder: &StateDir, state: &State) -> Result<BTreeMap<String, u32>> {
+    let text = fs::read(folder.at("pids.json")).context("reading pids.json")?;
     let inner: BTreeMap<String, Process> = serde_json::from_slice(&text).context("reading pids.json")?;
     let init = state.init.as_ref().map_or(0, |init| init.pid);
     let outer = |pid| {

@@ -13,7 +13,7 @@ mod certs;
 mod chain;
 mod client;
 mod control_plane;
-mod ending;
+mod teardown;
 mod genesis;
 mod host;
 mod image;
@@ -21,7 +21,7 @@ mod lifecycle;
 mod manifest;
 mod network;
 mod node;
-mod place;
+mod state_dir;
 mod plan;
 mod process;
 mod run;
@@ -32,7 +32,7 @@ mod tools;
 use clap::{Args, Parser, Subcommand};
 use lifecycle::Wanted;
 use mainstay_local_cluster::kind::Kind;
-use place::Place;
+use state_dir::StateDir;
 use run::{Result, make_dir};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -167,45 +167,45 @@ fn main() -> ExitCode {
 }
 
 fn execute(cli: Cli) -> Result<ExitCode> {
-    let place = Place::new(cli.dir.as_deref())?;
-    let foreign = client::foreign(&place);
+    let folder = StateDir::new(cli.dir.as_deref())?;
+    let foreign = client::foreign(&folder);
     match (cli.command, foreign) {
         (Command::Build, _) => {
-            for family in tools::ALL {
-                say!("{}", family.ensure()?.display());
+            for module in tools::ALL {
+                say!("{}", module.ensure()?.display());
             }
             say!("{}\n{}", image::pause()?.display(), image::chain(Kind::default())?.display());
         }
         (Command::Up { control_plane_only: false, .. }, Some(kubeconfig)) => client::verify(&kubeconfig)?,
         (Command::Up { nodes, control_plane_only }, _) => {
-            lifecycle::up(&place, Wanted { nodes, control_plane_only })?;
+            lifecycle::up(&folder, Wanted { nodes, control_plane_only })?;
         }
         (Command::LoadImage { .. } | Command::Chain(Chain::Up(_)), Some(kubeconfig)) => {
             return Err(client::refuse_images(&kubeconfig));
         }
-        (Command::LoadImage { tar }, None) => client::load(&place, &place.required()?, &tar)?,
+        (Command::LoadImage { tar }, None) => client::load(&folder, &folder.required()?, &tar)?,
         (Command::Tool { name }, _) => say!("{}", tools::path(&name)?.display()),
-        (Command::Down, _) => ending::down(&place)?,
-        (Command::Status, _) => return status(&place),
-        (Command::Kubeconfig, _) => say!("{}", place.required()?.kubeconfig.display()),
+        (Command::Down, _) => teardown::down(&folder)?,
+        (Command::Status, _) => return status(&folder),
+        (Command::Kubeconfig, _) => say!("{}", folder.required()?.kubeconfig.display()),
         (Command::Kubectl { args }, _) => {
-            let status = client::kubectl(&place.required()?)?.args(args).status();
+            let status = client::kubectl(&folder.required()?)?.args(args).status();
             let code = run::Context::context(status, "starting kubectl")?.code();
             return Ok(ExitCode::from(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1)));
         }
         (Command::Image(wanted), _) => image(&wanted)?,
         (Command::Chain(wanted), _) => {
-            let state = place.required()?;
+            let state = folder.required()?;
             match wanted {
-                Chain::Up(spec) => chain::up(&place, &state, &spec)?,
+                Chain::Up(spec) => chain::up(&folder, &state, &spec)?,
                 Chain::Status(chain) => chain::status(&state, &chain.namespace)?,
-                Chain::Down(chain) => chain::down(&place, &state, &chain.namespace)?,
+                Chain::Down(chain) => chain::down(&folder, &state, &chain.namespace)?,
             }
         }
         (Command::Pid { namespace, container, component, pod }, _) => {
-            let state = place.required()?;
+            let state = folder.required()?;
             let pid = if let Some(component) = component {
-                *lifecycle::components(&place, &state)?.get(&component).ok_or_else(|| {
+                *lifecycle::components(&folder, &state)?.get(&component).ok_or_else(|| {
                     run::Failure::from(format!("no component {component} runs: see `cluster status`"))
                 })?
             } else {
@@ -215,22 +215,22 @@ fn execute(cli: Cli) -> Result<ExitCode> {
             say!("{pid}");
         }
         (Command::Supervise, _) => {
-            if let Some(state) = place.read().filter(|state| !state.control_plane_only) {
-                sandbox::set_up(&place, state.network, state.nodes)?;
+            if let Some(state) = folder.read().filter(|state| !state.control_plane_only) {
+                sandbox::set_up(&folder, state.network, state.nodes)?;
             }
-            supervise::run(&place)?;
+            supervise::run(&folder)?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn status(place: &Place) -> Result<ExitCode> {
-    let Some(state) = place.running() else {
-        say!("no cluster runs in {}", place.0.display());
+fn status(folder: &StateDir) -> Result<ExitCode> {
+    let Some(state) = folder.running() else {
+        say!("no cluster runs in {}", folder.0.display());
         return Ok(ExitCode::FAILURE);
     };
-    say!("up\n{}", lifecycle::describe(place, &state));
-    for (name, pid) in lifecycle::components(place, &state)? {
+    say!("up\n{}", lifecycle::describe(folder, &state));
+    for (name, pid) in lifecycle::components(folder, &state)? {
         say!("  {pid:>8} {name}");
     }
     Ok(ExitCode::SUCCESS)

@@ -2,9 +2,10 @@
 use crate::host::CNI_PLUGINS;
 use crate::image::pause_name;
 use crate::network::Network;
-use crate::place::Place;
+use crate::state_dir::StateDir;
 use crate::run::{Result, make_dir, write};
 use crate::supervise::Component;
+use crate::tools::prebuilt;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -14,30 +15,29 @@ pub fn name(node: u32) -> String {
 }
 
 /// The socket of a node's containerd.
-pub fn socket(place: &Place, node: u32) -> PathBuf {
-    place.at(&name(node)).join("containerd.sock")
+pub fn socket(folder: &StateDir, node: u32) -> PathBuf {
+    folder.at(&name(node)).join("containerd.sock")
 }
 
 /// Writes a node's files and returns its components.
 pub fn prepare(
-    place: &Place,
+    folder: &StateDir,
     net: Network,
     node: u32,
-    kubernetes: &Path,
     containerd: &Path,
 ) -> Result<Vec<Component>> {
-    let dir = place.at(&name(node));
+    let dir = folder.at(&name(node));
     for sub in ["cni", "kubelet", "pod-logs"] {
         make_dir(&dir.join(sub))?;
     }
     write(&dir.join("containerd.toml"), containerd_config(&dir, &pause_name()?))?;
     write(&dir.join("cni/10-bridge.conflist"), bridge(&dir, net, node))?;
-    write(&dir.join("kubelet.json"), kubelet_config(place, &dir, net, node))?;
+    write(&dir.join("kubelet.json"), kubelet_config(folder, &dir, net, node))?;
     // There is no DNS: a name asked for in a pod fails at once instead of after a timeout.
     write(&dir.join("resolv.conf"), "nameserver 127.0.0.1\n")?;
     // containerd finds its shim on the path, so it is started through env.
     let path = format!("PATH={}:/usr/sbin:/usr/bin:/sbin:/bin", containerd.display());
-    let kubeconfig = place.at(&format!("kubelet-{node}.kubeconfig"));
+    let kubeconfig = folder.at(&format!("kubelet-{node}.kubeconfig"));
     Ok(vec![
         Component {
             name: format!("containerd-{node}"),
@@ -51,7 +51,7 @@ pub fn prepare(
         },
         Component {
             name: format!("kubelet-{node}"),
-            program: kubernetes.join("kubelet"),
+            program: prebuilt("kubelet")?,
             args: vec![
                 format!("--config={}", dir.join("kubelet.json").display()),
                 format!("--kubeconfig={}", kubeconfig.display()),
@@ -107,14 +107,14 @@ fn bridge(dir: &Path, net: Network, node: u32) -> String {
     config.to_string()
 }
 
-fn kubelet_config(place: &Place, dir: &Path, net: Network, node: u32) -> String {
+fn kubelet_config(folder: &StateDir, dir: &Path, net: Network, node: u32) -> String {
     let config = json!({
         "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
         "containerRuntimeEndpoint": format!("unix://{}", dir.join("containerd.sock").display()),
         "address": net.node(node), "port": 10250,
         "healthzBindAddress": net.node(node), "healthzPort": 10248,
         "authentication": {"anonymous": {"enabled": false}, "webhook": {"enabled": true},
-                           "x509": {"clientCAFile": place.at("pki/ca.crt")}},
+                           "x509": {"clientCAFile": folder.at("pki/ca.crt")}},
         "authorization": {"mode": "Webhook"},
         "cgroupDriver": "cgroupfs", "cgroupRoot": format!("/{}/{}", net.cgroup(), name(node)),
         "failCgroupV1": false, "failSwapOn": false, "localStorageCapacityIsolation": false,
@@ -131,10 +131,10 @@ fn kubelet_config(place: &Place, dir: &Path, net: Network, node: u32) -> String 
 }
 
 /// kube-proxy; one serves all nodes, since they share one network namespace.
-pub fn proxy(place: &Place, net: Network, kubernetes: &Path) -> Result<Component> {
+pub fn proxy(folder: &StateDir, net: Network) -> Result<Component> {
     let config = json!({
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1", "kind": "KubeProxyConfiguration",
-        "clientConnection": {"kubeconfig": place.at("kube-proxy.kubeconfig")},
+        "clientConnection": {"kubeconfig": folder.at("kube-proxy.kubeconfig")},
         "mode": "iptables", "clusterCIDR": net.pods(), "hostnameOverride": name(1),
         "bindAddress": net.node(1), "healthzBindAddress": "127.0.0.1:10256", "metricsBindAddress": "127.0.0.1:10249",
         "oomScoreAdj": 0,
@@ -142,11 +142,11 @@ pub fn proxy(place: &Place, net: Network, kubernetes: &Path) -> Result<Component
         "conntrack": {"maxPerCore": 0, "min": 0, "tcpEstablishedTimeout": "0s", "tcpCloseWaitTimeout": "0s"},
         "iptables": {"minSyncPeriod": "0s"},
     });
-    write(&place.at("kube-proxy.json"), config.to_string())?;
+    write(&folder.at("kube-proxy.json"), config.to_string())?;
     Ok(Component {
         name: "kube-proxy".into(),
-        program: kubernetes.join("kube-proxy"),
-        args: vec![format!("--config={}", place.at("kube-proxy.json").display())],
+        program: prebuilt("kube-proxy")?,
+        args: vec![format!("--config={}", folder.at("kube-proxy.json").display())],
         listens: None,
     })
 }

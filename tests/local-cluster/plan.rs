@@ -1,23 +1,21 @@
 //! The components of a cluster.
 use crate::control_plane::{self, Endpoints};
-use crate::place::{Place, State};
+use crate::state_dir::{StateDir, State};
 use crate::run::Result;
 use crate::supervise::Component;
-use crate::tools::{CONTAINERD, KUBERNETES};
-use crate::{certs, host, node};
-use std::path::Path;
+use crate::tools::{CONTAINERD, prebuilt};
+use crate::{certs, node};
 
 /// All components, in the order in which they start.
 pub fn components(
-    place: &Place,
+    folder: &StateDir,
     state: &State,
     endpoints: &Endpoints,
-    assets: Option<&Path>,
 ) -> Result<Vec<Component>> {
     let advertised = endpoints.advertise.ip().to_string();
     let service = state.network.kubernetes().to_string();
     certs::create(
-        place,
+        folder,
         &[
             "127.0.0.1",
             &advertised,
@@ -29,21 +27,17 @@ pub fn components(
             "kubernetes.default.svc.cluster.local",
         ],
     )?;
-    control_plane::write_files(place, endpoints, state.nodes)?;
-    let (etcd, bin) = match assets {
-        Some(dir) => (dir.join("etcd"), dir.to_owned()),
-        None => (host::find("etcd").unwrap_or_else(|| "etcd".into()), KUBERNETES.dir()?),
-    };
+    control_plane::write_files(folder, endpoints, state.nodes)?;
     let bare = state.control_plane_only;
     let mut plan = vec![
-        control_plane::etcd(place, etcd, endpoints),
-        control_plane::apiserver(place, bin.join("kube-apiserver"), endpoints, bare),
+        control_plane::etcd(folder, prebuilt("etcd")?, endpoints),
+        control_plane::apiserver(folder, prebuilt("kube-apiserver")?, endpoints, bare),
     ];
     if !bare {
-        plan.extend(control_plane::controllers(place, &bin));
-        plan.push(node::proxy(place, state.network, &bin)?);
+        plan.extend(control_plane::controllers(folder)?);
+        plan.push(node::proxy(folder, state.network)?);
         for n in 1..=state.nodes {
-            plan.extend(node::prepare(place, state.network, n, &bin, &CONTAINERD.dir()?)?);
+            plan.extend(node::prepare(folder, state.network, n, &CONTAINERD.dir()?)?);
         }
     }
     Ok(plan)

@@ -5,7 +5,7 @@
 //! with the machine, and it has no other route, so that no packet of the cluster can leave the machine.
 use crate::network::Network;
 use crate::node;
-use crate::place::{Place, Process};
+use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Failure, Result, command, line, make_dir, output, run, wait_for, write};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -49,10 +49,10 @@ pub fn connect(net: Network, unshare: u32) -> Result<Process> {
 }
 
 /// Sets up the namespaces from the inside.
-pub fn set_up(place: &Place, net: Network, nodes: u32) -> Result<()> {
+pub fn set_up(folder: &StateDir, net: Network, nodes: u32) -> Result<()> {
     // Components write locks, sockets and network namespaces there, which must not reach the machine.
     run("mount -t tmpfs mainstay-run /run")?;
-    let copies = place.at("tunables");
+    let copies = folder.at("tunables");
     make_dir(&copies)?;
     for (index, name) in TUNABLES.iter().enumerate() {
         let (real, copy) = (Path::new("/proc/sys").join(name), copies.join(index.to_string()));

@@ -1,5 +1,5 @@
 //! The parent of all components: starts them in order, and restarts those that stop.
-use crate::place::{Place, Process};
+use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Result, make_dir, write};
 use mainstay_local_cluster::go_runtime;
 use serde::{Deserialize, Serialize};
@@ -27,14 +27,14 @@ pub struct Component {
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Runs the components of `plan.json` forever.
-pub fn run(place: &Place) -> Result<()> {
-    let plan = fs::read(place.at("plan.json")).context("reading plan.json")?;
+pub fn run(folder: &StateDir) -> Result<()> {
+    let plan = fs::read(folder.at("plan.json")).context("reading plan.json")?;
     let plan: Vec<Component> = serde_json::from_slice(&plan).context("reading plan.json")?;
-    make_dir(&place.at("logs"))?;
+    make_dir(&folder.at("logs"))?;
     let mut children: BTreeMap<String, Child> = BTreeMap::new();
     for component in &plan {
-        children.insert(component.name.clone(), start(place, component)?);
-        record(place, &children)?;
+        children.insert(component.name.clone(), start(folder, component)?);
+        record(folder, &children)?;
         let asked = Instant::now();
         while let Some(address) = component.listens {
             let open = TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok();
@@ -52,16 +52,16 @@ pub fn run(place: &Place) -> Result<()> {
             };
             if let Some(status) = child.try_wait().context(format_args!("waiting for {}", component.name))? {
                 eprintln!("{} stopped ({status}); starting it again", component.name);
-                *child = start(place, component)?;
-                record(place, &children)?;
+                *child = start(folder, component)?;
+                record(folder, &children)?;
             }
         }
     }
 }
 
 /// The kernel kills each child when the thread that has started it ends, so all are started from the main thread.
-fn start(place: &Place, component: &Component) -> Result<Child> {
-    let path = place.log(&component.name);
+fn start(folder: &StateDir, component: &Component) -> Result<Child> {
+    let path = folder.log(&component.name);
     let log = File::options()
         .create(true)
         .append(true)
@@ -83,11 +83,11 @@ fn start(place: &Place, component: &Component) -> Result<Child> {
 }
 
 /// Writes `pids.json`, with the ids of this process's namespace.
-fn record(place: &Place, children: &BTreeMap<String, Child>) -> Result<()> {
+fn record(folder: &StateDir, children: &BTreeMap<String, Child>) -> Result<()> {
     let pids: BTreeMap<&str, Process> =
         children.iter().filter_map(|(name, child)| Some((name.as_str(), Process::of(child.id())?))).collect();
     let text = serde_json::to_string_pretty(&pids).context("writing pids.json")?;
-    let new = place.at("pids.json.new");
+    let new = folder.at("pids.json.new");
     write(&new, text)?;
-    fs::rename(&new, place.at("pids.json")).context("replacing pids.json")
+    fs::rename(&new, folder.at("pids.json")).context("replacing pids.json")
 }

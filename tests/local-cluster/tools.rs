@@ -1,10 +1,10 @@
-//! The Go programs of the cluster: built once from the module files in `tools/`, and cached by a hash of them.
+//! The programs of the cluster. Kubernetes, etcd and Helm come prebuilt. The others are built once from the Go modules in
+//! `tools/`, and cached by a hash of them.
 use crate::image;
-use crate::place;
+use crate::state_dir;
 use crate::run::{Context, Failure, Result, command, make_dir, output, tail};
 use mainstay_local_cluster::kind::Kind;
 use sha2::{Digest, Sha256};
-use std::fmt::Write;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -12,90 +12,80 @@ use std::time::{Duration, Instant};
 
 /// One Go module of `tools/`. They are separate, because their dependencies conflict.
 #[derive(Clone, Copy, Debug)]
-pub struct Family {
+pub struct GoModule {
     /// Folder under `tools/`.
     pub name: &'static str,
-    /// The module whose version names the family; none for our own code.
+    /// The module whose version names its programs; none for our own code.
     module: Option<&'static str>,
     /// The argument of `go build`: the module's `tool` lines or its own `main`.
     package: &'static str,
-    /// Further names of the one binary.
-    links: &'static [&'static str],
     /// Roughly how long a cold build takes on two cores.
     cold: &'static str,
 }
 
-/// Kubernetes as one binary, under the names of its parts.
-pub const KUBERNETES: Family = Family {
-    name: "kubernetes",
-    module: Some("k8s.io/kubernetes"),
-    package: ".",
-    links: &["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet", "kubectl"],
-    cold: "6 minutes",
-};
 /// containerd, its shim and `ctr`.
-pub const CONTAINERD: Family = Family {
+pub const CONTAINERD: GoModule = GoModule {
     name: "containerd",
     module: Some("github.com/containerd/containerd/v2"),
     package: "tool",
-    links: &[],
     cold: "1 minute",
 };
 /// The `CometBFT` node.
-pub const COMETBFT: Family = Family {
+pub const COMETBFT: GoModule = GoModule {
     name: "cometbft",
     module: Some("github.com/cometbft/cometbft"),
     package: "tool",
-    links: &[],
     cold: "30 seconds",
 };
-/// Helm, for installing the chart as a user would.
-pub const HELM: Family =
-    Family { name: "helm", module: Some("helm.sh/helm/v4"), package: "tool", links: &[], cold: "2 minutes" };
 /// The process that holds a pod's namespaces.
-pub const PAUSE: Family = Family { name: "pause", module: None, package: ".", links: &[], cold: "5 seconds" };
+pub const PAUSE: GoModule = GoModule { name: "pause", module: None, package: ".", cold: "5 seconds" };
 
 /// Prometheus' own parser of metrics, to compare results and speed with Mainstay's. Not a part of the cluster.
-pub const PROMPARSE: Family = Family {
+pub const PROMPARSE: GoModule = GoModule {
     name: "promparse",
     module: Some("github.com/prometheus/prometheus"),
     package: ".",
-    links: &[],
     cold: "20 seconds",
 };
 
-/// Every family of the cluster, the quick ones first.
-pub const ALL: [Family; 5] = [PAUSE, COMETBFT, CONTAINERD, HELM, KUBERNETES];
+/// The modules of the cluster, the quick ones first.
+pub const ALL: [GoModule; 3] = [PAUSE, COMETBFT, CONTAINERD];
 /// An Ethereum execution client.
-pub const GETH: Family = Family {
+pub const GETH: GoModule = GoModule {
     name: "geth",
     module: Some("github.com/ethereum/go-ethereum"),
     package: "tool",
-    links: &[],
     cold: "90 seconds",
 };
 /// A Cosmos SDK chain with slashing, governance and upgrades. Its virtual machine is a library of C that the linker
 /// takes from the module's own folder.
-pub const WASMD: Family = Family {
+pub const WASMD: GoModule = GoModule {
     name: "wasmd",
     module: Some("github.com/CosmWasm/wasmd"),
     package: "tool",
-    links: &[],
     cold: "6 minutes",
 };
 /// Programs for tests and other kinds of chains, built at their first use.
-pub const OTHERS: [Family; 3] = [PROMPARSE, GETH, WASMD];
+pub const OTHERS: [GoModule; 3] = [PROMPARSE, GETH, WASMD];
 
-/// The path of a program such as `helm` or `kubectl`, built first if it is not there.
+/// The path of a program such as `helm` or `cometbft`. A Go program is built first if it is not there.
 pub fn path(program: &str) -> Result<PathBuf> {
-    let mut families = ALL.iter().chain(&OTHERS);
-    let family = families.find(|family| family.name == program || family.links.contains(&program));
-    let family =
-        family.ok_or_else(|| Failure::refused(format!("{program} is not built here: try helm or kubectl")))?;
-    Ok(family.ensure()?.join(program))
+    match ALL.iter().chain(&OTHERS).find(|module| module.name == program) {
+        Some(module) => Ok(module.ensure()?.join(program)),
+        None => prebuilt(program),
+    }
 }
 
-impl Family {
+/// The path of a program that `scripts/with` installs from conda-forge.
+pub fn prebuilt(program: &str) -> Result<PathBuf> {
+    let path = state_dir::cache()?.join("conda/bin").join(program);
+    if path.is_file() {
+        return Ok(path);
+    }
+    Err(Failure::refused(format!("{} is missing: run `scripts/with cluster-programs`", path.display())))
+}
+
+impl GoModule {
     /// The program of a chain's nodes.
     pub fn of(kind: Kind) -> Self {
         match kind {
@@ -129,34 +119,21 @@ impl Family {
             .ok_or_else(|| format!("{}: no version of {module}", path.display()).into())
     }
 
-    fn ldflags(self, version: &str) -> String {
-        let mut flags = "-s -w".to_owned();
-        if self.is_linked() {
-            // It loads the copy of its library beside it, because the module's folder may be removed.
-            flags.push_str(" -extldflags -Wl,-rpath,$ORIGIN");
-        }
-        if self.name == KUBERNETES.name {
-            let mut parts = version.split('.');
-            let (major, minor) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-            // Without these the kubelet reports v0.0.0 and version checks misfire.
-            for package in ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"] {
-                let _ = write!(flags, " -X {package}.gitVersion=v{version} -X {package}.gitCommit=v{version}");
-                let _ = write!(flags, " -X {package}.gitMajor={major} -X {package}.gitMinor={minor}");
-            }
-        }
-        flags
+    fn ldflags(self) -> &'static str {
+        // A linked program loads the copy of its library beside it, because the module's folder may be removed.
+        if self.is_linked() { "-s -w -extldflags -Wl,-rpath,$ORIGIN" } else { "-s -w" }
     }
 
-    /// Where the family's programs are, or will be once built.
+    /// Where its programs are, or will be once built.
     pub fn dir(self) -> Result<PathBuf> {
         let version = self.version()?;
         let mut hash = Sha256::new();
         for file in ["go.mod", "go.sum", "main.go"] {
             hash.update(fs::read(self.sources().join(file)).unwrap_or_default());
         }
-        hash.update(self.ldflags(&version));
+        hash.update(self.ldflags());
         let hash = format!("{:x}", hash.finalize());
-        Ok(place::cache()?.join("bin").join(format!("{}-{version}-{hash:.12}", self.name)))
+        Ok(state_dir::cache()?.join("bin").join(format!("{}-{version}-{hash:.12}", self.name)))
     }
 
     /// The path of one program, which must have been built.
@@ -164,13 +141,13 @@ impl Family {
         Ok(self.dir()?.join(name))
     }
 
-    /// Builds the family unless it is there; returns its folder.
+    /// Builds its programs unless they are there; returns its folder.
     pub fn ensure(self) -> Result<PathBuf> {
         let dir = self.dir()?;
         if dir.is_dir() {
             return Ok(dir);
         }
-        let bin = place::cache()?.join("bin");
+        let bin = state_dir::cache()?.join("bin");
         make_dir(&bin)?;
         let lock = File::create(bin.join(format!("{}.lock", self.name))).context("making a lock file")?;
         lock.lock().context("waiting for another build")?;
@@ -185,7 +162,7 @@ impl Family {
             .context("Go 1.26 or newer is needed to build the local cluster")?;
         let version = self.version()?;
         let (name, start) = (self.name, Instant::now());
-        say!("building {name} {version} (about {} when nothing is cached) …", self.cold);
+        eprintln!("building {name} {version} (about {} when nothing is cached) …", self.cold);
         // Renamed when complete, so that an incomplete folder is never used.
         let work = bin.join(format!(".{name}.new"));
         let _ = fs::remove_dir_all(&work);
@@ -193,7 +170,7 @@ impl Family {
         let log = bin.join(format!("{name}.log"));
         let out = File::create(&log).context(format_args!("making {}", log.display()))?;
         let mut child = command("go", ["build", "-mod=readonly", "-trimpath", "-buildvcs=false", "-ldflags"])
-            .arg(self.ldflags(&version))
+            .arg(self.ldflags())
             .arg("-o")
             .arg(format!("{}/", work.display()))
             .arg(self.package)
@@ -205,15 +182,15 @@ impl Family {
             .stderr(out)
             .spawn()
             .context("starting go")?;
-        let mut said = Duration::ZERO;
+        let mut reported = Duration::ZERO;
         let status = loop {
             if let Some(status) = child.try_wait().context("waiting for go")? {
                 break status;
             }
             std::thread::sleep(Duration::from_millis(200));
-            if start.elapsed() > said + Duration::from_secs(30) {
-                said = start.elapsed();
-                say!("  still building {name}, {} s", said.as_secs());
+            if start.elapsed() > reported + Duration::from_secs(30) {
+                reported = start.elapsed();
+                eprintln!("  still building {name}, {} s", reported.as_secs());
             }
         };
         if !status.success() {
@@ -226,11 +203,8 @@ impl Family {
                 fs::copy(library, &copy).context(format_args!("copying {}", library.display()))?;
             }
         }
-        for link in self.links {
-            std::os::unix::fs::symlink(name, work.join(link)).context(format_args!("linking {link}"))?;
-        }
         fs::rename(&work, dir).context(format_args!("moving {} into place", work.display()))?;
-        say!("built {name} {version} in {} s", start.elapsed().as_secs());
+        eprintln!("built {name} {version} in {} s", start.elapsed().as_secs());
         Ok(())
     }
 }

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # An owner's handover. `revoke` succeeds only if the former signer is not allowed to run, and does not run.
 set -eu
 echo "$MAINSTAY_PHASE $MAINSTAY_EPOCH from=$MAINSTAY_FROM to=$MAINSTAY_TO $MAINSTAY_IDENTITY" >>/shared/jobs

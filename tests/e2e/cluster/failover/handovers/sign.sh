@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Runs a node with the key, above all heights that were signed with it: sh sign.sh NODE ARGUMENTS. The signing state is on a
 # volume that all members share. The script logs starts and ends there, and the node its signatures.
 set -eu

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Runs the node with the key while /shared/may-MEMBER exists: sh wait.sh NODE ARGUMENTS. While the node may run, there is
 # also /shared/runs-MEMBER: if it is absent after the first file was deleted, the node does not run, and will not start.
 set -eu

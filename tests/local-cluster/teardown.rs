@@ -1,5 +1,5 @@
 //! Stops a cluster.
-use crate::place::{Place, Process};
+use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Failure, Result, wait_for};
 use crate::{process, sandbox};
 use std::collections::BTreeMap;
@@ -7,25 +7,25 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 /// Stops and removes the cluster of this folder, if there is one.
-pub fn down(place: &Place) -> Result<()> {
-    let Some(state) = place.read() else {
-        say!("no cluster in {}", place.0.display());
+pub fn down(folder: &StateDir) -> Result<()> {
+    let Some(state) = folder.read() else {
+        say!("no cluster in {}", folder.0.display());
         return Ok(());
     };
     let started = Instant::now();
     let was = if state.init.as_ref().is_some_and(Process::alive) { "down" } else { "cleaned up" };
-    clean(place)?;
+    clean(folder)?;
     say!("{was} in {:.1} s", started.elapsed().as_secs_f32());
     Ok(())
 }
 
 /// Kills the cluster of this folder and removes its files. The kernel ends all other processes with the first one.
-pub fn clean(place: &Place) -> Result<()> {
-    let Some(state) = place.read() else {
-        if place.0.is_dir() && fs::read_dir(&place.0).is_ok_and(|mut entries| entries.next().is_some()) {
+pub fn clean(folder: &StateDir) -> Result<()> {
+    let Some(state) = folder.read() else {
+        if folder.0.is_dir() && fs::read_dir(&folder.0).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(Failure::refused(format!(
                 "{} holds files but no cluster.json: choose another --dir or empty it",
-                place.0.display()
+                folder.0.display()
             )));
         }
         return Ok(());
@@ -33,14 +33,14 @@ pub fn clean(place: &Place) -> Result<()> {
     if !state.control_plane_only {
         sandbox::thaw(state.network);
     }
-    let pids = fs::read(place.at("pids.json")).unwrap_or_default();
+    let pids = fs::read(folder.at("pids.json")).unwrap_or_default();
     let mut gone: Vec<Process> = Vec::new();
     if state.control_plane_only {
         let pids: BTreeMap<String, Process> = serde_json::from_slice(&pids).unwrap_or_default();
         gone.extend(pids.into_values());
     }
     // They are also searched by their arguments, because an interrupted `up` has not stored their ids.
-    let dir = place.0.display().to_string();
+    let dir = folder.0.display().to_string();
     let supervisors = process::ending_in(&["supervise", "--dir", &dir]);
     let supervisors = supervisors.into_iter().filter_map(Process::of);
     for supervisor in state.init.filter(Process::alive).into_iter().chain(supervisors) {
@@ -58,5 +58,5 @@ pub fn clean(place: &Place) -> Result<()> {
     if !state.control_plane_only {
         sandbox::sweep(state.network)?;
     }
-    fs::remove_dir_all(&place.0).context(format_args!("removing {}", place.0.display()))
+    fs::remove_dir_all(&folder.0).context(format_args!("removing {}", folder.0.display()))
 }

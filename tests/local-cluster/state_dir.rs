@@ -62,9 +62,9 @@ pub struct State {
 
 /// The state folder of one cluster.
 #[derive(Clone, Debug)]
-pub struct Place(pub PathBuf);
+pub struct StateDir(pub PathBuf);
 
-impl Place {
+impl StateDir {
     /// The given folder, or the default one in the cache.
     pub fn new(dir: Option<&Path>) -> Result<Self> {
         let dir = match dir {
