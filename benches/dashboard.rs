@@ -34,7 +34,7 @@ const MEASURED: Duration = Duration::from_secs(20);
 #[tokio::main]
 async fn main() {
     mainstay_net::tls::install();
-    let program = env::var("MAINSTAY").expect("MAINSTAY names the program: make bench-dashboard");
+    let program = env::var("MAINSTAY").expect("MAINSTAY names the program: make bench NAME=dashboard");
     let nodes = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = nodes.local_addr().unwrap().port();
     tokio::spawn(serve_node(nodes));

@@ -18,13 +18,12 @@ use mainstay_resources::policy::Exporter;
 use mainstay_telemetry::{PageParser, exposition::Format};
 
 const DURING: Duration = Duration::from_secs(3);
-/// Minimum results that the project promises: MB/s, and the factor over Prometheus.
-const LEAST: f64 = 1000.0;
+/// The promised factor over Prometheus. Megabytes per second depend on the machine, and are only printed.
 const TIMES: f64 = 4.0;
 
 fn main() -> ExitCode {
     let Ok(rival) = env::var("PROMPARSE") else {
-        eprintln!("PROMPARSE is not set: run with PROMPARSE=$(cluster tool promparse)");
+        eprintln!("PROMPARSE is not set: use make bench NAME=signals");
         return ExitCode::from(2);
     };
     let pages: Vec<String> = env::args().skip(1).collect();
@@ -62,10 +61,8 @@ fn main() -> ExitCode {
         (least, times) = (least.min(ours), times.min(ours / series));
     }
     println!("all in MB/s, the best of 3 rounds of {} s; compared with prometheus {version}", DURING.as_secs());
-    println!(
-        "the slowest page: {least:.0} MB/s (promised {LEAST}), {times:.1} times as fast as Prometheus (promised {TIMES})"
-    );
-    ExitCode::from(u8::from(least < LEAST || times < TIMES))
+    println!("the slowest page: {least:.0} MB/s, {times:.1} times as fast as Prometheus (promised {TIMES})");
+    ExitCode::from(u8::from(times < TIMES))
 }
 
 /// Megabytes per second, from bytes to signals.

@@ -1,4 +1,4 @@
-//! Measures how soon a hung node is restarted: `make bench`. Stops a full node of a real chain on the local cluster twenty
+//! Measures how soon a hung node is restarted: `make bench NAME=healing`. Stops a full node on the local cluster twenty
 //! times; the API server's audit log shows when its removal was accepted. Prints every run and the distribution, compares
 //! the operator's own histogram with it, and fails if either is out of bounds.
 
@@ -13,7 +13,8 @@ use std::{
 };
 
 use mainstay_test_support::cluster::rig::{
-    all_healthy, apply, cluster, get, install, kubectl, now, pid, remediations, removals, signal, uninstall, wait,
+    all_healthy, apply, cluster, get, install, kubectl, now, pid, remediations, removals, signal, uninstall,
+    wait_at_most,
 };
 use serde_json::Value;
 
@@ -71,16 +72,16 @@ fn bench() -> Result<(), String> {
 }
 
 fn run(victim: String, begun: i64) -> Result<Run, String> {
-    wait("three healthy full nodes", LONG, || all_healthy(NAMESPACE, "full-nodes", 3))?;
+    wait_at_most("three healthy full nodes", LONG, || all_healthy(NAMESPACE, "full-nodes", 3))?;
     // Vary the offset to the polls.
     thread::sleep(Duration::from_millis(u64::try_from(now()).unwrap_or(0) * 7 % 2_000));
     let earlier = removals(SYSTEM).iter().filter(|(_, at)| *at >= begun).count();
     signal(pid(NAMESPACE, &victim)?, "STOP")?;
     let stopped = now();
-    let removed = wait("the removal", LONG, || {
+    let removed = wait_at_most("the removal", LONG, || {
         removals(SYSTEM).into_iter().filter(|(_, at)| *at >= begun).nth(earlier).map(|(_, at)| at)
     })?;
-    let healthy = wait("the recovery", LONG, || {
+    let healthy = wait_at_most("the recovery", LONG, || {
         remediations(NAMESPACE).iter().filter(|found| found["spec"]["target"]["pod"] == victim).find_map(|found| {
             let timeline = found["status"]["timeline"].as_array()?;
             let end = timeline.iter().find(|entry| entry["phase"] == "Succeeded")?;

@@ -1,4 +1,4 @@
-//! Measures for how long new connections still reach a node after a rule has fired: `make measure-reroute`. Full nodes of
+//! Measures for how long new connections still reach a node after a rule has fired: `make bench NAME=rerouting`. Nodes of
 //! real chains are cut off from their peers, one at a time per Service, while clients keep sending requests through
 //! kube-proxy. Prints every round and the distribution, and fails if a request failed or more than one in a hundred
 //! connections was too late.
@@ -7,13 +7,15 @@
 
 use std::{env, net::SocketAddr, process::ExitCode, thread, time::Duration};
 
-use mainstay_test_support::cluster::rig::{kubectl, now, wait};
-use mainstay_test_support::cluster::stage::{SOON, Stage};
-use mainstay_test_support::cluster::traffic::{
-    Client, INTERVAL, LABEL, PROPAGATION, all_three, peers, rotated, service,
-};
+use mainstay_test_support::cluster::rig::{kubectl, now, wait_for};
+use mainstay_test_support::cluster::stage::Stage;
+use mainstay_test_support::cluster::traffic::{Client, LABEL, all_three, peers, rotated, service};
 use serde_json::{Value, json};
 
+/// The interval between polls, and the delay of the cluster's controllers and of kube-proxy, which updates its rules once a
+/// second (milliseconds).
+const INTERVAL: i64 = 2_000;
+const PROPAGATION: i64 = 1_500;
 /// Parallel chains, each with a Service and a client of its own.
 const CHAINS: usize = 4;
 /// Rounds per chain.
@@ -107,7 +109,7 @@ fn round(stage: &Stage, client: &Client, address: SocketAddr, node: &str) -> Rou
     let healed = now();
     peers(stage, node, false);
     rotated(stage, node, "rejoin", healed);
-    let back = wait("it to serve again", SOON, || client.answered(node, healed).1).expect("an answer");
+    let back = wait_for("it to serve again", || client.answered(node, healed).1);
     Round { noticed: fired - cut, late: last.expect("it served before") - fired, back: back - healed }
 }
 

@@ -9,7 +9,7 @@ mod picture;
 use std::{path::Path, process::ExitCode, time::Duration};
 
 use mainstay_test_support::cluster::rig::{
-    all_healthy, apply, cluster, get, install, launcher, now, pid, remediations, signal, wait,
+    all_healthy, apply, cluster, get, install, launcher, now, pid, remediations, signal, wait_at_most,
 };
 use picture::{Healing, draw};
 
@@ -52,8 +52,10 @@ fn demonstrate() -> Result<String, String> {
         let manifest = std::fs::read_to_string(examples.join(file)).map_err(|error| format!("{file}: {error}"))?;
         apply(&manifest)?;
     }
-    wait("three healthy full nodes", Duration::from_secs(120), || all_healthy(NAMESPACE, "full-nodes", 3))?;
-    wait("four healthy validators", Duration::from_secs(120), || all_healthy(NAMESPACE, "validators", 4))?;
+    wait_at_most("three healthy full nodes", Duration::from_secs(120), || {
+        all_healthy(NAMESPACE, "full-nodes", 3)
+    })?;
+    wait_at_most("four healthy validators", Duration::from_secs(120), || all_healthy(NAMESPACE, "validators", 4))?;
     // The warm-up of the example: younger pods are not restarted.
     std::thread::sleep(Duration::from_secs(15));
 
@@ -65,7 +67,7 @@ fn demonstrate() -> Result<String, String> {
     ));
 
     let mut reported = String::new();
-    let done = wait("the repair", Duration::from_secs(240), || {
+    let done = wait_at_most("the repair", Duration::from_secs(240), || {
         let all = remediations(NAMESPACE);
         let mine = all.into_iter().find(|found| {
             found["spec"]["target"]["pod"] == VICTIM && !before.contains(&found["metadata"]["uid"])
@@ -105,8 +107,8 @@ fn demonstrate() -> Result<String, String> {
     let file = launcher().ancestors().nth(3).unwrap_or(Path::new(".")).join("healing.svg");
     std::fs::write(&file, draw(VICTIM, &healing)).map_err(|error| format!("{}: {error}", file.display()))?;
     println!("\nThe picture:  {}", file.display());
-    println!("Look around:  export KUBECONFIG=$(cargo run -q --example cluster -- kubeconfig)");
-    println!("              cargo run -q --example cluster -- kubectl get nhp,nrem,net -A");
+    println!("Look around:  export KUBECONFIG={}", cluster(&["kubeconfig"])?.trim());
+    println!("              {} kubectl get nhp,nrem,net -A", launcher().display());
     println!("Remove it:    make down");
     Ok(format!(
         "healed {VICTIM} in {:.1} s (detected {:.1}, acted {:.1}, healthy {:.1})",

@@ -1,20 +1,17 @@
 //! Tests kubectl and `mainstay` commands with the API server of `mainstay demo`, as in a second terminal.
 //!
-//! `KUBECTL` is the path of the program; `make kubectl` builds it from the sources of the local cluster.
+//! `kubectl` has to be on the PATH.
 
 use std::{
     env, fs,
     io::{BufRead, BufReader, Write},
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
-    time::{Duration, Instant},
 };
 
 use mainstay_demo::Stage;
 use mainstay_resources::crds;
-
-/// Generous: the machine may be busy.
-const SOON: Duration = Duration::from_secs(90);
+use mainstay_test_support::wait::eventually_blocking;
 
 /// A process that ends with its test.
 struct Running(Child);
@@ -53,8 +50,7 @@ impl Terminal {
     }
 
     fn apply(&self, line: &str, input: &str) -> String {
-        let program = env::var("KUBECTL").unwrap_or_else(|_| "kubectl".into());
-        let said = self.run(&program, &line.split_whitespace().collect::<Vec<_>>(), input);
+        let said = self.run("kubectl", &line.split_whitespace().collect::<Vec<_>>(), input);
         println!("$ kubectl {line}\n{said}");
         said
     }
@@ -67,15 +63,10 @@ impl Terminal {
 
     /// Repeats a command until its output is as wanted.
     fn until(&self, line: &str, wanted: impl Fn(&str) -> bool) -> String {
-        let begun = Instant::now();
-        loop {
-            let said = self.kubectl(line);
-            if wanted(&said) {
-                return said;
-            }
-            assert!(begun.elapsed() < SOON, "{line}: {said}");
-            std::thread::sleep(Duration::from_millis(500));
-        }
+        eventually_blocking(&format!("the output of `kubectl {line}` is as wanted"), || {
+            let output = self.kubectl(line);
+            if wanted(&output) { Ok(output) } else { Err(output) }
+        })
     }
 }
 
@@ -90,7 +81,7 @@ async fn with(session: impl FnOnce(&Terminal, &Stage) + Send + 'static) {
 const CONFIG: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: notes}\ndata: {a: \"1\"}\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "needs kubectl: make kubectl"]
+#[ignore = "needs kubectl"]
 async fn objects_are_read_written_and_deleted() {
     with(|terminal, _| {
         let policies = terminal.kubectl("get nhp");
@@ -117,7 +108,7 @@ async fn objects_are_read_written_and_deleted() {
             terminal.apply("apply --server-side --force-conflicts -f -", CONFIG).contains("serverside-applied")
         );
         assert!(terminal.kubectl("delete cm notes").contains("deleted"));
-        let gone = terminal.output(&env::var("KUBECTL").expect("KUBECTL"), &["get", "cm", "notes"], "");
+        let gone = terminal.output("kubectl", &["get", "cm", "notes"], "");
         assert!(String::from_utf8_lossy(&gone.stderr).contains("NotFound"), "{gone:?}");
 
         // A deleted pod is recreated, and a StatefulSet can be scaled.
@@ -130,7 +121,7 @@ async fn objects_are_read_written_and_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "needs kubectl: make kubectl"]
+#[ignore = "needs kubectl"]
 async fn remediation_can_be_watched_stopped_and_approved() {
     with(|terminal, stage| {
         assert!(terminal.mainstay(&["explain", "nhp/full-nodes"]).contains("5 targets: 5 healthy"));
@@ -144,8 +135,7 @@ async fn remediation_can_be_watched_stopped_and_approved() {
         // From now on, steps need approval.
         terminal.kubectl(r#"patch nhp full-nodes --type=merge -p {"spec":{"mode":"Approve"}}"#);
         terminal.mainstay(&["resume", "-A"]);
-        let program = env::var("KUBECTL").expect("KUBECTL");
-        let mut watch = Command::new(program)
+        let mut watch = Command::new("kubectl")
             .args(["get", "nrem", "-w"])
             .env("KUBECONFIG", &terminal.0)
             .stdout(Stdio::piped())
@@ -166,7 +156,7 @@ async fn remediation_can_be_watched_stopped_and_approved() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "needs kubectl: make kubectl"]
+#[ignore = "needs kubectl"]
 async fn quick_start_shows_the_health_of_existing_nodes() {
     with(|terminal, _| {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/quickstart.yaml");
@@ -183,23 +173,20 @@ async fn quick_start_shows_the_health_of_existing_nodes() {
             text = text.replace(from, to);
         }
         terminal.apply("apply -f -", &text);
-        let begun = Instant::now();
         terminal.until("get nhp cosmoshub-nodes", |said| said.contains("5         5"));
-        assert!(begun.elapsed() < Duration::from_secs(60));
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs kubectl: make kubectl"]
+#[ignore = "needs kubectl"]
 async fn status_and_dashboard_show_the_cluster_with_the_rights_of_the_user() {
     with(|terminal, stage| {
         let folder = tempfile::tempdir().expect("a folder");
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_mainstay"), folder.path().join("kubectl-mainstay"))
             .expect("a link");
         let path = format!("PATH={}:{}", folder.path().display(), env::var("PATH").unwrap_or_default());
-        let kubectl = env::var("KUBECTL").unwrap_or_else(|_| "kubectl".into());
-        let status = terminal.run("env", &[&path, &kubectl, "mainstay", "status"], "");
+        let status = terminal.run("env", &[&path, "kubectl", "mainstay", "status"], "");
         assert!(status.starts_with("All 14 targets are healthy"), "{status}");
 
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));

@@ -1,6 +1,6 @@
 //! Certificates and keys, made with the `openssl` program.
-use crate::state_dir::StateDir;
 use crate::run::{Result, command, make_dir, output, write};
+use crate::state_dir::StateDir;
 use std::path::Path;
 
 /// Creates a certificate authority, the API server's certificate for `names`, its client certificate for kubelets, and the

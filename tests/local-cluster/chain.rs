@@ -2,8 +2,8 @@
 use crate::client::{get, kubectl, provide};
 use crate::genesis;
 use crate::manifest::{RPC, governing, service, stateful_set};
-use crate::state_dir::{StateDir, State};
 use crate::run::{Context, Failure, Result, feed, output, wait_for};
+use crate::state_dir::{State, StateDir};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::{Value, json};
 use std::fs;

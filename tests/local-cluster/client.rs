@@ -1,8 +1,8 @@
 //! Clients of the cluster of this folder, or of the user's own one.
 use crate::image;
 use crate::node;
-use crate::state_dir::{StateDir, State};
 use crate::run::{Context, Failure, Result, command, output, wait_for};
+use crate::state_dir::{State, StateDir};
 use crate::tools::{CONTAINERD, prebuilt};
 use mainstay_local_cluster::go_runtime;
 use mainstay_local_cluster::kind::Kind;
@@ -21,8 +21,7 @@ pub fn foreign(folder: &StateDir) -> Option<PathBuf> {
 
 /// Checks that the user's own cluster answers.
 pub fn verify(kubeconfig: &Path) -> Result<()> {
-    let kubectl =
-        crate::host::find("kubectl").map_or_else(|| prebuilt("kubectl"), Ok)?;
+    let kubectl = crate::host::find("kubectl").map_or_else(|| prebuilt("kubectl"), Ok)?;
     let shown = kubeconfig.display();
     output(command(kubectl, ["--request-timeout=10s", "get", "--raw", "/version"]).env("KUBECONFIG", kubeconfig))
         .map_err(|error| Failure::refused(format!("KUBECONFIG={shown} does not answer: {error}")))?;

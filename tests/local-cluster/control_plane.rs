@@ -1,7 +1,7 @@
 //! etcd, the API server, the controllers and the scheduler: their flags and files.
 use crate::network::Network;
-use crate::state_dir::StateDir;
 use crate::run::{Context, Result, line, output, write};
+use crate::state_dir::StateDir;
 use crate::supervise::Component;
 use crate::tools::prebuilt;
 use serde_json::json;
@@ -172,7 +172,7 @@ pub fn apiserver(folder: &StateDir, program: PathBuf, endpoints: &Endpoints, bar
 }
 
 /// The controllers and the scheduler.
-pub fn controllers(folder: &StateDir, ) -> Result<Vec<Component>> {
+pub fn controllers(folder: &StateDir) -> Result<Vec<Component>> {
     let pki = |name: &str| folder.at("pki").join(name).display().to_string();
     let kubeconfig = |name: &str| format!("--kubeconfig={}", folder.at(&format!("{name}.kubeconfig")).display());
     let manager = vec![

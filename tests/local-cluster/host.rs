@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 /// A program and the Debian package it comes in.
 type Need = (&'static str, &'static str);
 
-const CONTROL_PLANE: &[Need] =
-    &[("openssl", "openssl"), ("setpriv", "util-linux"), ("setsid", "util-linux")];
+const CONTROL_PLANE: &[Need] = &[("openssl", "openssl"), ("setpriv", "util-linux"), ("setsid", "util-linux")];
 const NODES: &[Need] = &[
     ("runc", "runc"),
     ("iptables", "iptables"),
@@ -51,7 +50,9 @@ pub fn require(control_plane_only: bool, build: bool) -> Result<()> {
         ));
     }
     if build && find("go").is_none() {
-        problems.push("missing Go 1.26 or newer (https://go.dev/dl), which builds containerd and CometBFT once".into());
+        problems.push(
+            "missing Go 1.26 or newer (https://go.dev/dl), which builds containerd and CometBFT once".into(),
+        );
     }
     if !control_plane_only && !is_root() {
         problems.push("nodes need root: run as root, or use --control-plane-only".into());

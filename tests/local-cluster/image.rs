@@ -1,6 +1,6 @@
 //! Images without a registry or a container engine: docker-archive files with one layer, identical for equal content.
-use crate::state_dir;
 use crate::run::{Context, Failure, Result, command, make_dir, output};
+use crate::state_dir;
 use crate::tools::{GoModule, PAUSE};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::json;

@@ -2,10 +2,10 @@
 use crate::client::kubectl;
 use crate::control_plane::Endpoints;
 use crate::network::Network;
-use crate::state_dir::{StateDir, Process, State, cache};
 use crate::run::{Context, Failure, Result, command, make_dir, output, tail, wait_for};
+use crate::state_dir::{Process, State, StateDir, cache};
 use crate::supervise::Component;
-use crate::{client, teardown, host, image, node, plan, process, sandbox, tools};
+use crate::{client, host, image, node, plan, process, sandbox, teardown, tools};
 use mainstay_local_cluster::kind::Kind;
 use std::collections::BTreeMap;
 use std::fmt::Write;

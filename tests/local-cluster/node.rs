@@ -2,8 +2,8 @@
 use crate::host::CNI_PLUGINS;
 use crate::image::pause_name;
 use crate::network::Network;
-use crate::state_dir::StateDir;
 use crate::run::{Result, make_dir, write};
+use crate::state_dir::StateDir;
 use crate::supervise::Component;
 use crate::tools::prebuilt;
 use serde_json::json;
@@ -20,12 +20,7 @@ pub fn socket(folder: &StateDir, node: u32) -> PathBuf {
 }
 
 /// Writes a node's files and returns its components.
-pub fn prepare(
-    folder: &StateDir,
-    net: Network,
-    node: u32,
-    containerd: &Path,
-) -> Result<Vec<Component>> {
+pub fn prepare(folder: &StateDir, net: Network, node: u32, containerd: &Path) -> Result<Vec<Component>> {
     let dir = folder.at(&name(node));
     for sub in ["cni", "kubelet", "pod-logs"] {
         make_dir(&dir.join(sub))?;

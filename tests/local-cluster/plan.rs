@@ -1,17 +1,13 @@
 //! The components of a cluster.
 use crate::control_plane::{self, Endpoints};
-use crate::state_dir::{StateDir, State};
 use crate::run::Result;
+use crate::state_dir::{State, StateDir};
 use crate::supervise::Component;
 use crate::tools::{CONTAINERD, prebuilt};
 use crate::{certs, node};
 
 /// All components, in the order in which they start.
-pub fn components(
-    folder: &StateDir,
-    state: &State,
-    endpoints: &Endpoints,
-) -> Result<Vec<Component>> {
+pub fn components(folder: &StateDir, state: &State, endpoints: &Endpoints) -> Result<Vec<Component>> {
     let advertised = endpoints.advertise.ip().to_string();
     let service = state.network.kubernetes().to_string();
     certs::create(

@@ -5,8 +5,8 @@
 //! with the machine, and it has no other route, so that no packet of the cluster can leave the machine.
 use crate::network::Network;
 use crate::node;
-use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Failure, Result, command, line, make_dir, output, run, wait_for, write};
+use crate::state_dir::{Process, StateDir};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! The parent of all components: starts them in order, and restarts those that stop.
-use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Result, make_dir, write};
+use crate::state_dir::{Process, StateDir};
 use mainstay_local_cluster::go_runtime;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

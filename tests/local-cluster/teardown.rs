@@ -1,6 +1,6 @@
 //! Stops a cluster.
-use crate::state_dir::{StateDir, Process};
 use crate::run::{Context, Failure, Result, wait_for};
+use crate::state_dir::{Process, StateDir};
 use crate::{process, sandbox};
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,8 +1,8 @@
 //! The programs of the cluster. Kubernetes, etcd and Helm come prebuilt. The others are built once from the Go modules in
 //! `tools/`, and cached by a hash of them.
 use crate::image;
-use crate::state_dir;
 use crate::run::{Context, Failure, Result, command, make_dir, output, tail};
+use crate::state_dir;
 use mainstay_local_cluster::kind::Kind;
 use sha2::{Digest, Sha256};
 use std::fs::{self, File};
@@ -59,12 +59,8 @@ pub const GETH: GoModule = GoModule {
 };
 /// A Cosmos SDK chain with slashing, governance and upgrades. Its virtual machine is a library of C that the linker
 /// takes from the module's own folder.
-pub const WASMD: GoModule = GoModule {
-    name: "wasmd",
-    module: Some("github.com/CosmWasm/wasmd"),
-    package: "tool",
-    cold: "6 minutes",
-};
+pub const WASMD: GoModule =
+    GoModule { name: "wasmd", module: Some("github.com/CosmWasm/wasmd"), package: "tool", cold: "6 minutes" };
 /// Programs for tests and other kinds of chains, built at their first use.
 pub const OTHERS: [GoModule; 3] = [PROMPARSE, GETH, WASMD];
 

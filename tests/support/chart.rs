@@ -27,7 +27,7 @@ pub fn render(release: &str, namespace: &str, values: &Value, more: &[&str]) -> 
     let chart = crate::repository("charts/mainstay");
     let chart = chart.to_str().expect("a path in UTF-8");
     let mut child = Command::new(&helm)
-        .args(["template", release, chart, "--namespace", namespace, "--kube-version", "1.36.0", "--values", "-"])
+        .args(["template", release, chart, "--namespace", namespace, "--kube-version", "1.33.0", "--values", "-"])
         .args(more)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

@@ -1,16 +1,26 @@
 //! Ports for programs that a test starts.
 
-use std::{
-    net::TcpListener,
-    sync::atomic::{AtomicU32, Ordering},
-};
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 
-/// A port below the kernel's ephemeral range. One of that range may be given to another socket before the program binds it.
+/// The first port. All are below the kernel's ephemeral range, whose ports may be given to another socket before the program
+/// binds them.
+const FIRST: u16 = 15_000;
+const PORTS: u16 = 8_000;
+
+/// A free port, which no other call returns while this process runs, in any process.
 pub fn free_port() -> u16 {
-    const PORTS: u32 = 10_000;
-    static TAKEN: AtomicU32 = AtomicU32::new(0);
-    // Suites that run at the same time begin far apart.
-    let first = std::process::id() % PORTS * 3_821;
-    let next = |_| u16::try_from(15_000 + (first + TAKEN.fetch_add(1, Ordering::Relaxed)) % PORTS).ok();
-    (0..PORTS).filter_map(next).find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("a free port")
+    // Processes begin far apart, so that none gets a port that a program has just closed.
+    let start = u16::try_from(std::process::id() % u32::from(PORTS) * 3_821 % u32::from(PORTS)).unwrap();
+    let mut ports = (0..PORTS).map(|offset| FIRST + (start + offset) % PORTS);
+    ports.find(|port| reserve(*port)).expect("a free port")
+}
+
+/// The reservation is a socket at another port, which the kernel closes with this process.
+fn reserve(port: u16) -> bool {
+    let Ok(reservation) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port + PORTS)) else { return false };
+    let free = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+    if free {
+        std::mem::forget(reservation);
+    }
+    free
 }

@@ -16,8 +16,8 @@ use mainstay_telemetry::{AnySource, Expected, Source};
 use serde_json::{Value, json};
 
 use crate::chains::{
+    monitor::Monitor,
     process::{Process, free_port, program},
-    rig::Rig,
 };
 use chain::{Chain, get};
 
@@ -33,14 +33,14 @@ fn quick(role: &str) -> Value {
     })
 }
 
-fn share(rig: &Rig, target: &str) -> u64 {
-    rig.reported(target, "rpc", Signal::MissedRatio).unwrap_or(0)
+fn share(monitor: &Monitor, target: &str) -> u64 {
+    monitor.reported(target, "rpc", Signal::MissedRatio).unwrap_or(0)
 }
 
 /// Ten of 20 blocks may be missed. The eleventh missed block leads to jail.
-#[ignore = "needs wasmd: make chains-full"]
+#[ignore = "needs wasmd"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopped_validator_uses_up_the_chains_own_allowance_and_is_jailed() {
+async fn stopped_validator_misses_the_allowed_blocks_and_is_jailed() {
     let mut chain = Chain::start("slashing-1", 4, |genesis| {
         let params = &mut genesis["app_state"]["slashing"]["params"];
         params["signed_blocks_window"] = json!("20");
@@ -50,18 +50,20 @@ async fn a_stopped_validator_uses_up_the_chains_own_allowance_and_is_jailed() {
     let ports: Vec<[(&str, u16); 2]> =
         chain.nodes.iter().map(|node| [("rpc", node.rpc), ("rest", node.rest)]).collect();
     let targets: [(&str, &[(&str, u16)]); 2] = [("val-0", &ports[0]), ("val-3", &ports[3])];
-    let mut rig = Rig::new(&chain.network(1), &quick("Validator"), &targets);
-    rig.until("the first signatures", 60, |rig| rig.reported("val-3", "rpc", Signal::MissedBlocks).is_ok()).await;
-    assert_eq!(rig.reported("val-3", "rpc", Signal::Signing), Ok(1_000_000));
-    assert_eq!(rig.reported("val-3", "rpc", Signal::SignerAnswers), Ok(1_000_000));
-    assert!(share(&rig, "val-3") <= 200_000, "{}", share(&rig, "val-3"));
+    let mut monitor = Monitor::new(&chain.network(1), &quick("Validator"), &targets);
+    monitor
+        .until("the first signatures", |monitor| monitor.reported("val-3", "rpc", Signal::MissedBlocks).is_ok())
+        .await;
+    assert_eq!(monitor.reported("val-3", "rpc", Signal::Signing), Ok(1_000_000));
+    assert_eq!(monitor.reported("val-3", "rpc", Signal::SignerAnswers), Ok(1_000_000));
+    assert!(share(&monitor, "val-3") <= 200_000, "{}", share(&monitor, "val-3"));
 
     chain.nodes[3].process = None;
     let mut seen = Vec::new();
     for _ in 0..60 {
-        rig.rounds(1).await;
-        seen.push(share(&rig, "val-3"));
-        if rig.reported("val-3", "rpc", Signal::Jailed) == Ok(1_000_000) {
+        monitor.rounds(1).await;
+        seen.push(share(&monitor, "val-3"));
+        if monitor.reported("val-3", "rpc", Signal::Jailed) == Ok(1_000_000) {
             break;
         }
     }
@@ -69,15 +71,15 @@ async fn a_stopped_validator_uses_up_the_chains_own_allowance_and_is_jailed() {
     let rise: std::collections::BTreeSet<_> = seen.iter().filter(|share| **share <= 1_000_000).collect();
     assert!(rise.len() >= 5, "it rises with every block: {seen:?}");
     assert!(rise.iter().all(|share| **share % 100_000 == 0), "in tenths: the allowance is ten blocks: {seen:?}");
-    assert_eq!(rig.reported("val-3", "rpc", Signal::Jailed), Ok(1_000_000), "{seen:?}");
-    assert_eq!(rig.reported("val-3", "rpc", Signal::Tombstoned), Ok(0));
-    assert_eq!(rig.reported("val-0", "rpc", Signal::Jailed), Ok(0), "the other is not jailed");
+    assert_eq!(monitor.reported("val-3", "rpc", Signal::Jailed), Ok(1_000_000), "{seen:?}");
+    assert_eq!(monitor.reported("val-3", "rpc", Signal::Tombstoned), Ok(0));
+    assert_eq!(monitor.reported("val-0", "rpc", Signal::Jailed), Ok(0), "the other is not jailed");
     // Missed blocks lead to a quarantine, and not to a restart.
-    assert!(rig.health("val-3").quarantined(), "{:?}", rig.health("val-3"));
+    assert!(monitor.health("val-3").quarantined(), "{:?}", monitor.health("val-3"));
 }
 
 /// An upgrade whose software is not installed: the nodes halt at its height on purpose.
-#[ignore = "needs wasmd: make chains-full"]
+#[ignore = "needs wasmd"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn upgrade_plan_blocks_restarts_around_its_height() {
     let mut chain = Chain::start("upgrade-1", 3, |genesis| {
@@ -102,36 +104,36 @@ async fn upgrade_plan_blocks_restarts_around_its_height() {
     let ports: Vec<[(&str, u16); 2]> =
         chain.nodes.iter().map(|node| [("rpc", node.rpc), ("rest", node.rest)]).collect();
     let targets: [(&str, &[(&str, u16)]); 3] = [("n-0", &ports[0]), ("n-1", &ports[1]), ("n-2", &ports[2])];
-    let mut rig = Rig::new(&chain.network(0), &quick("FullNode"), &targets);
-    rig.rounds(2).await;
-    assert_eq!(rig.network().upgrade, None);
+    let mut monitor = Monitor::new(&chain.network(0), &quick("FullNode"), &targets);
+    monitor.rounds(2).await;
+    assert_eq!(monitor.network().upgrade, None);
     chain.transact(0, &["gov", "submit-proposal", "proposal.json"]).await;
     for voter in 0..3 {
         chain.transact(voter, &["gov", "vote", "1", "yes"]).await;
     }
-    rig.until("the plan", 60, |rig| rig.network().upgrade.is_some()).await;
-    let (plan, _) = rig.network().upgrade.unwrap();
+    monitor.until("the plan", |monitor| monitor.network().upgrade.is_some()).await;
+    let (plan, _) = monitor.network().upgrade.unwrap();
     assert_eq!((plan.name.as_str(), plan.height), ("v2", height));
-    let at = |rig: &Rig| rig.network().head.map_or(0, |head: ReferenceHead| head.height);
-    rig.until("the halt", 120, |rig| at(rig) >= height - 1).await;
-    rig.rounds(6).await;
-    let head = at(&rig);
+    let at = |monitor: &Monitor| monitor.network().head.map_or(0, |head: ReferenceHead| head.height);
+    monitor.until("the halt", |monitor| at(monitor) >= height - 1).await;
+    monitor.rounds(6).await;
+    let head = at(&monitor);
     assert!(head <= height, "it halts at {height}, not at {head}");
-    assert!(rig.network().upgrade.unwrap().1, "the height is near");
+    assert!(monitor.network().upgrade.unwrap().1, "the height is near");
     // One node even ends. Mainstay does not restart it, and says why.
     chain.nodes[2].process = None;
-    rig.until("it to be unhealthy", 60, |rig| rig.kind("n-2") == HealthState::Unhealthy).await;
-    rig.rounds(4).await;
-    let why = rig.blocked_by("n-2");
+    monitor.until("it to be unhealthy", |monitor| monitor.kind("n-2") == HealthState::Unhealthy).await;
+    monitor.rounds(4).await;
+    let why = monitor.blocked_by("n-2");
     println!("blocked by {why}");
     assert!(why.starts_with("Upgrading: ") && why.contains("v2") && why.contains(&height.to_string()), "{why}");
-    assert_eq!(rig.restarts(), 0, "{:?}", rig.proposed);
+    assert_eq!(monitor.restarts(), 0, "{:?}", monitor.proposed);
 }
 
 /// Reads the balance of a wallet from the REST API of the network's reference.
-#[ignore = "needs wasmd: make chains-full"]
+#[ignore = "needs wasmd"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wallet_is_read_from_the_chain() {
+async fn wallet_balance_is_read_from_the_chain() {
     let chain = Chain::start("wallet-1", 1, |_| {}).await;
     let address = chain.address(0);
     let kind = SourceKind::Wallet { address, denom: "stake".into(), decimals: 6 };
@@ -153,7 +155,7 @@ async fn a_wallet_is_read_from_the_chain() {
 }
 
 /// A real Hermes between two chains: its metrics and its REST API.
-#[ignore = "needs wasmd and hermes: make chains-full"]
+#[ignore = "needs wasmd and hermes"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hermes_reports_workers_and_events() {
     let (one, two) = (Chain::start("ibc-0", 1, |_| {}).await, Chain::start("ibc-1", 1, |_| {}).await);
@@ -224,20 +226,23 @@ async fn hermes_reports_workers_and_events() {
         "guard": {"warmUp": "1s"},
     });
     let ports = [("metrics", metrics), ("rest", rest)];
-    let mut rig = Rig::new(&one.network(0), &policy, &[("hermes-0", &ports)]);
-    rig.until("workers", 120, |rig| {
-        rig.reported("hermes-0", "rest", Signal::RelayWorkers).is_ok_and(|workers| workers >= 2_000_000)
-            && rig.reported("hermes-0", "metrics", Signal::RelayWorkers).is_ok_and(|workers| workers >= 2_000_000)
-    })
-    .await;
-    let health = rig.health("hermes-0");
+    let mut monitor = Monitor::new(&one.network(0), &policy, &[("hermes-0", &ports)]);
+    monitor
+        .until("workers", |monitor| {
+            monitor.reported("hermes-0", "rest", Signal::RelayWorkers).is_ok_and(|workers| workers >= 2_000_000)
+                && monitor
+                    .reported("hermes-0", "metrics", Signal::RelayWorkers)
+                    .is_ok_and(|workers| workers >= 2_000_000)
+        })
+        .await;
+    let health = monitor.health("hermes-0");
     assert_eq!(health.kind, HealthState::Healthy, "{health:?}");
     for signal in [Signal::WalletBalance, Signal::RelayEventsAge] {
-        rig.reported("hermes-0", "metrics", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
+        monitor.reported("hermes-0", "metrics", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
     }
     // New blocks bring new events.
-    rig.rounds(8).await;
-    assert!(rig.reported("hermes-0", "metrics", Signal::RelayEventsAge).unwrap() < 6_000_000);
+    monitor.rounds(8).await;
+    assert!(monitor.reported("hermes-0", "metrics", Signal::RelayEventsAge).unwrap() < 6_000_000);
 }
 
 fn path(path: &Path) -> &str {

@@ -10,8 +10,8 @@ use mainstay_core::{
 use serde_json::{Value, json};
 
 use crate::chains::{
+    monitor::Monitor,
     process::{Process, free_port, program, wait_for},
-    rig::Rig,
 };
 
 pub fn anvil(port: u16, more: &[&str], dir: &Path) -> Process {
@@ -28,8 +28,7 @@ pub async fn rpc(port: u16, method: &str, params: Value) -> Option<Value> {
 }
 
 pub async fn answers(port: u16) {
-    wait_for("an RPC", Duration::from_secs(60), async || rpc(port, "eth_chainId", json!([])).await.is_some())
-        .await;
+    wait_for("an RPC", async || rpc(port, "eth_chainId", json!([])).await.is_some()).await;
 }
 
 /// Two anvils that start in the same second make identical blocks, unless one has another coinbase.
@@ -55,11 +54,11 @@ pub fn quick(rules: Value) -> Value {
     })
 }
 
-fn whole(rig: &Rig, target: &str, source: &str, signal: Signal) -> u64 {
-    rig.reported(target, source, signal).unwrap_or_else(|why| panic!("{target} {signal:?}: {why}")) / 1_000_000
+fn whole(monitor: &Monitor, target: &str, source: &str, signal: Signal) -> u64 {
+    monitor.reported(target, source, signal).unwrap_or_else(|why| panic!("{target} {signal:?}: {why}")) / 1_000_000
 }
 
-#[ignore = "needs geth: make chains"]
+#[ignore = "needs geth"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn geth_reports_all_signals_by_rpc_and_metrics() {
     let dir = tempfile::tempdir().unwrap();
@@ -85,24 +84,26 @@ async fn geth_reports_all_signals_by_rpc_and_metrics() {
         "name": "metrics", "every": "1s",
         "scrape": {"port": "metrics", "path": "/debug/metrics/prometheus", "reads": "EthereumExecution"},
     }));
-    let mut rig =
-        Rig::new(&network("1337", json!([])), &policy, &[("geth-0", &[("rpc", port), ("metrics", metrics)])]);
-    rig.until("a few blocks", 60, |rig| rig.reported("geth-0", "rpc", Signal::BlockInterval).is_ok()).await;
-    assert!(whole(&rig, "geth-0", "rpc", Signal::Head) > 0);
+    let mut monitor =
+        Monitor::new(&network("1337", json!([])), &policy, &[("geth-0", &[("rpc", port), ("metrics", metrics)])]);
+    monitor
+        .until("a few blocks", |monitor| monitor.reported("geth-0", "rpc", Signal::BlockInterval).is_ok())
+        .await;
+    assert!(whole(&monitor, "geth-0", "rpc", Signal::Head) > 0);
     for signal in [Signal::Syncing, Signal::Peers, Signal::Mempool, Signal::Finalized, Signal::GasUtilisation] {
-        rig.reported("geth-0", "rpc", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
+        monitor.reported("geth-0", "rpc", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
     }
     let (by_rpc, by_page) =
-        (whole(&rig, "geth-0", "rpc", Signal::Head), whole(&rig, "geth-0", "metrics", Signal::Head));
+        (whole(&monitor, "geth-0", "rpc", Signal::Head), whole(&monitor, "geth-0", "metrics", Signal::Head));
     assert!(by_rpc.abs_diff(by_page) <= 3, "{by_rpc} {by_page}");
-    assert!(matches!(rig.read("geth-0", Signal::SyncRate), Reading::Known(_)));
-    let version = rig.polls["geth-0/rpc"].reported.identity.clone().unwrap().version;
+    assert!(matches!(monitor.read("geth-0", Signal::SyncRate), Reading::Known(_)));
+    let version = monitor.polls["geth-0/rpc"].reported.identity.clone().unwrap().version;
     assert!(version.starts_with("Geth/v1.15.11"), "{version}");
 }
 
 /// Two anvils have one chain id and one genesis, but different blocks. It is unknown which of them are the network's, so no
 /// node is restarted.
-#[ignore = "needs anvil: make chains"]
+#[ignore = "needs anvil"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn diverged_anvils_are_not_restarted() {
     let dir = tempfile::tempdir().unwrap();
@@ -116,23 +117,23 @@ async fn diverged_anvils_are_not_restarted() {
         {"name": "preset/behind", "signal": "head_lag", "above": 3, "for": "3s"},
     ]));
     let targets: [(&str, &[(&str, u16)]); 2] = [("a-0", &[("rpc", one)]), ("b-0", &[("rpc", two)])];
-    let mut rig = Rig::new(&network("777", json!([])), &policy, &targets);
-    rig.until("the split to be seen", 120, |rig| rig.network().split.is_some()).await;
-    let split = rig.network().split.unwrap();
+    let mut monitor = Monitor::new(&network("777", json!([])), &policy, &targets);
+    monitor.until("the split to be seen", |monitor| monitor.network().split.is_some()).await;
+    let split = monitor.network().split.unwrap();
     assert_eq!((split.sides.len(), split.decided), (2, false), "{split:?}");
     assert!(split.height > 0);
     // One of the two stalls, which would otherwise be a reason to restart it.
     rpc(two, "evm_setIntervalMining", json!([0])).await.unwrap();
-    rig.until("the other to be unhealthy", 60, |rig| rig.kind("b-0") == HealthState::Unhealthy).await;
-    rig.rounds(5).await;
-    assert!(rig.blocked_by("b-0").starts_with("Diverged: "), "{}", rig.blocked_by("b-0"));
-    assert_eq!(rig.restarts(), 0, "{:?}", rig.proposed);
+    monitor.until("the other to be unhealthy", |monitor| monitor.kind("b-0") == HealthState::Unhealthy).await;
+    monitor.rounds(5).await;
+    assert!(monitor.blocked_by("b-0").starts_with("Diverged: "), "{}", monitor.blocked_by("b-0"));
+    assert_eq!(monitor.restarts(), 0, "{:?}", monitor.proposed);
 }
 
 /// Two references agree, so it is known that the target has forked: it is quarantined, and an alert is sent.
-#[ignore = "needs anvil: make chains"]
+#[ignore = "needs anvil"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_on_a_fork_of_its_own_is_quarantined_and_never_restarted() {
+async fn forked_node_is_quarantined_and_never_restarted() {
     let dir = tempfile::tempdir().unwrap();
     let (chain, fork) = (free_port(), free_port());
     let _nodes =
@@ -143,21 +144,21 @@ async fn a_node_on_a_fork_of_its_own_is_quarantined_and_never_restarted() {
     let reference = |name: &str| json!({"name": name, "url": format!("http://127.0.0.1:{chain}")});
     let references = json!([reference("one"), reference("two")]);
     let policy = quick(json!([]));
-    let mut rig = Rig::new(&network("777", references), &policy, &[("fork-0", &[("rpc", fork)])]);
-    rig.until("the fork to be found", 120, |rig| rig.health("fork-0").quarantined()).await;
-    rig.rounds(3).await;
-    let evidence = rig.health("fork-0").findings.remove(0).evidence;
+    let mut monitor = Monitor::new(&network("777", references), &policy, &[("fork-0", &[("rpc", fork)])]);
+    monitor.until("the fork to be found", |monitor| monitor.health("fork-0").quarantined()).await;
+    monitor.rounds(3).await;
+    let evidence = monitor.health("fork-0").findings.remove(0).evidence;
     assert!(evidence.contains("2 of 2 others") && evidence.contains("diverged from the network"), "{evidence}");
-    assert!(rig.network().split.unwrap().decided);
-    assert_eq!(rig.restarts(), 0);
-    assert!(rig.proposed.iter().any(|(_, step)| *step == Step::Page), "{}", rig.blocked_by("fork-0"));
+    assert!(monitor.network().split.unwrap().decided);
+    assert_eq!(monitor.restarts(), 0);
+    assert!(monitor.proposed.iter().any(|(_, step)| *step == Step::Page), "{}", monitor.blocked_by("fork-0"));
 }
 
 /// A bug of EthereumJS: a follower that has a peer, answers, and reports that it is not syncing, makes no progress any more.
 /// It is not restarted earlier, while it catches up.
-#[ignore = "needs EthereumJS: make chains"]
+#[ignore = "needs EthereumJS"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_wedge_of_ethereumjs_is_found_and_a_node_that_catches_up_is_not() {
+async fn ethereumjs_is_unhealthy_when_it_stalls_but_not_while_it_catches_up() {
     const SIGNER: &str = "f39Fd6e51aad88F6F4ce6aB8827279cffFb92266";
     const KEY: &str = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80";
     let dir = tempfile::tempdir().unwrap();
@@ -194,13 +195,13 @@ async fn the_wedge_of_ethereumjs_is_found_and_a_node_that_catches_up_is_not() {
     let _miner = Process::start(&program("ethereumjs"), &[&common[..], &first].concat(), dir.path());
     answers(miner).await;
     let mut enode = Value::Null;
-    wait_for("the miner's address", Duration::from_secs(60), async || {
+    wait_for("the miner's address", async || {
         enode = rpc(miner, "admin_nodeInfo", json!([])).await.unwrap_or_default()["enode"].clone();
         enode.is_string()
     })
     .await;
     // The follower has something to catch up with.
-    wait_for("blocks", Duration::from_secs(90), async || {
+    wait_for("blocks", async || {
         rpc(miner, "eth_blockNumber", json!([])).await.is_some_and(|head| head.as_str() >= Some("0x10"))
     })
     .await;
@@ -218,17 +219,18 @@ async fn the_wedge_of_ethereumjs_is_found_and_a_node_that_catches_up_is_not() {
         {"name": "preset/behind", "signal": "head_lag", "above": 8, "for": "60s", "clear": {"below": 3}},
     ]));
     policy["guard"]["progress"] = json!({"within": "60s"});
-    let mut rig = Rig::new(&net, &policy, &[("follower-0", &[("rpc", follower)])]);
+    let mut monitor = Monitor::new(&net, &policy, &[("follower-0", &[("rpc", follower)])]);
     // It catches up: the lag is large, the head rises, and nothing is done.
-    rig.until("the follower to take its first blocks", 240, |rig| {
-        rig.reported("follower-0", "rpc", Signal::Head).is_ok_and(|head| head >= 1_000_000)
-    })
-    .await;
-    assert_eq!(rig.restarts(), 0, "a restart was proposed while the node catches up");
-    rig.until("the stall", 300, |rig| rig.kind("follower-0") == HealthState::Unhealthy).await;
-    let health = rig.health("follower-0");
+    monitor
+        .until("the follower to take its first blocks", |monitor| {
+            monitor.reported("follower-0", "rpc", Signal::Head).is_ok_and(|head| head >= 1_000_000)
+        })
+        .await;
+    assert_eq!(monitor.restarts(), 0, "a restart was proposed while the node catches up");
+    monitor.until("the stall", |monitor| monitor.kind("follower-0") == HealthState::Unhealthy).await;
+    let health = monitor.health("follower-0");
     println!("found: {}", health.findings[0].evidence);
-    assert!(whole(&rig, "follower-0", "rpc", Signal::Peers) >= 1, "it has a peer");
-    assert_eq!(whole(&rig, "follower-0", "rpc", Signal::Reachable), 1, "it answers");
-    rig.until("a restart to be proposed", 120, |rig| rig.restarts() > 0).await;
+    assert!(whole(&monitor, "follower-0", "rpc", Signal::Peers) >= 1, "it has a peer");
+    assert_eq!(whole(&monitor, "follower-0", "rpc", Signal::Reachable), 1, "it answers");
+    monitor.until("a restart to be proposed", |monitor| monitor.restarts() > 0).await;
 }

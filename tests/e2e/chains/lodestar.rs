@@ -5,18 +5,17 @@ mod handover;
 use std::{path::Path, time::Duration};
 
 use mainstay_core::signal::Signal;
+use mainstay_test_support::wait::PATIENCE;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::chains::{
+    monitor::Monitor,
     process::{Process, free_port, http, program, wait_for},
-    rig::Rig,
 };
 
 /// Eight slots of two seconds.
 const EPOCH: Duration = Duration::from_secs(16);
-/// How long anything may take: on a busy machine Lodestar needs half a minute only to start.
-const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Starts Lodestar with this Node.js. Arguments are separated by spaces.
 fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
@@ -42,12 +41,12 @@ impl Beacon {
              --beaconNodes http://127.0.0.1:{port} {more}"
         );
         let this = Self { port, _node: lodestar(&program("node"), &args, dir.path()), dir };
-        wait_for("the beacon API", TIMEOUT, async || this.get("v1/beacon/genesis").await.is_some()).await;
+        wait_for("the beacon API", async || this.get("v1/beacon/genesis").await.is_some()).await;
         this
     }
 
     async fn get(&self, path: &str) -> Option<Value> {
-        let request = http().get(format!("http://127.0.0.1:{}/eth/{path}", self.port)).timeout(TIMEOUT);
+        let request = http().get(format!("http://127.0.0.1:{}/eth/{path}", self.port)).timeout(PATIENCE);
         request.send().await.ok()?.json::<Value>().await.ok()?.get("data").cloned()
     }
 
@@ -56,7 +55,7 @@ impl Beacon {
     }
 }
 
-#[ignore = "needs Lodestar: make chains-lodestar"]
+#[ignore = "needs Lodestar"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn beacon_api_and_metrics_agree() {
     let metrics = free_port();
@@ -72,22 +71,28 @@ async fn beacon_api_and_metrics_agree() {
         {"name": "api", "consensus": {"port": "api"}},
         {"name": "metrics", "scrape": {"port": "metrics", "reads": "EthereumConsensus"}},
     ]});
-    let mut rig = Rig::new(&network, &policy, &[("beacon-0", &[("api", beacon.port), ("metrics", metrics)])]);
-    let whole =
-        |rig: &Rig, source, signal| rig.reported("beacon-0", source, signal).map(|micros| micros / 1_000_000);
-    rig.until("finality in both sources", TIMEOUT.as_secs(), |rig| {
-        ["api", "metrics"].iter().all(|source| whole(rig, source, Signal::Finalized).is_ok_and(|epoch| epoch > 0))
-    })
-    .await;
+    let mut monitor =
+        Monitor::new(&network, &policy, &[("beacon-0", &[("api", beacon.port), ("metrics", metrics)])]);
+    let whole = |monitor: &Monitor, source, signal| {
+        monitor.reported("beacon-0", source, signal).map(|micros| micros / 1_000_000)
+    };
+    monitor
+        .until("finality in both sources", |monitor| {
+            ["api", "metrics"]
+                .iter()
+                .all(|source| whole(monitor, source, Signal::Finalized).is_ok_and(|epoch| epoch > 0))
+        })
+        .await;
     for (signal, tolerance) in
         [(Signal::Head, 2), (Signal::Finalized, 1), (Signal::Peers, 0), (Signal::Syncing, 0)]
     {
-        let [api, page] = ["api", "metrics"]
-            .map(|source| whole(&rig, source, signal).unwrap_or_else(|why| panic!("{source} {signal:?}: {why}")));
+        let [api, page] = ["api", "metrics"].map(|source| {
+            whole(&monitor, source, signal).unwrap_or_else(|why| panic!("{source} {signal:?}: {why}"))
+        });
         assert!(api.abs_diff(page) <= tolerance, "{signal:?}: {api} and {page}");
     }
-    assert_eq!((whole(&rig, "api", Signal::Syncing), whole(&rig, "api", Signal::Peers)), (Ok(0), Ok(0)));
-    assert!((1..=4).contains(&whole(&rig, "api", Signal::FinalityLag).unwrap()));
-    let version = rig.polls["beacon-0/api"].reported.identity.clone().unwrap().version;
+    assert_eq!((whole(&monitor, "api", Signal::Syncing), whole(&monitor, "api", Signal::Peers)), (Ok(0), Ok(0)));
+    assert!((1..=4).contains(&whole(&monitor, "api", Signal::FinalityLag).unwrap()));
+    let version = monitor.polls["beacon-0/api"].reported.identity.clone().unwrap().version;
     assert!(version.starts_with("Lodestar/v1.5.1"), "{version}");
 }

@@ -1,7 +1,6 @@
 //! Telemetry and health of real nodes, evaluated by the code of the operator process.
 //!
-//! Each test starts its own processes on loopback. `make chains` builds and installs geth, anvil, EthereumJS, `CometBFT` and
-//! Prometheus; `make chains-full` also wasmd, Hermes and Lodestar, which takes a quarter of an hour.
+//! Each test starts its own processes on loopback. `scripts/with` builds or installs the programs.
 
 #![allow(clippy::unwrap_used, missing_docs)]
 // Callers pass `json!` literals.
@@ -9,9 +8,9 @@
 
 mod cosmos;
 mod ethereum;
-mod liars;
+mod faulty_proxy;
+mod faulty_references;
 mod lodestar;
+mod monitor;
 mod process;
 mod prometheus;
-mod proxy;
-mod rig;

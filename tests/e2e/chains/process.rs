@@ -5,10 +5,10 @@ use std::{
     fs::{self, File},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
 pub use mainstay_test_support::ports::free_port;
+use mainstay_test_support::wait::eventually;
 
 /// A running program. It ends when this is dropped.
 pub struct Process {
@@ -17,12 +17,12 @@ pub struct Process {
     log: PathBuf,
 }
 
-/// The program of this name: `geth`, `anvil`…, from the variable that `make` sets.
+/// The program of this name: `geth`, `anvil`…, from the variable that `scripts/with` sets.
 pub fn program(name: &str) -> PathBuf {
     let variable = format!("PROGRAM_{}", name.to_uppercase().replace('-', "_"));
-    let path = env::var(&variable).unwrap_or_else(|_| panic!("{variable} is not set: use make chains"));
+    let path = env::var(&variable).unwrap_or_else(|_| panic!("{variable} is not set: use `scripts/with {name}`"));
     let path = PathBuf::from(path);
-    assert!(path.exists(), "{} does not exist: use make chains", path.display());
+    assert!(path.exists(), "{} does not exist", path.display());
     path
 }
 
@@ -73,13 +73,9 @@ impl Drop for Process {
     }
 }
 
-/// Waits until `is` returns true. After `most`, panics with `what`.
-pub async fn wait_for(what: &str, most: Duration, mut is: impl AsyncFnMut() -> bool) {
-    let end = tokio::time::Instant::now() + most;
-    while !is().await {
-        assert!(tokio::time::Instant::now() < end, "waited {} s for {what}", most.as_secs());
-        tokio::time::sleep(Duration::from_millis(300)).await;
-    }
+/// Waits until `is` returns true.
+pub async fn wait_for(what: &str, mut is: impl AsyncFnMut() -> bool) {
+    eventually(&format!("there is {what}"), async || is().await.then_some(()).ok_or("not yet")).await;
 }
 
 /// A client for the tests' own requests.

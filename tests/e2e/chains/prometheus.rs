@@ -12,7 +12,7 @@ use crate::chains::{
     process::{Process, free_port, program, wait_for},
 };
 
-#[ignore = "needs geth, prometheus and victoria-metrics: make chains"]
+#[ignore = "needs geth, prometheus and victoria-metrics"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn named_query_has_the_same_result_at_prometheus_and_victoria_metrics() {
     let dir = tempfile::tempdir().unwrap();
@@ -54,12 +54,9 @@ async fn named_query_has_the_same_result_at_prometheus_and_victoria_metrics() {
     let targets = ["geth-0".to_owned(), "gone-0".to_owned()];
     let clock = SystemClock::start();
     let head = async || server.ask(&query, &targets, &clock).await[0].1.values[0].1.clone();
-    wait_for("a sample", Duration::from_secs(60), async || head().await.is_ok()).await;
+    wait_for("a sample", async || head().await.is_ok()).await;
     let there = async || other.ask(&query, &targets, &clock).await;
-    wait_for("a sample of VictoriaMetrics", Duration::from_secs(90), async || {
-        there().await[0].1.values[0].1.is_ok()
-    })
-    .await;
+    wait_for("a sample of VictoriaMetrics", async || there().await[0].1.values[0].1.is_ok()).await;
     assert!(matches!(&there().await[1].1.values[0].1, Err(Unknown::Invalid(why)) if why.contains("gone-0")));
     // An expression whose last line is a comment.
     let sum = Query {
@@ -68,7 +65,7 @@ async fn named_query_has_the_same_result_at_prometheus_and_victoria_metrics() {
     };
     for store in [&server, &other] {
         // VictoriaMetrics has the time of an expression only some seconds after the first sample.
-        wait_for("a value of an expression", Duration::from_secs(30), async || {
+        wait_for("a value of an expression", async || {
             store.ask(&sum, &targets, &clock).await[0].1.values[0].1.is_ok()
         })
         .await;
@@ -78,13 +75,13 @@ async fn named_query_has_the_same_result_at_prometheus_and_victoria_metrics() {
     assert!(matches!(&reported[1].1.values[0].1, Err(Unknown::Invalid(why)) if why.contains("gone-0")));
     let history = async || server.history(&query, Duration::from_secs(600), &clock).await.unwrap();
     // It ends at the last whole second, and the first sample may be younger.
-    wait_for("a history", Duration::from_secs(60), async || !history().await.is_empty()).await;
+    wait_for("a history", async || !history().await.is_empty()).await;
     let history = history().await;
     assert!(!history["geth-0"].is_empty() && !history.contains_key("gone-0"));
     // Prometheus returns the last sample for five more minutes; Mainstay treats it as stale earlier.
     drop(geth);
     for store in [&server, &other] {
-        wait_for("the sample to be too old", Duration::from_secs(120), async || {
+        wait_for("the sample to be too old", async || {
             let reported = store.ask(&query, &targets, &clock).await;
             matches!(reported[0].1.values[0].1, Err(Unknown::Stale(_) | Unknown::Invalid(_)))
         })

@@ -33,7 +33,7 @@ const CLUSTER_SCOPED: [&str; 7] = [
 fn chart_contains_the_current_definitions() {
     let carried = files(&format!("{CHART}/files/crds"));
     assert!(!carried.is_empty());
-    assert!(carried == files(CRDS), "charts/mainstay/files/crds is stale: `make crds`");
+    assert!(carried == files(CRDS), "charts/mainstay/files/crds is stale: `make generate`");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn schema_has_exactly_the_values_of_the_chart() {
 
 /// With an invalid configuration, the operator would not start.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn rendered_configuration_is_valid() {
     for (profile, values) in profiles() {
         let all = manifests(&values);
@@ -67,7 +67,7 @@ fn rendered_configuration_is_valid() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn pods_meet_the_restricted_pod_security_standard() {
     for (profile, values) in profiles() {
         let all = manifests(&values);
@@ -97,7 +97,7 @@ fn pods_meet_the_restricted_pod_security_standard() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn pods_get_their_installation_and_namespaces() {
     let args = |values: &Value, kind| {
         one(&manifests(values), kind)["spec"]["template"]["spec"]["containers"][0]["args"].clone()
@@ -120,7 +120,7 @@ fn pods_get_their_installation_and_namespaces() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn retire_pod_is_not_selected_by_service_or_budget() {
     for (profile, values) in profiles() {
         let all = manifests(&values);
@@ -139,14 +139,14 @@ fn retire_pod_is_not_selected_by_service_or_budget() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn single_replica_does_not_block_a_drain() {
     let all = manifests(&json!({"replicas": 1}));
     assert!(all.iter().all(|object| object["kind"] != "PodDisruptionBudget"));
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn changed_configuration_restarts_the_pods() {
     let rendered = |values: &Value| {
         let all = manifests(values);
@@ -164,7 +164,7 @@ fn changed_configuration_restarts_the_pods() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn upgrade_keeps_an_active_emergency_stop() {
     for (profile, values) in profiles() {
         let all = manifests(&values);
@@ -174,7 +174,7 @@ fn upgrade_keeps_an_active_emergency_stop() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn definitions_are_upgraded_and_kept_after_an_uninstall() {
     let all = manifests(&json!({}));
     let rendered = all.into_iter().filter(|object| object["kind"] == "CustomResourceDefinition").map(|mut crd| {
@@ -190,7 +190,7 @@ fn definitions_are_upgraded_and_kept_after_an_uninstall() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn retire_job_runs_before_the_uninstall() {
     let job = one(&manifests(&json!({})), "Job");
     assert_eq!(job["metadata"]["annotations"]["helm.sh/hook"], "pre-delete");
@@ -205,7 +205,7 @@ fn retire_job_runs_before_the_uninstall() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn two_releases_share_only_the_definitions() {
     let keys = |release: &str, namespace: &str, values: &Value| -> BTreeSet<_> {
         template(release, namespace, values).unwrap().iter().map(key).collect()
@@ -221,7 +221,7 @@ fn two_releases_share_only_the_definitions() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn names_stay_within_their_limits() {
     // The longest names that Helm and Kubernetes allow.
     let release = format!("a.{}", "b".repeat(51));
@@ -240,7 +240,7 @@ fn names_stay_within_their_limits() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn every_object_has_the_common_labels() {
     for (profile, values) in profiles() {
         for object in manifests(&values).iter().filter(|object| object["kind"] != "CustomResourceDefinition") {
@@ -259,7 +259,7 @@ fn every_object_has_the_common_labels() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn acting_policies_need_permission_to_delete_pods() {
     let all = manifests(&json!({"namespaces": ["cosmos"]}));
     let policy = &one(&all, "ValidatingAdmissionPolicy")["spec"];
@@ -276,7 +276,7 @@ fn acting_policies_need_permission_to_delete_pods() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn everyone_may_reach_only_health_and_metrics() {
     for (profile, values) in profiles() {
         let policy = one(&manifests(&values), "NetworkPolicy");
@@ -294,7 +294,7 @@ fn everyone_may_reach_only_health_and_metrics() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn replicas_can_reach_each_other() {
     for (profile, values) in profiles() {
         let all = manifests(&values);
@@ -320,7 +320,7 @@ fn replicas_can_reach_each_other() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn unknown_or_invalid_values_are_refused() {
     for (values, word) in [
         (json!({"replica": 3}), "replica"),

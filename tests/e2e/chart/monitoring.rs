@@ -11,7 +11,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn every_alert_has_a_runbook() {
     let values = json!({"prometheusRule": {"enabled": true, "runbooks": "https://example.org/alerts/", "labels": {"release": "x"}}});
     let all = manifests(&values);
@@ -35,7 +35,7 @@ fn every_alert_has_a_runbook() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn boards_are_found_by_the_sidecar_of_grafana() {
     let all = manifests(&json!({"grafana": {"enabled": true, "annotations": {"grafana_folder": "Chains"}}}));
     for name in ["networks", "validators", "operator"] {
@@ -48,7 +48,7 @@ fn boards_are_found_by_the_sidecar_of_grafana() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn dashboard_is_reachable_only_for_named_pods() {
     let refused =
         template("mainstay", NAMESPACE, &json!({"dashboard": {"enabled": true}})).expect_err("nobody is allowed");

@@ -12,7 +12,7 @@ fn pod(all: &[Value], kind: &str) -> Value {
 
 /// Without a registry, the image `mainstay` would be pulled from Docker Hub, where it does not exist.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn missing_image_is_refused_with_the_value_to_set() {
     let image = |values: &Value| {
         let all = render("mainstay", NAMESPACE, values, &[])?;
@@ -34,7 +34,7 @@ fn missing_image_is_refused_with_the_value_to_set() {
 
 /// The SCC `restricted-v2` refuses users and groups outside of the range of the namespace.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn pods_on_openshift_have_no_fixed_user() {
     let security = |own: Value, more: &[&str]| {
         let values = json!({"image": {"repository": "mainstay"}, "podSecurityContext": own});
@@ -65,7 +65,7 @@ fn pods_on_openshift_have_no_fixed_user() {
 
 /// In an earlier version, the command searched for a label that the chart did not set.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn stop_command_finds_every_installation() {
     let (label, value) = stop::SELECTOR.split_once('=').unwrap();
     for (profile, values) in profiles() {
@@ -89,7 +89,7 @@ fn stop_command_finds_every_installation() {
 
 /// Server-side apply refuses two variables of one name.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn own_settings_of_the_allocator_replace_those_of_the_chart() {
     let settings = |extra| {
         let all = manifests(&json!({"extraEnv": extra}));

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::chart::objects::{named, text};
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn approval_policy_is_bound_and_has_the_schema() {
     let name = "mainstay-system.mainstay-approval";
     let all = manifests(&json!({"namespaces": ["cosmos"]}));
@@ -23,7 +23,7 @@ fn approval_policy_is_bound_and_has_the_schema() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn job_policy_exists_only_if_jobs_are_enabled() {
     let name = "mainstay-system.mainstay-jobs";
     let all = manifests(&json!({"jobs": {"enabled": true}}));
@@ -35,7 +35,7 @@ fn job_policy_exists_only_if_jobs_are_enabled() {
 
 /// An installation must not restrict the signers of another one.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn signing_policies_apply_only_to_managed_namespaces() {
     let names = ["signing", "orders", "identities", "signers", "handover", "endpoints", "clients"]
         .map(|what| format!("mainstay-system.mainstay-{what}"));

@@ -12,7 +12,7 @@ use crate::chart::{
 };
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn permissions_have_no_wildcards_and_allow_no_escalation() {
     for (profile, values) in profiles() {
         for grant in grants(&manifests(&values)) {
@@ -36,7 +36,7 @@ fn permissions_have_no_wildcards_and_allow_no_escalation() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn namespaced_install_has_no_permissions_elsewhere() {
     let granted = grants(&manifests(&json!({"namespaces": ["cosmos", "osmosis"]})));
     for grant in &granted {
@@ -55,7 +55,7 @@ fn namespaced_install_has_no_permissions_elsewhere() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn permissions_per_namespace_equal_those_for_all() {
     let on_targets = |values: Value, namespace: Option<&str>| -> BTreeSet<_> {
         grants(&manifests(&values))
@@ -73,7 +73,7 @@ fn permissions_per_namespace_equal_those_for_all() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn jobs_can_be_created_only_if_enabled() {
     let on_batch = |values: Value| -> Vec<String> {
         grants(&manifests(&values))
@@ -97,7 +97,7 @@ fn jobs_can_be_created_only_if_enabled() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn pod_status_is_writable_only_if_enabled_and_limited() {
     let rendered = |values: &Value| {
         let all = manifests(values);
@@ -126,7 +126,7 @@ fn pod_status_is_writable_only_if_enabled_and_limited() {
 }
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn signing_records_are_writable_only_if_enabled() {
     let on_signers = |values: Value| -> Vec<String> {
         let ours = |grant: &Grant| grant.resource.starts_with("signing") || grant.resource == "failovergroups";
@@ -157,7 +157,7 @@ fn signing_records_are_writable_only_if_enabled() {
 
 /// The complete list, so that reviewers see every added permission.
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn permissions_match_the_reviewed_list() {
     let lines: Vec<_> = grants(&manifests(&json!({}))).iter().map(ToString::to_string).collect();
     insta::assert_snapshot!(lines.join("\n"));

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::chart::{grants::grants, objects::named};
 
 #[test]
-#[ignore = "needs helm: make chart"]
+#[ignore = "needs helm"]
 fn shard_has_its_deployment_and_permissions() {
     let all = manifests(&json!({"shards": ["1", "east"]}));
     let pod = |name| named(&all, "Deployment", name)["spec"]["template"].clone();

@@ -1,25 +1,24 @@
 //! An upgrade and an uninstall of Mainstay during a remediation.
 
 use mainstay_test_support::cluster::{
-    rig::{install, kubectl, remediations, uninstall, wait},
-    stage::{SOON, Stage},
+    rig::{install, kubectl, remediations, uninstall, wait_for},
+    stage::Stage,
 };
 
 /// Waits until a pod was removed and its replacement is being verified.
 pub fn under_way(stage: &Stage, pod: &str) {
-    wait(&format!("the verification of {pod}"), SOON, || {
+    wait_for(&format!("the verification of {pod}"), || {
         let all = remediations(&stage.namespace);
         let mine = |found: &&serde_json::Value| {
             found["spec"]["target"]["pod"] == pod && found["status"]["phase"] == "Verifying"
         };
         all.iter().find(mine).map(drop)
-    })
-    .expect("a remediation");
+    });
 }
 
 #[test]
-#[ignore = "needs the local cluster: make e2e"]
-fn an_upgrade_and_an_uninstall_leave_nothing_stuck() {
+#[ignore = "needs the local cluster"]
+fn chart_upgrade_and_uninstall_during_a_remediation_leave_nothing_stuck() {
     let stage = Stage::new("life");
     let guard = "{minHealthy: 1, warmUp: 5s, budget: [{actions: 10, per: 1h}]}";
     stage.full_nodes(guard);

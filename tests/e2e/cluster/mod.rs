@@ -1,5 +1,5 @@
 //! End-to-end tests of the installed chart on the local cluster with real chains. Each scenario has its own namespace, chain
-//! and installation, so that scenarios run in parallel. `make e2e` starts the cluster first.
+//! and installation, so that scenarios run in parallel. `scripts/suites` starts the cluster first.
 
 mod operator;
 #[expect(dead_code, unused_imports, reason = "its own tests use the rest of it")]
@@ -23,5 +23,6 @@ mod people;
 mod permissions;
 mod readiness;
 mod reroute;
-mod wedge;
+mod smoke;
+mod stalled_node;
 mod workloads;

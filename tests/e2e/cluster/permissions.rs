@@ -1,14 +1,18 @@
-//! Compares the requests of operators in the end-to-end scenarios with the permissions that the chart grants. Runs after the
-//! scenarios, on their audit log: it finds missing permissions, and unused ones.
+//! Compares the requests that Mainstay has sent on the local cluster with the permissions that the chart grants.
+//! `scripts/suites` keeps the audit log of each suite, and names the files in `AUDIT_LOG` and `AUDIT_LOGS`.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    env, fs,
+    path::{Path, PathBuf},
+};
 
 use mainstay_test_support::{chart as render, cluster::rig};
 use serde_json::{Value, json};
 
 use crate::chart::grants::{Grant, grants};
 
-/// Permissions that no scenario uses, and why they are needed.
+/// Permissions that a run of all scenarios may not use, and why they are needed.
 const RARE: [(&str, &str); 6] = [
     ("watched: patch events.events.k8s.io", "only for an Event that repeats within six minutes"),
     (
@@ -68,19 +72,47 @@ fn needed(line: &Value, granted: &BTreeSet<Grant>) -> Option<Grant> {
     Some(grant)
 }
 
-#[test]
-#[ignore = "reads the audit log of the scenarios: make e2e"]
-fn every_permission_is_used_and_none_is_missing() {
-    // All options that any scenario enables.
+/// The chart's permissions, with all options that any scenario enables.
+fn granted() -> BTreeSet<Grant> {
     let values = json!({"namespaces": ["watched"], "jobs": {"enabled": true}, "rotation": {"readinessGate": true},
         "failover": {"enabled": true}});
-    let granted: BTreeSet<Grant> = grants(&render::manifests(&values)).into_iter().map(in_general).collect();
-    let lines = rig::audit("e2e-");
-    assert!(lines.len() > 100, "no scenario has run: {} lines", lines.len());
-    let used: BTreeSet<Grant> = lines.iter().filter_map(|line| needed(line, &granted)).collect();
-    let missing: Vec<_> = used.difference(&granted).map(ToString::to_string).collect();
+    grants(&render::manifests(&values)).into_iter().map(in_general).collect()
+}
+
+/// The permissions that the requests of an audit log need.
+fn requested(log: &Path, granted: &BTreeSet<Grant>) -> BTreeSet<Grant> {
+    let lines = rig::audit_of(log, "e2e-");
+    assert!(!lines.is_empty(), "{} has no request of Mainstay", log.display());
+    lines.iter().filter_map(|line| needed(line, granted)).collect()
+}
+
+fn path_in(variable: &str) -> PathBuf {
+    env::var_os(variable).unwrap_or_else(|| panic!("{variable} is not set: use scripts/suites")).into()
+}
+
+#[test]
+#[ignore = "needs helm, and the audit log of a suite on the local cluster"]
+fn chart_permits_every_request() {
+    let granted = granted();
+    let requested = requested(&path_in("AUDIT_LOG"), &granted);
+    let missing: Vec<_> = requested.difference(&granted).map(ToString::to_string).collect();
     assert_eq!(missing, Vec::<String>::new(), "requested, but not granted");
-    let unused: BTreeSet<_> = granted.difference(&used).map(ToString::to_string).collect();
-    let rare: BTreeSet<_> = RARE.iter().map(|(right, _)| (*right).to_owned()).collect();
-    assert_eq!(unused, rare, "granted, but never used");
+}
+
+#[test]
+#[ignore = "needs helm, and the audit logs of all suites on the local cluster"]
+fn chart_grants_no_unused_permission() {
+    let granted = granted();
+    let logs = fs::read_dir(path_in("AUDIT_LOGS")).expect("no suite has run on the local cluster");
+    let logs: Vec<_> = logs.map(|entry| entry.expect("a file").path()).collect();
+    let used: BTreeSet<_> = logs.iter().flat_map(|log| requested(log, &granted)).collect();
+    let mut unused: BTreeSet<_> = granted.difference(&used).map(ToString::to_string).collect();
+    for (permission, _) in RARE {
+        assert!(
+            granted.iter().any(|grant| grant.to_string() == permission),
+            "{permission} is not granted any more"
+        );
+        unused.remove(permission);
+    }
+    assert_eq!(unused, BTreeSet::new(), "granted, but not used in {logs:#?}: have all suites on a cluster run?");
 }

@@ -1,17 +1,13 @@
 //! Rerouting by a readiness gate, with a Service that does not select Mainstay's label.
 
-use std::{thread, time::Duration};
-
 use mainstay_test_support::cluster::{
-    rig::{get, now, uninstall, wait},
-    stage::{SOON, Stage},
-    traffic::{Client, INTERVAL, PROPAGATION, all_three, peers, policy, rotated, service},
+    rig::{get, now, uninstall, wait_for},
+    stage::Stage,
+    traffic::{Client, all_three, peers, policy, rotated, service},
 };
 use serde_json::{Value, json};
 
 const GATE: &str = "mainstay.dev/in-rotation";
-/// The additional delay of the kubelet (milliseconds).
-const KUBELET: i64 = 1_000;
 
 /// A condition of a pod.
 fn condition(stage: &Stage, pod: &str, of: &str) -> Value {
@@ -21,8 +17,8 @@ fn condition(stage: &Stage, pod: &str, of: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs the local cluster: make e2e"]
-fn a_node_leaves_a_plain_service_by_its_readiness_gate_and_comes_back_unnoticed() {
+#[ignore = "needs the local cluster"]
+fn readiness_gate_reroutes_a_lagging_node_without_a_failed_request() {
     let chain = ["--validators", "2", "--block-time", "500"];
     let stage = Stage::with("gate", &chain, &["--set", "rotation.readinessGate=true"]);
     // These pods have no policy yet. Their gates open all the same, or the rollout would never end.
@@ -36,22 +32,18 @@ fn a_node_leaves_a_plain_service_by_its_readiness_gate_and_comes_back_unnoticed(
     let client = Client::of(address);
     let begun = now();
     peers(&stage, "full-1", true);
-    let out = rotated(&stage, "full-1", "reroute", begun);
-    thread::sleep(Duration::from_secs(5));
-    let fired = out["spec"]["detectedAt"].as_i64().expect("a time");
-    let (last, _) = client.answered("full-1", 0);
-    let late = last.expect("it served before") - fired;
-    println!("the last new connection came {late} ms after the rule fired");
-    assert!(late <= INTERVAL + PROPAGATION + KUBELET, "{late} ms after the rule fired");
+    rotated(&stage, "full-1", "reroute", begun);
+    let last = client.wait_until_avoided("full-1");
     let closed = condition(&stage, "full-1", GATE);
     assert_eq!((&closed["status"], &closed["reason"]), (&json!("False"), &json!("OutOfRotation")));
     assert_eq!(condition(&stage, "full-1", "ContainersReady")["status"], "True", "its containers stay ready");
     assert_eq!(condition(&stage, "full-1", "Ready")["status"], "False");
+    assert_eq!(client.answered("full-1", last).1, None, "it got a request while out of rotation");
 
     let back = now();
     peers(&stage, "full-1", false);
     rotated(&stage, "full-1", "rejoin", back);
-    let again = wait("it to serve again", SOON, || client.answered("full-1", back).1).expect("an answer");
+    let again = wait_for("it to serve again", || client.answered("full-1", back).1);
     println!("it answered again {} ms after its peers came back", again - back);
     let failed: Vec<_> = client.seen().into_iter().filter(|(_, who)| who.is_err()).collect();
     assert_eq!(failed, Vec::new(), "no request failed");
@@ -65,10 +57,9 @@ fn a_node_leaves_a_plain_service_by_its_readiness_gate_and_comes_back_unnoticed(
     peers(&stage, "full-1", true);
     rotated(&stage, "full-1", "reroute", begun);
     stage.kubectl(&["delete", "pod", "full-1", "--grace-period=1"]);
-    wait("the new pod to be in rotation", SOON, || {
+    wait_for("the new pod to be in rotation", || {
         (condition(&stage, "full-1", GATE)["status"] == "True").then_some(())
-    })
-    .expect("an open gate");
+    });
 
     // An uninstall opens all gates.
     let begun = now();

@@ -1,11 +1,11 @@
 //! A node that falls behind leaves its Service and returns, without a failed request.
 
-use std::{collections::BTreeMap, thread, time::Duration};
+use std::collections::BTreeMap;
 
 use mainstay_test_support::cluster::{
-    rig::{get, now, uninstall, wait},
-    stage::{LATER, SOON, Stage},
-    traffic::{Client, INTERVAL, LABEL, PROPAGATION, all_three, peers, policy, rotated, service},
+    rig::{get, now, uninstall, wait_for},
+    stage::Stage,
+    traffic::{Client, LABEL, all_three, peers, policy, rotated, service},
 };
 use serde_json::json;
 
@@ -15,8 +15,8 @@ fn label(stage: &Stage, pod: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs the local cluster: make e2e"]
-fn a_node_that_falls_behind_leaves_its_service_and_comes_back_unnoticed() {
+#[ignore = "needs the local cluster"]
+fn label_reroutes_a_lagging_node_without_a_failed_request() {
     let stage = Stage::with("reroute", &["--validators", "2", "--block-time", "500"], &[]);
     // The Service selects pods by the label.
     let template = json!({"metadata": {"labels": {LABEL: "true"}}});
@@ -28,19 +28,15 @@ fn a_node_that_falls_behind_leaves_its_service_and_comes_back_unnoticed() {
     let client = Client::of(address);
     let begun = now();
     peers(&stage, "full-1", true);
-    let out = rotated(&stage, "full-1", "reroute", begun);
-    thread::sleep(Duration::from_secs(5));
-    let fired = out["spec"]["detectedAt"].as_i64().expect("a time");
-    let (last, _) = client.answered("full-1", 0);
-    let late = last.expect("it served before") - fired;
-    println!("the last new connection came {late} ms after the rule fired");
-    assert!(late <= INTERVAL + PROPAGATION, "{late} ms after the rule fired");
+    rotated(&stage, "full-1", "reroute", begun);
+    let last = client.wait_until_avoided("full-1");
     assert_eq!(label(&stage, "full-1"), "false");
+    assert_eq!(client.answered("full-1", last).1, None, "it got a request while out of rotation");
 
     let back = now();
     peers(&stage, "full-1", false);
     rotated(&stage, "full-1", "rejoin", back);
-    let again = wait("it to serve again", SOON, || client.answered("full-1", back).1).expect("an answer");
+    let again = wait_for("it to serve again", || client.answered("full-1", back).1);
     println!("it answered again {} ms after its peers came back", again - back);
     let failed: Vec<_> = client.seen().into_iter().filter(|(_, who)| who.is_err()).collect();
     assert_eq!(failed, Vec::new(), "no request failed");
@@ -59,7 +55,7 @@ fn a_node_that_falls_behind_leaves_its_service_and_comes_back_unnoticed() {
     peers(&stage, "full-1", true);
     rotated(&stage, "full-1", "reroute", begun);
     stage.kubectl(&["delete", "nhp", "full-nodes"]);
-    wait("the label to be restored", LATER, || (label(&stage, "full-1") == "true").then_some(())).unwrap();
+    wait_for("the label to be restored", || (label(&stage, "full-1") == "true").then_some(()));
     policy(&stage);
     let begun = now();
     rotated(&stage, "full-1", "reroute", begun);

@@ -38,7 +38,7 @@ fn pod_of(stage: &Stage, label: &str) -> Option<String> {
 #[test]
 #[ignore = "needs the local cluster: make e2e"]
 fn pods_of_every_origin_are_treated_as_their_owners_expect() {
-    let stage = Stage::alone("workloads");
+    let stage = Stage::new("workloads");
     deploy_the_third(&stage);
     let policy = |name: &str, selector: &str| {
         stage.policy_on(

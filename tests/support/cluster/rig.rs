@@ -14,6 +14,7 @@ use std::{
 use serde_json::Value;
 
 use super::reader;
+use crate::wait::PATIENCE;
 
 /// The launcher of the local cluster, built beside the running test or example.
 pub fn launcher() -> PathBuf {
@@ -70,7 +71,7 @@ pub fn install(system: &str, namespaces: &[&str], crds: bool, more: &[&str]) -> 
         command.args(["--set", &format!("namespaces={{{}}}", namespaces.join(","))]);
     }
     run(command.args(more), None)?;
-    kubectl(&["-n", system, "rollout", "status", "deployment/mainstay", "--timeout=90s"]).map(drop)
+    kubectl(&["-n", system, "rollout", "status", "deployment/mainstay", "--timeout=300s"]).map(drop)
 }
 
 /// Uninstalls the chart, its hook included.
@@ -127,8 +128,16 @@ pub fn signal(pid: u32, name: &str) -> Result<(), String> {
     run(Command::new("kill").args([&format!("-{name}"), &pid.to_string()]), None).map(drop)
 }
 
-/// Polls until there is a result. The error names what was waited for.
-pub fn wait<T>(what: &str, most: Duration, mut ask: impl FnMut() -> Option<T>) -> Result<T, String> {
+/// Polls until there is a result.
+#[track_caller]
+pub fn wait_for<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
+    wait_at_most(what, PATIENCE, ask).unwrap()
+}
+
+pub use wait_at_most as wait;
+
+/// The same with another limit, and with an error that names what was waited for.
+pub fn wait_at_most<T>(what: &str, most: Duration, mut ask: impl FnMut() -> Option<T>) -> Result<T, String> {
     let begun = Instant::now();
     loop {
         if let Some(found) = ask() {
@@ -138,7 +147,7 @@ pub fn wait<T>(what: &str, most: Duration, mut ask: impl FnMut() -> Option<T>) -
             return Err(format!("waited {} s for {what}", most.as_secs()));
         }
         // Some polls start a process: a shorter interval would load the machine.
-        thread::sleep(Duration::from_secs(2));
+        thread::sleep(Duration::from_secs(1));
     }
 }
 
@@ -168,7 +177,11 @@ pub fn server() -> SocketAddr {
 
 /// The audit log's lines of the operator processes in namespaces with this prefix.
 pub fn audit(system: &str) -> Vec<Value> {
-    let log = state().join("audit.log");
+    audit_of(&state().join("audit.log"), system)
+}
+
+/// The same from this file.
+pub fn audit_of(log: &Path, system: &str) -> Vec<Value> {
     let user = format!("system:serviceaccount:{system}");
     let text = fs::read_to_string(log).unwrap_or_default();
     let lines = text.lines().filter(|line| line.contains(&user));

@@ -3,7 +3,6 @@
 use std::{
     io::{self, Read, Write},
     net::TcpStream,
-    sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
     time::Duration,
 };
 
@@ -11,22 +10,11 @@ use serde_json::Value;
 
 use crate::cluster::rig::{
     all_healthy, apply, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals, signal,
-    uninstall, wait,
+    uninstall, wait_for,
 };
 
-/// Enough for a few polls and the `for:` of a rule.
-pub const SOON: Duration = Duration::from_secs(90);
-/// Enough for a complete repair on a busy machine.
-pub const LATER: Duration = Duration::from_secs(240);
-
-/// Scenarios run in parallel, except those that change what all of them share.
-static MACHINE: RwLock<()> = RwLock::new(());
-
-/// Shared or exclusive use of the machine.
-enum Share {
-    One { _guard: RwLockReadGuard<'static, ()> },
-    All { _guard: RwLockWriteGuard<'static, ()> },
-}
+pub const SOON: Duration = crate::wait::PATIENCE;
+pub const LATER: Duration = crate::wait::PATIENCE;
 
 /// The environment of a scenario.
 pub struct Stage {
@@ -34,7 +22,6 @@ pub struct Stage {
     pub system: String,
     /// Older lines of the audit log may be from an earlier run with the same names.
     begun: i64,
-    _share: Share,
 }
 
 impl Stage {
@@ -45,38 +32,7 @@ impl Stage {
 
     /// The same with additional arguments for the chain and for Helm.
     pub fn with(name: &str, chain: &[&str], helm: &[&str]) -> Self {
-        let guard = MACHINE.read().unwrap_or_else(PoisonError::into_inner);
-        Self::set(name, chain, helm, Share::One { _guard: guard })
-    }
-
-    /// The same, while no other scenario runs.
-    pub fn alone(name: &str) -> Self {
-        let guard = MACHINE.write().unwrap_or_else(PoisonError::into_inner);
-        Self::set(name, &[], &[], Share::All { _guard: guard })
-    }
-
-    /// A namespace and an installation without a chain, for nodes of another kind.
-    pub fn bare(name: &str, helm: &[&str]) -> Self {
-        let guard = MACHINE.read().unwrap_or_else(PoisonError::into_inner);
-        let stage = Self::named(name, Share::One { _guard: guard });
-        let namespace = &stage.namespace;
-        apply(&format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {namespace}}}}}"))
-            .expect("a namespace");
-        install(&stage.system, &[namespace], false, helm).expect("an installation");
-        stage
-    }
-
-    fn named(name: &str, share: Share) -> Self {
-        Self {
-            namespace: format!("e2e-{name}"),
-            system: format!("e2e-{name}-system"),
-            begun: now(),
-            _share: share,
-        }
-    }
-
-    fn set(name: &str, chain: &[&str], helm: &[&str], share: Share) -> Self {
-        let stage = Self::named(name, share);
+        let stage = Self::named(name);
         let up = ["chain", "up", "--namespace", &stage.namespace, "--chain-id", &stage.namespace];
         cluster(&[&up, chain].concat()).expect("a chain");
         install(&stage.system, &[&stage.namespace], false, helm).expect("an installation");
@@ -90,6 +46,20 @@ spec: {{family: CometBFT, chainId: {namespace}, blockTime: 1s, stalledAfter: 20s
         .expect("a network");
         stage.policy("validators", "Validator", "validator", "Observe", "{}");
         stage
+    }
+
+    /// A namespace and an installation without a chain, for nodes of another kind.
+    pub fn bare(name: &str, helm: &[&str]) -> Self {
+        let stage = Self::named(name);
+        let namespace = &stage.namespace;
+        apply(&format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {namespace}}}}}"))
+            .expect("a namespace");
+        install(&stage.system, &[namespace], false, helm).expect("an installation");
+        stage
+    }
+
+    fn named(name: &str) -> Self {
+        Self { namespace: format!("e2e-{name}"), system: format!("e2e-{name}-system"), begun: now() }
     }
 
     /// A policy for the pods of one role, with the usual rule and escalation.
@@ -139,8 +109,7 @@ spec:
 
     /// Waits until a policy has this number of targets and all are healthy.
     pub fn healthy(&self, policy: &str, targets: u64) {
-        wait(&format!("{targets} healthy {policy}"), SOON, || all_healthy(&self.namespace, policy, targets))
-            .expect("health");
+        wait_for(&format!("{targets} healthy {policy}"), || all_healthy(&self.namespace, policy, targets));
     }
 
     /// Pauses the process of a pod. Returns its ID and the time.
@@ -159,23 +128,21 @@ spec:
 
     /// Waits until a guard blocks the next step for a pod, and returns its message.
     pub fn blocked_by(&self, policy: &str, pod: &str, guard: &str) -> String {
-        wait(&format!("{guard} to block {pod}"), SOON, || {
+        wait_for(&format!("{guard} to block {pod}"), || {
             let target = self.target(policy, pod)?;
             (target["guard"] == guard).then(|| target["guardMessage"].as_str().unwrap_or_default().to_owned())
         })
-        .expect("a guard")
     }
 
     /// Waits until a replica was repaired.
     pub fn healed(&self, slot: &str) {
-        wait(&format!("the repair of {slot}"), LATER, || {
+        wait_for(&format!("the repair of {slot}"), || {
             remediations(&self.namespace).into_iter().find(|remediation| {
                 remediation["spec"]["target"]["slot"] == slot
                     && remediation["status"]["phase"] == "Succeeded"
                     && remediation["metadata"]["finalizers"].is_null()
             })
-        })
-        .expect("a repair");
+        });
     }
 
     /// The number of concurrency locks in use.

@@ -15,14 +15,9 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::cluster::{
-    rig::{apply, block, get, now, remediations, wait},
-    stage::{LATER, SOON, Stage},
+    rig::{apply, block, get, now, remediations, wait_for},
+    stage::Stage,
 };
-
-/// The interval between polls, and the delay of the cluster's controllers and of kube-proxy, which updates its rules once a
-/// second (milliseconds).
-pub const INTERVAL: i64 = 2_000;
-pub const PROPAGATION: i64 = 1_500;
 
 /// The label by which the Service selects its pods.
 pub const LABEL: &str = "mainstay.dev/in-rotation";
@@ -62,6 +57,16 @@ impl Client {
         let of = || seen.iter().filter(|(_, who)| who.as_deref() == Ok(node)).map(|(at, _)| *at);
         (of().next_back(), of().find(|at| *at > since))
     }
+
+    /// Waits until other nodes have answered so many requests in a row that this one cannot be behind the Service any more.
+    /// Returns when it answered last.
+    pub fn wait_until_avoided(&self, node: &str) -> i64 {
+        wait_for(&format!("requests to avoid {node}"), || {
+            let last = self.answered(node, 0).0?;
+            let answers = self.seen().into_iter().filter(|(at, who)| *at > last && who.is_ok());
+            (answers.count() >= 200).then_some(last)
+        })
+    }
 }
 
 impl Drop for Client {
@@ -94,7 +99,7 @@ pub fn peers(stage: &Stage, pod: &str, cut: bool) {
 pub fn service(stage: &Stage, template: &Value, selector: &Value) -> SocketAddr {
     let change = json!({"spec": {"template": template}});
     stage.kubectl(&["patch", "statefulset", "full", "-p", &change.to_string()]);
-    stage.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=180s"]);
+    stage.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=300s"]);
     let service = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": stage.namespace},
         "spec": {
@@ -121,16 +126,15 @@ pub fn policy(stage: &Stage) {
 
 /// Waits until all three nodes answer at this address.
 pub fn all_three(address: SocketAddr) {
-    wait("all three to serve", SOON, || {
+    wait_for("all three to serve", || {
         let who: BTreeSet<_> = (0..40).filter_map(|_| moniker(address).ok()).collect();
         (who.len() == 3).then_some(())
-    })
-    .expect("three nodes");
+    });
 }
 
 /// Waits until a `reroute` or `rejoin` of a pod, detected after `since`, has succeeded. Returns its remediation.
 pub fn rotated(stage: &Stage, pod: &str, action: &str, since: i64) -> Value {
-    wait(&format!("{action} of {pod}"), LATER, || {
+    wait_for(&format!("{action} of {pod}"), || {
         remediations(&stage.namespace).into_iter().find(|remediation| {
             remediation["spec"]["target"]["pod"] == pod
                 && !remediation["spec"]["action"][action].is_null()
@@ -138,5 +142,4 @@ pub fn rotated(stage: &Stage, pod: &str, action: &str, since: i64) -> Value {
                 && remediation["spec"]["detectedAt"].as_i64().unwrap_or(0) >= since
         })
     })
-    .expect("a change of rotation")
 }

@@ -83,11 +83,8 @@ impl Chain {
             chain.nodes.push(node);
         }
         let rest = chain.nodes[0].rest;
-        wait_for("the REST API", Duration::from_secs(90), async || {
-            get(rest, "/cosmos/auth/v1beta1/bech32").await.is_some()
-        })
-        .await;
-        wait_for("a block", Duration::from_secs(60), async || chain.height().await >= 2).await;
+        wait_for("the REST API", async || get(rest, "/cosmos/auth/v1beta1/bech32").await.is_some()).await;
+        wait_for("a block", async || chain.height().await >= 2).await;
         chain
     }
 
@@ -125,7 +122,7 @@ impl Chain {
         assert_eq!(answer["code"], 0, "{said}");
         let hash = answer["txhash"].as_str().unwrap().to_owned();
         let path = format!("/tx?hash=0x{hash}");
-        wait_for("the transaction", Duration::from_secs(30), async || {
+        wait_for("the transaction", async || {
             get(self.nodes[node].rpc, &path).await.is_some_and(|answer| answer["result"]["height"].is_string())
         })
         .await;

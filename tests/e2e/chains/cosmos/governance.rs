@@ -1,6 +1,6 @@
 //! Proposals, votes and signatures of a real chain.
 
-use std::{fs, time::Duration};
+use std::fs;
 
 use mainstay_core::policy::validate_network;
 use mainstay_net::{Client, address::Reach};
@@ -16,7 +16,7 @@ fn mainstay(arguments: &[&str]) -> Vec<u8> {
     output.stdout
 }
 
-#[ignore = "needs wasmd: make chains-full"]
+#[ignore = "needs wasmd"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn votes_are_read_and_the_replay_jails_when_the_chain_does() {
     // Half of 21 is rounded to the even 10.
@@ -43,12 +43,10 @@ async fn votes_are_read_and_the_replay_jails_when_the_chain_does() {
     assert_eq!((open.title.as_str(), open.slashing.unwrap().window), ("longer", 500));
     assert_eq!([0, 1].map(|voter| open.votes[voter].1.as_deref()), [Some("no with veto"), None]);
 
-    wait_for("the first window", Duration::from_secs(90), async || chain.height().await > 22).await;
+    wait_for("the first window", async || chain.height().await > 22).await;
     chain.nodes[3].process = None;
-    wait_for("the jailing", Duration::from_secs(120), async || {
-        get(rpc, "/validators").await.is_some_and(|of| of["result"]["total"] == "3")
-    })
-    .await;
+    wait_for("the jailing", async || get(rpc, "/validators").await.is_some_and(|of| of["result"]["total"] == "3"))
+        .await;
     let file = chain.dir.path().join("signatures.csv");
     fs::write(&file, mainstay(&["signatures", &format!("http://127.0.0.1:{rpc}")])).unwrap();
     let replay = mainstay(&[

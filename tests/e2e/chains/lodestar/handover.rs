@@ -20,7 +20,7 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::{Beacon, EPOCH, TIMEOUT, lodestar};
+use super::{Beacon, EPOCH, lodestar};
 use crate::chains::process::{free_port, program, wait_for};
 
 /// The public key of validator 0 of every development chain.
@@ -32,7 +32,7 @@ async fn chain() -> Beacon {
     let beacon = Beacon::start("--startValidators 1..7").await;
     let _dump = lodestar(&program("node"), "dev --dumpTestnetFiles keys --genesisValidators 1", beacon.dir.path());
     let password = beacon.dir.path().join(format!("keys/secrets/0x{KEY}"));
-    wait_for("the key store", TIMEOUT, async || fs::read(&password).is_ok_and(|text| !text.is_empty())).await;
+    wait_for("the key store", async || fs::read(&password).is_ok_and(|text| !text.is_empty())).await;
     beacon
 }
 
@@ -130,18 +130,18 @@ const PUBLISHED: &str = "Published attestations";
 
 async fn end_term(records: &Records) {
     records.revoke();
-    wait_for("the seal", TIMEOUT, async || records.record().sealed.is_some()).await;
+    wait_for("the seal", async || records.record().sealed.is_some()).await;
     records.step(Event::Found { proof: None, share: Share::Small, waited: 0 });
 }
 
-#[ignore = "needs Lodestar: make chains-lodestar"]
+#[ignore = "needs Lodestar"]
 #[tokio::test]
 async fn key_moves_from_a_running_and_from_a_frozen_client_without_a_slashable_vote() {
     let (beacon, records) = (chain().await, Records::offered_to(LaunchedSigner::Key, "a"));
     let (a, b) = (Pod::new(&beacon, "a"), Pod::new(&beacon, "b"));
     let attests = async |active: &Pod<'_>, standby: &Pod<'_>| {
         let before = active.logged(PUBLISHED);
-        wait_for("an attestation", TIMEOUT, async || {
+        wait_for("an attestation", async || {
             assert_ne!(standby.has_key().await, Some(true));
             active.logged(PUBLISHED) > before
         })
@@ -174,7 +174,7 @@ async fn key_moves_from_a_running_and_from_a_frozen_client_without_a_slashable_v
     assert!(terms.concat().is_sorted_by(|old, new| old[0] <= new[0] && old[1] < new[1]), "{terms:?}");
 }
 
-#[ignore = "needs Lodestar: make chains-lodestar"]
+#[ignore = "needs Lodestar"]
 #[tokio::test]
 async fn new_client_obeys_a_stored_history_larger_than_its_request_limit() {
     let (beacon, records) = (chain().await, Records::offered_to(LaunchedSigner::Key, "a"));
@@ -190,7 +190,7 @@ async fn new_client_obeys_a_stored_history_larger_than_its_request_limit() {
     });
     fs::write(pod.dir.path().join("slashing-protection.json"), history.to_string()).unwrap();
     tokio::select! {
-        () = wait_for("a refusal", TIMEOUT, async || pod.logged("SOURCE_LESS_THAN_LOWER_BOUND") > 0) => {}
+        () = wait_for("a refusal", async || pod.logged("SOURCE_LESS_THAN_LOWER_BOUND") > 0) => {}
         () = pod.run(&records) => unreachable!(),
     }
     assert_eq!((pod.logged(PUBLISHED), pod.logged("Published block")), (0, 0));

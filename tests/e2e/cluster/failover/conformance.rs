@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_protocol_writes_is_legal() {
+    fn writes_of_the_protocol_are_legal() {
         assert_eq!(count_illegal(&history()), 0);
         let mut sealed = history();
         let mut seal = sealed[4].3.clone();
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_launcher_claims_and_seals_and_nothing_else() {
+    fn launcher_may_only_claim_and_seal() {
         assert_eq!(count_illegal(&launched()), 0);
         let mut sealed = launched();
         let mut seal = sealed[3].3.clone();
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn where_no_process_of_ours_signs_none_writes() {
+    fn signers_may_not_write_in_a_term_of_an_external_signer() {
         for (hand_over, proof) in [(HandOver::Label, Proof::SignerRefuses), (HandOver::Job, Proof::JobSucceeded)] {
             let first = Record::adopted(Epoch(0), Activation(1), Height(0));
             let offer = Event::Offered { pod: pod("u1"), activation: Activation(2), hand_over };
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_not() {
+    fn writes_outside_the_protocol_are_illegal() {
         let mutations: [(&str, Mutation); 9] = [
             ("a signer that raises the ceiling too far", |history| history[3].3.ceiling = Height(5_000)),
             ("a signer of another pod", |history| history[3].2 = "u2"),

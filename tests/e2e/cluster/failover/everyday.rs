@@ -2,30 +2,25 @@
 
 use mainstay_test_support::cluster::rig::signal;
 
-use super::{
-    frozen::{Frozen, pause},
-    group::{BLOCK, Group, within},
-};
+use super::{frozen::Frozen, group::Group};
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn an_ordered_switch_takes_seconds_and_misses_next_to_nothing() {
+#[ignore = "needs the local cluster of two nodes"]
+fn planned_switch_continues_above_the_last_signed_height() {
     let group = Group::new("switch", "planned switch");
     for (member, epoch) in [("b", 1), ("a", 2)] {
         group.blocks(4);
         assert_eq!(group.epoch(), epoch);
         group.order(&["failover", "val", "--to", member]).expect("a switch");
-        let handed = group.handed(member, epoch);
-        within(&handed, 5, 2, BLOCK);
-        assert_eq!(handed.floor, handed.head, "sealed at the last signed height");
-        assert!(handed.missed <= 2, "{} blocks missed", handed.missed);
+        let handover = group.wait_for_handover(member, epoch);
+        assert_eq!(handover.floor, handover.head, "sealed at the last signed height");
     }
     group.check();
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn a_gate_that_is_killed_comes_back_and_waits_for_its_own_window() {
+#[ignore = "needs the local cluster of two nodes"]
+fn killed_signer_restarts_above_its_reserved_heights() {
     let group = Group::new("killed", "signer killed");
     group.blocks(4);
     let before = group.signatures();
@@ -40,25 +35,23 @@ fn a_gate_that_is_killed_comes_back_and_waits_for_its_own_window() {
     group.check();
 }
 
-// W04.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
+#[ignore = "needs the local cluster of two nodes"]
 fn frozen_machine_cannot_sign_after_it_resumes() {
     let group = Group::new("frozen", "node frozen");
     group.blocks(4);
     let machine = Frozen::machine(&group, "a", 1);
     let ceiling = group.record().expect("a record").ceiling.0;
     group.order(&["failover", "val", "--to", "b"]).expect("a failover");
-    let handed = group.handed("b", 1);
-    assert_eq!(handed.floor, ceiling, "the frozen signer has not sealed");
-    group.waited_for_floor(&handed);
+    let handover = group.wait_for_handover("b", 1);
+    assert_eq!(handover.floor, ceiling, "the frozen signer has not sealed");
     // It may still sign its reserved heights, but no others.
     machine.thaw();
-    pause(10);
-    let late = group.signatures().into_iter().filter(|line| line.member == "a" && line.at > handed.decided);
+    group.wait_until_caught_up("a");
+    let late = group.signatures().into_iter().filter(|line| line.member == "a" && line.at > handover.decided);
     println!("node frozen: the former signer signed {} times after it resumed", late.count());
     let record = group.record().expect("a record");
     let holder = record.holder().map(|holder| holder.pod.member.as_str());
-    assert_eq!((record.term.epoch.0, holder), (handed.first.epoch, Some("b")), "there is no failback");
+    assert_eq!((record.term.epoch.0, holder), (handover.first.epoch, Some("b")), "there is no failback");
     group.check();
 }

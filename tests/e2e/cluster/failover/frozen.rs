@@ -74,8 +74,7 @@ pub fn processes() -> impl Iterator<Item = u32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
-/// Waits, so that a wrong action would happen. Returns the time afterwards (Unix milliseconds).
-pub fn pause(seconds: u64) -> i64 {
+/// Lets a fault last for this time, because the scenario is about its length. No result may be awaited like this.
+pub fn keep_fault(seconds: u64) {
     thread::sleep(Duration::from_secs(seconds));
-    now()
 }

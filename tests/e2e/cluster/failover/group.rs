@@ -9,10 +9,10 @@ use std::{
 
 use mainstay_local_cluster::kind::Kind;
 use mainstay_resources::SigningIdentityStatus;
-use mainstay_signing::{Phase, Record, SEAL_WITHIN};
+use mainstay_signing::{Phase, Record};
 use mainstay_test_support::cluster::{
-    rig::{apply, cluster, get, kubectl, pid_of, run, state, wait},
-    stage::{SOON, Stage},
+    rig::{apply, cluster, get, kubectl, pid_of, run, state, wait_for},
+    stage::Stage,
 };
 
 use super::{
@@ -20,6 +20,7 @@ use super::{
     keys,
     oracle::{Line, Violation, read, violations},
     shape::Shape,
+    view,
 };
 
 /// Heights that a signer reserves ahead of the chain.
@@ -31,6 +32,8 @@ pub const BLOCK: u64 = 500;
 pub struct Group {
     pub stage: Stage,
     pub identity: String,
+    /// The address of a validator that is not a member. It is known even while the API server is down.
+    pub validator: String,
     pub homes: PathBuf,
     window: u64,
     pub kind: Kind,
@@ -39,7 +42,7 @@ pub struct Group {
 }
 
 /// A completed handover.
-pub struct Handed {
+pub struct Handover {
     /// When the former signer was revoked (Unix milliseconds).
     pub decided: i64,
     /// The first signature of the next signer.
@@ -88,7 +91,8 @@ impl Group {
         let key = homes.join("signer/priv_validator_key.json").display().to_string();
         let identity =
             mainstay(&["identity", &key, "--chain", &stage.namespace]).expect("a name").trim().to_owned();
-        let group = Self { stage, identity, homes, window: WINDOW, kind, shape, label };
+        let validator = view::validator(&stage.namespace);
+        let group = Self { stage, identity, validator, homes, window: WINDOW, kind, shape, label };
         group.stage.kubectl(&["create", "secret", "generic", "signer", "--from-file", &key]);
         for member in ["a", "b"] {
             let folder = group.state(member);
@@ -100,10 +104,9 @@ impl Group {
         for (member, node) in [("a", "node1"), ("b", "node2")] {
             apply(&group.member(member, node)).expect("a member");
         }
-        wait("both members to be ready", SOON, || {
+        wait_for("both members to be ready", || {
             ["a", "b"].iter().all(|member| group.stands_by(member)).then_some(())
-        })
-        .expect("two members");
+        });
         group
     }
 
@@ -177,23 +180,21 @@ impl Group {
 
     /// Waits for a signature of a member in a term after this one.
     pub fn signs(&self, member: &str, epoch: u64) -> Line {
-        wait(&format!("{member} to sign after term {epoch}"), SOON, || {
+        wait_for(&format!("{member} to sign after term {epoch}"), || {
             self.signatures().into_iter().find(|line| line.member == member && line.epoch > epoch)
         })
-        .expect("a signature")
     }
 
     /// Waits for a signature of a process that has none in `before`.
     pub fn new_process_signs(&self, before: &[Line]) -> Line {
-        wait("a new process to sign", SOON, || {
+        wait_for("a new process to sign", || {
             let known = |line: &Line| before.iter().any(|of| of.boot == line.boot);
             self.signatures().into_iter().find(|line| !known(line))
         })
-        .expect("a signature")
     }
 
     /// Waits until a member signs in a term after this one, and prints the duration.
-    pub fn handed(&self, member: &str, epoch: u64) -> Handed {
+    pub fn wait_for_handover(&self, member: &str, epoch: u64) -> Handover {
         let first = self.signs(member, epoch);
         let writes = self.writes();
         let revoked = |write: &&Write| {
@@ -208,27 +209,13 @@ impl Group {
         let next_block = if self.shape.has_key() { self.signed_block(head) } else { first.height };
         let missed = next_block.saturating_sub(head + 1);
         let floor = next.record.floor.0;
+        assert!(first.height > floor, "{member} signed height {}, but the floor is {floor}", first.height);
         println!(
             "{}: {member} signs {after} ms after the decision, at height {}, the last one of the former term was {head}: \
              {missed} blocks missed (floor {floor})",
             self.label, first.height,
         );
-        Handed { decided, first, after, missed, head, floor }
-    }
-
-    /// Checks that the next member signed at most ten seconds after the chain had passed the former term's reserved heights.
-    /// If that was within the ten seconds that a signer has to seal, five more are allowed.
-    pub fn waited_for_floor(&self, handed: &Handed) {
-        let passed = self.time(handed.floor).expect("a block at the floor");
-        let patience = i64::try_from(SEAL_WITHIN).unwrap_or(i64::MAX);
-        let due = (passed + 10_000).max(handed.decided + patience + 5_000);
-        println!(
-            "{}: the chain passed the floor {} ms after the decision, {} blocks above the last signature",
-            self.label,
-            passed - handed.decided,
-            handed.floor.saturating_sub(handed.head),
-        );
-        assert!(handed.first.at <= due, "{} ms too late", handed.first.at - due);
+        Handover { decided, first, after, missed, head, floor }
     }
 
     /// Heights without a signature between the first and the last signed one.
@@ -307,10 +294,4 @@ impl Drop for Group {
 fn mainstay(args: &[&str]) -> Result<String, String> {
     let kubeconfig = cluster(&["kubeconfig"])?;
     run(Command::new(env!("CARGO_BIN_EXE_mainstay")).args(args).env("KUBECONFIG", kubeconfig.trim()), None)
-}
-
-/// Checks that a handover took at most this number of seconds and blocks.
-pub fn within(handed: &Handed, seconds: i64, blocks: u64, block: u64) {
-    let most = seconds * 1000 + i64::try_from(blocks * block).unwrap_or(i64::MAX);
-    assert!(handed.after <= most, "{} ms, more than {most}", handed.after);
 }

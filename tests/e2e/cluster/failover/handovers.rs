@@ -6,10 +6,8 @@ mod launcher;
 mod owner;
 
 use mainstay_signing::{Phase, Proof};
-use mainstay_test_support::cluster::{
-    rig::{get, wait},
-    stage::SOON,
-};
+use mainstay_test_support::cluster::rig::{get, wait_at_most, wait_for};
+use mainstay_test_support::wait::PATIENCE;
 use serde_json::Value;
 
 use super::group::Group;
@@ -18,7 +16,7 @@ use super::group::Group;
 
 impl Group {
     /// Status, reason and message of a condition of the group.
-    fn says(&self, kind: &str) -> [String; 3] {
+    fn condition(&self, kind: &str) -> [String; 3] {
         let conditions = get(&["-n", &self.stage.namespace, "fog", "val"])["status"]["conditions"].clone();
         let conditions = conditions.as_array().cloned().unwrap_or_default();
         let found = conditions.into_iter().find(|one| one["type"] == kind).unwrap_or_default();
@@ -27,13 +25,12 @@ impl Group {
 
     /// Waits until the group is blocked because of a missing proof, and returns its message.
     fn blocked(&self) -> String {
-        wait("the group to be blocked", SOON, || {
-            let [status, reason, _] = self.says("Blocked");
+        wait_for("the group to be blocked", || {
+            let [status, reason, _] = self.condition("Blocked");
             (status == "True" && reason == "Proof").then_some(())
-        })
-        .expect("a blocked group");
-        wait("a message about the missing proof", SOON, || {
-            let [_, reason, message] = self.says("Ready");
+        });
+        wait_at_most("a message about the missing proof", PATIENCE, || {
+            let [_, reason, message] = self.condition("Ready");
             (reason == "Proof" && message.contains('(')).then_some(message)
         })
         .expect("a message")

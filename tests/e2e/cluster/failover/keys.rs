@@ -15,8 +15,8 @@ use std::{
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, wait},
-    stage::{LATER, ask},
+    rig::{apply, wait_for},
+    stage::ask,
 };
 use serde_json::{Value, json};
 
@@ -226,9 +226,9 @@ impl Group {
     fn committed(&self, above: u64) -> BTreeSet<u64> {
         let key = fs::read_to_string(self.homes.join("signer/priv_validator_key.json")).expect("a key");
         let key: Value = serde_json::from_str(&key).expect("a key");
-        let (validator, top) = (self.validator(), self.blocks(0));
+        let top = self.blocks(0);
         let signed = |height: &u64| {
-            let text = ask((&validator, 26657), &format!("/commit?height={height}")).expect("an answer");
+            let text = ask((&self.validator, 26657), &format!("/commit?height={height}")).expect("an answer");
             let commit: Value = serde_json::from_str(&text).expect("a commit");
             let signatures = commit["result"]["signed_header"]["commit"]["signatures"].clone();
             let signatures = signatures.as_array().expect("signatures").clone();
@@ -240,7 +240,7 @@ impl Group {
     /// Waits for a block above this height with a signature of the key, and returns its height. After its start a node
     /// first signs past heights, whose blocks do not contain its signatures.
     pub fn signed_block(&self, above: u64) -> u64 {
-        wait("a block with a signature", LATER, || self.committed(above).pop_first()).expect("a block")
+        wait_for("a block with a signature", || self.committed(above).pop_first())
     }
 
     /// Checks all rules at the end of a scenario in which nodes have the key.
@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_node_says_of_its_signatures_is_read() {
+    fn signatures_are_read_from_the_log_of_a_node() {
         let vote = |kind: &str, block: &str| {
             format!(
                 "D[2026-11-26|19:00:00.123] signed and pushed vote module=consensus height=12 round=0 \
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn two_with_the_key_at_once_are_seen_in_the_journal() {
+    fn journal_shows_two_processes_with_the_key_at_once() {
         let folder = tempfile::tempdir().expect("a folder");
         let count = |text: &str| {
             fs::write(folder.path().join("journal"), text).expect("a journal");

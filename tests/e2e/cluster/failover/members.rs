@@ -6,14 +6,14 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
     thread,
-    time::Duration,
 };
 
 use mainstay_local_cluster::kind::Kind;
 use mainstay_test_support::cluster::{
-    rig::{apply, get, run, state, wait},
-    stage::{LATER, SOON, Stage},
+    rig::{apply, get, run, state, wait_at_most, wait_for},
+    stage::Stage,
 };
+use mainstay_test_support::wait::PATIENCE;
 use serde_json::{Value, json};
 
 use super::{
@@ -51,7 +51,7 @@ impl Members {
         let stage = Stage::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
         let homes = state().join("chains").join(&stage.namespace);
         stage.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
-        stage.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=90s"]);
+        stage.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
         let key = homes.join("key");
         fs::create_dir_all(&key).expect("a folder");
         fs::copy(homes.join(FORMER).join("config/priv_validator_key.json"), key.join("key.json")).expect("a key");
@@ -65,13 +65,10 @@ impl Members {
             members.home(member);
             members.start(member);
         }
-        wait("both members to be fit", LATER, || {
-            ["a", "b"].iter().all(|member| members.fit(member)).then_some(())
-        })
-        .expect("two members");
+        wait_for("both members to be fit", || ["a", "b"].iter().all(|member| members.fit(member)).then_some(()));
         let former = members.homes.join(FORMER).join("data/priv_validator_state.json");
-        let head = wait("a head", SOON, || view::head((&view::validator(&members.stage.namespace), 26657)));
-        let (former, head) = (former.to_str().expect("a path"), head.expect("a head").to_string());
+        let head = wait_for("a head", || view::head((&view::validator(&members.stage.namespace), 26657)));
+        let (former, head) = (former.to_str().expect("a path"), head.to_string());
         let adopted = members.order(&["adopt", "--state", former, "--head", &head, "--assert", "scaled to 3"]);
         println!("{adopted}");
         members.signing("a", 0);
@@ -156,7 +153,7 @@ impl Members {
     pub fn blocks(&self, more: u64) {
         let top = || self.lines().iter().map(|line| line.height).max().unwrap_or_default();
         let begun = top();
-        wait(&format!("{more} heights"), SOON, || (top() >= begun + more).then_some(())).expect("signatures");
+        wait_for(&format!("{more} heights"), || (top() >= begun + more).then_some(()));
     }
 
     /// Starts a member: its node, and a remote signer in the same pod.
@@ -237,7 +234,7 @@ impl Members {
 
     /// Waits until a member has signed after an instant (Unix milliseconds). Returns its first signature since then.
     pub fn signing(&self, member: &str, since: i64) -> Line {
-        wait(&format!("{member} to sign"), SOON, || {
+        wait_at_most(&format!("{member} to sign"), PATIENCE, || {
             let mut lines = self.lines().into_iter();
             lines.find(|line| line.member == member && line.at > since)
         })
@@ -246,7 +243,7 @@ impl Members {
 
     /// The same for another process of the same member.
     pub fn signing_by_another(&self, than: &Line, since: i64) -> Line {
-        wait("the next process to sign", SOON, || {
+        wait_at_most("the next process to sign", PATIENCE, || {
             let mut lines = self.lines().into_iter();
             lines.find(|line| line.member == than.member && line.boot != than.boot && line.at > since)
         })
@@ -310,7 +307,6 @@ impl Drop for Members {
             let binding = format!("clusterrolebinding/gate-{member}-{namespace}");
             drop(mainstay_test_support::cluster::rig::kubectl(&["delete", &binding, "--wait=false"]));
         }
-        thread::sleep(Duration::from_secs(1));
     }
 }
 

@@ -14,12 +14,12 @@ mod oracle;
 mod shape;
 mod switch;
 
+mod demo;
 mod everyday;
 mod handovers;
 mod machines;
-mod naive;
 mod picture;
 mod records;
-mod story;
 mod times;
+mod unprotected;
 mod view;

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn good_logs_are_good() {
+    fn correct_logs_have_no_violations() {
         let lines = [
             line(1, "x", 101, "prevote", Some("b")),
             line(1, "x", 101, "precommit", None),
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn two_blocks_at_one_place_are_seen_also_of_one_process() {
+    fn two_blocks_at_one_height_and_step_conflict_even_within_one_process() {
         let lines = [line(1, "x", 105, "prevote", Some("b")), line(1, "x", 105, "prevote", None)];
         assert!(matches!(&conflicts(&lines)[..], [Violation::Conflict { height: 105, .. }]));
         let later = [lines[0].clone(), Line { timestamp: 1, ..lines[0].clone() }];
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_height_has_one_owner_even_where_both_say_the_same() {
+    fn height_signed_in_two_terms_is_a_violation_even_for_the_same_block() {
         let same = |epoch, boot| line(epoch, boot, 111, "prevote", Some("b"));
         for pair in [[same(1, "x"), same(2, "y")], [same(1, "x"), same(1, "y")]] {
             assert!(matches!(&conflicts(&pair)[..], [Violation::TwoOwners { height: 111, .. }]), "{pair:?}");
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_signed_outside_of_what_the_epoch_owns() {
+    fn signature_outside_the_reserved_heights_is_a_violation() {
         let of = |epoch, height| against_records(&[line(epoch, "x", height, "prevote", None)], &records());
         assert!(matches!(of(1, 100)[..], [Violation::OutsideTheWindow { floor: 100, .. }]));
         assert!(matches!(

@@ -1,15 +1,12 @@
 //! Killed operator processes, a standby that is behind, and a signing record that is restored from a backup.
 
-use mainstay_test_support::cluster::{
-    rig::{get, kubectl, now, run_with, wait},
-    stage::SOON,
-};
+use mainstay_test_support::cluster::rig::{get, kubectl, now, run_with, wait_for};
 use serde_json::Value;
 
 use super::{
     conformance::operator,
-    frozen::{Frozen, pause},
-    group::{BLOCK, Group, within},
+    frozen::{Frozen, keep_fault},
+    group::Group,
 };
 use crate::cluster::{
     operator::{NO_REPLICAS, Operator, ProxiedApi, upstream},
@@ -48,8 +45,7 @@ impl TwoLeaders {
     }
 
     fn both_lead(&self) {
-        wait("both to lead", SOON, || self.operators.iter().all(Operator::leads).then_some(()))
-            .expect("two leaders");
+        wait_for("both to lead", || self.operators.iter().all(Operator::leads).then_some(()));
     }
 
     /// Kills one of them as soon as this write has taken effect.
@@ -105,9 +101,8 @@ fn writes(phase: &'static str, epoch: u64) -> Matcher {
     })
 }
 
-// A01, A08.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+#[ignore = "needs the local cluster of two nodes"]
 async fn two_operators_that_die_with_any_write_change_nothing() {
     let group = Group::unsigned("operators", "operators killed", &NO_REPLICAS);
     let mut rivals = TwoLeaders::of(&group).await;
@@ -121,31 +116,29 @@ async fn two_operators_that_die_with_any_write_change_nothing() {
             rivals.kill_at(which, write.clone());
         }
         group.order(&["failover", "val", "--to", to, "--no-wait"]).expect("an order");
-        wait("a killed process", SOON, || (rivals.killed_at(&write) > 0).then_some(())).expect("a killed process");
+        wait_for("a killed process", || (rivals.killed_at(&write) > 0).then_some(()));
         // Both may be killed, the second one by a write that comes too late.
-        pause(3);
+        keep_fault(3);
         let (took, dead) = (rivals.killed_at(&write), rivals.restart_killed(run));
         println!("operators killed: {dead} at the write that {does}, {took} of them after it had taken effect");
         assert!((1..=dead).contains(&took), "{took} of {dead}");
-        group.handed(to, epoch);
+        group.wait_for_handover(to, epoch);
         group.blocks(2);
     }
     group.check();
 }
 
-// W09.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+#[ignore = "needs the local cluster of two nodes"]
 fn lagging_standby_is_refused_or_replays_without_signing() {
     let group = Group::new("behind", "standby behind");
     group.stage.policy("members", "Validator", "gated", "Observe", "{}");
     group.stage.healthy("members", 2);
     let node = Frozen::process(group.pid("b", "node"));
-    wait("b to be unhealthy", SOON, || {
+    wait_for("b to be unhealthy", || {
         let target = group.stage.target("members", "b-0")?;
         (target["verdict"] == "Unhealthy").then_some(())
-    })
-    .expect("an unhealthy standby");
+    });
     let refused = group.order(&["failover", "val", "--to", "b"]).expect_err("a refusal");
     println!("standby behind: {refused}");
     assert_eq!(group.epoch(), 1, "the signer was not revoked for a standby that cannot sign");
@@ -154,36 +147,36 @@ fn lagging_standby_is_refused_or_replays_without_signing() {
     group.stage.kubectl(&["delete", "nhp", "members"]);
     group.blocks(10);
     let begun = group.signatures();
-    let order = wait("the order to be accepted", SOON, || group.order(&["failover", "val", "--to", "b"]).ok());
-    println!("standby behind: {}", order.expect("an order"));
-    pause(5);
+    let order = wait_for("the order to be accepted", || group.order(&["failover", "val", "--to", "b"]).ok());
+    println!("standby behind: {order}");
+    group.blocks(10);
     node.thaw();
-    let handed = group.handed("b", 1);
+    let handover = group.wait_for_handover("b", 1);
     let last = begun.iter().map(|line| line.height).max().unwrap_or_default();
-    assert!(handed.first.height > last && handed.first.height > handed.floor);
+    assert!(handover.first.height > last && handover.first.height > handover.floor);
     group.check();
 }
 
-// A16.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_record_of_an_older_copy_shuts_every_gate_until_it_is_adopted() {
+#[ignore = "needs the local cluster of two nodes"]
+fn restored_record_locks_out_all_signers_until_it_is_adopted() {
     let group = Group::new("restored", "record restored");
     group.blocks(4);
     let copy = get(&["sid", &group.identity])["status"].clone();
     group.order(&["failover", "val", "--to", "b"]).expect("a switch");
-    within(&group.handed("b", 1), 5, 2, BLOCK);
+    group.wait_for_handover("b", 1);
     group.blocks(4);
     restore(&group, &copy);
-    pause(3);
+    for member in ["a-0", "b-0"] {
+        wait_for(&format!("the signer of {member} to be locked out"), || {
+            let log = group.stage.kubectl(&["logs", member, "-c", "gate"]);
+            log.contains("signing locked out: the signing record is older").then_some(())
+        });
+    }
     let (since, before) = (now(), group.signatures());
-    pause(10);
+    group.blocks(20);
     let late: Vec<_> = group.signatures().into_iter().filter(|line| line.at > since).collect();
     assert_eq!(late, [], "no member signs by a restored record");
-    for member in ["a-0", "b-0"] {
-        let log = group.stage.kubectl(&["logs", member, "-c", "gate"]);
-        assert!(log.contains("signing locked out: the signing record is older"), "{member}: {log}");
-    }
     // As in the runbook: with the highest height, and with the highest term in any log.
     let (head, epoch) = (group.blocks(0), before.iter().map(|line| line.epoch).max().unwrap_or_default());
     let adopted = group.order(&[
@@ -197,8 +190,7 @@ fn a_record_of_an_older_copy_shuts_every_gate_until_it_is_adopted() {
         "both logs were read",
     ]);
     println!("record restored: {}", adopted.expect("an adoption"));
-    let first = wait("a member to sign", SOON, || group.signatures().into_iter().find(|line| line.epoch > epoch));
-    let first = first.expect("a signature");
+    let first = wait_for("a member to sign", || group.signatures().into_iter().find(|line| line.epoch > epoch));
     println!("record restored: {} signs again at {}, the head was {head}", first.member, first.height);
     assert!(first.height > head);
     group.check_except(1);
@@ -207,11 +199,10 @@ fn a_record_of_an_older_copy_shuts_every_gate_until_it_is_adopted() {
 /// Overwrites the signing record like a restored backup, as a user that admission control accepts.
 fn restore(group: &Group, status: &Value) {
     let user = operator(&group.stage.system);
-    wait("the record to be restored", SOON, || {
+    wait_for("the record to be restored", || {
         // A signer may write in between.
         let mut object = get(&["sid", &group.identity]);
         object["status"] = status.clone();
         run_with(&["replace", "--subresource=status", "--as", &user, "-f", "-"], &object.to_string()).ok()
-    })
-    .expect("a restored record");
+    });
 }

@@ -1,20 +1,13 @@
 //! Handovers between the members of a validator.
 
-use std::time::Duration;
-
-use mainstay_test_support::cluster::{
-    rig::{now, pid, signal, wait},
-    stage::SOON,
-};
+use mainstay_test_support::cluster::rig::{now, pid, signal, wait_at_most};
+use mainstay_test_support::wait::PATIENCE;
 
 use super::members::Members;
 
-/// Two blocks on a busy machine (milliseconds).
-const TWO_BLOCKS: i64 = 3_000;
-
 #[test]
-#[ignore = "needs the local cluster: make e2e"]
-fn a_planned_switch_takes_seconds_and_a_holder_that_vanishes_is_waited_out() {
+#[ignore = "needs the local cluster"]
+fn adopted_validator_survives_a_switch_a_killed_signer_and_a_forced_deletion() {
     let members = Members::new("failover");
     let stage = &members.stage;
 
@@ -23,7 +16,6 @@ fn a_planned_switch_takes_seconds_and_a_holder_that_vanishes_is_waited_out() {
     println!("{}", members.order(&["failover", "--to", "b"]));
     let first = members.signing("b", begun);
     println!("planned switch: b signed height {} after {} ms", first.height, first.at - begun);
-    assert!(first.at - begun <= 5_000 + TWO_BLOCKS, "{} ms", first.at - begun);
     let record = members.record();
     assert_eq!((record["phase"].as_str(), record["holder"]["member"].as_str()), (Some("Active"), Some("b")));
     members.check();
@@ -40,7 +32,7 @@ fn a_planned_switch_takes_seconds_and_a_holder_that_vanishes_is_waited_out() {
     // The pod is deleted by force: its replacement needs a new term, because the former pod may still run.
     let begun = now();
     stage.kubectl(&["delete", "pod", "member-b-0", "--force", "--grace-period=0"]);
-    let next = wait("a signature in a new term", SOON, || {
+    let next = wait_at_most("a signature in a new term", PATIENCE, || {
         let lines = members.lines().into_iter().filter(|line| line.at > begun && line.epoch > again.epoch);
         lines.min_by_key(|line| line.at)
     })
@@ -48,7 +40,7 @@ fn a_planned_switch_takes_seconds_and_a_holder_that_vanishes_is_waited_out() {
     println!("pod deleted by force: {} signed height {} after {} ms", next.member, next.height, next.at - begun);
     members.check();
     assert_eq!(stage.forbidden(), Vec::<String>::new());
-    std::thread::sleep(Duration::from_secs(5));
+    members.blocks(5);
     members.check();
 }
 

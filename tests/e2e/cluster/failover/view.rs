@@ -2,8 +2,8 @@
 
 use mainstay_core::encoding::to_hex;
 use mainstay_test_support::cluster::{
-    rig::{get, wait},
-    stage::{LATER, SOON, ask},
+    rig::{get, wait_for},
+    stage::ask,
 };
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use super::group::Group;
 impl Group {
     /// The timestamp of a block (Unix milliseconds).
     pub fn time(&self, height: u64) -> Option<i64> {
-        let text = ask((&self.validator(), 26657), &format!("/block?height={height}")).ok()?;
+        let text = ask((&self.validator, 26657), &format!("/block?height={height}")).ok()?;
         let body: Value = serde_json::from_str(&text).ok()?;
         let time: jiff::Timestamp = body["result"]["block"]["header"]["time"].as_str()?.parse().ok()?;
         Some(time.as_millisecond())
@@ -27,20 +27,23 @@ impl Group {
 
     /// Waits for this number of new blocks, and returns the head.
     pub fn blocks(&self, more: u64) -> u64 {
-        let head = || head((self.validator().as_str(), 26657));
-        let begun = wait("a head", SOON, head).expect("a head");
-        wait(&format!("{more} blocks"), SOON, || head().filter(|head| *head >= begun + more)).expect("blocks")
+        let head = || head((self.validator.as_str(), 26657));
+        let begun = wait_for("a head", head);
+        wait_for(&format!("{more} blocks"), || head().filter(|head| *head >= begun + more))
     }
 
-    /// The address of a validator that is not a member.
-    pub fn validator(&self) -> String {
-        validator(&self.stage.namespace)
+    /// Waits until a member's node has blocks that do not exist yet. It has asked its signer for their signatures by then.
+    pub fn wait_until_caught_up(&self, member: &str) {
+        let head = self.blocks(4);
+        wait_for(&format!("{member} to reach height {head}"), || {
+            self.height(member).filter(|height| *height >= head)
+        });
     }
 
     /// The pieces of evidence in the last hundred blocks, plus the tombstoned validators. The chain detects only few double
     /// signatures.
     pub fn evidence(&self) -> usize {
-        let address = self.validator();
+        let address = self.validator.clone();
         let Some(top) = head((address.as_str(), 26657)) else { return 0 };
         let reported: usize =
             (top.saturating_sub(100).max(1)..=top).filter_map(|height| evidence(&address, height)).sum();
@@ -49,9 +52,9 @@ impl Group {
 
     /// Waits for the first block with evidence from this height on, and returns its height.
     pub fn first_evidence(&self, since: u64) -> u64 {
-        let address = self.validator();
+        let address = self.validator.clone();
         let mut next = since;
-        wait("evidence on the chain", LATER, || {
+        wait_for("evidence on the chain", || {
             while let Some(reported) = evidence(&address, next) {
                 if reported > 0 {
                     return Some(next);
@@ -60,13 +63,12 @@ impl Group {
             }
             None
         })
-        .expect("evidence")
     }
 
     /// The addresses (hexadecimal) of tombstoned validators. There are none on a kind of chain that does not punish.
     pub fn tombstoned(&self) -> Vec<String> {
         let Some(rest) = self.kind.rest() else { return Vec::new() };
-        let text = ask((&self.validator(), rest), "/cosmos/slashing/v1beta1/signing_infos").expect("an answer");
+        let text = ask((&self.validator, rest), "/cosmos/slashing/v1beta1/signing_infos").expect("an answer");
         let body: Value = serde_json::from_str(&text).expect("signing infos");
         let infos = body["info"].as_array().expect("signing infos");
         assert!(infos.len() > 4, "all five validators: {text}");

@@ -10,24 +10,19 @@ use std::{
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, cluster, get, now, pid_component, wait},
-    stage::SOON,
+    rig::{apply, cluster, get, now, pid_component, wait_for},
     traffic::{Client, moniker},
 };
 use serde_json::{Value, json};
 
-use super::super::{
-    frozen::{Frozen, pause},
-    group::Group,
-    shape::Shape,
-};
+use super::super::{frozen::Frozen, group::Group, shape::Shape};
 
 /// The uids of the pods behind a Service over time (Unix milliseconds).
-type Led = Vec<(i64, BTreeSet<String>)>;
+type History = Vec<(i64, BTreeSet<String>)>;
 
 /// A watch of a Service's endpoints.
 struct Endpoints {
-    led: Arc<Mutex<Led>>,
+    history: Arc<Mutex<History>>,
     kubectl: Child,
 }
 
@@ -41,8 +36,8 @@ impl Endpoints {
         command.args(["-n", namespace, "get", "endpointslices", "-l", "kubernetes.io/service-name=signer"]);
         let mut kubectl = command.args(["-o", "json", "-w", "--output-watch-events"]).spawn().expect("kubectl");
         let events = kubectl.stdout.take().expect("its output");
-        let led = Arc::new(Mutex::new(Vec::new()));
-        let mine = Arc::clone(&led);
+        let history = Arc::new(Mutex::new(Vec::new()));
+        let mine = Arc::clone(&history);
         thread::spawn(move || {
             let mut slices = BTreeMap::new();
             for event in serde_json::Deserializer::from_reader(events).into_iter::<Value>().flatten() {
@@ -55,11 +50,11 @@ impl Endpoints {
                 mine.lock().expect("a lock").push((now(), slices.values().flatten().cloned().collect()));
             }
         });
-        Self { led, kubectl }
+        Self { history, kubectl }
     }
 
-    fn led(&self) -> Led {
-        self.led.lock().expect("a lock").clone()
+    fn history(&self) -> History {
+        self.history.lock().expect("a lock").clone()
     }
 }
 
@@ -93,17 +88,15 @@ fn served(name: &str, label: &'static str) -> (Group, SocketAddr) {
     let address = format!("{}:26657", address.as_str().unwrap_or_default()).parse().expect("an address");
     assert!(moniker(address).is_err(), "there is no endpoint without an active signer");
     group.init();
-    wait("a to be reached", SOON, || (moniker(address).ok()? == "a-0").then_some(())).expect("an endpoint");
+    wait_for("a to be reached", || (moniker(address).ok()? == "a-0").then_some(()));
     (group, address)
 }
 
 /// Waits until a member is reached, and prints when the former one was reached for the last time.
 fn moved(group: &Group, client: &Client, from: &str, to: &str, since: i64) {
     let (from, to) = (format!("{from}-0"), format!("{to}-0"));
-    let first = wait(&format!("{to} to be reached"), SOON, || client.answered(&to, since).1).expect("an answer");
-    pause(3);
-    let (last, _) = client.answered(&from, 0);
-    let last = last.expect("it was reached before");
+    let first = wait_for(&format!("{to} to be reached"), || client.answered(&to, since).1);
+    let last = client.wait_until_avoided(&from);
     let between = client.seen().into_iter().filter(|(at, who)| *at > last && *at < first && who.is_err()).count();
     println!(
         "{}: the last connection to {from} came {} ms after the order, the first one to {to} {} ms after it; {between} \
@@ -116,11 +109,13 @@ fn moved(group: &Group, client: &Client, from: &str, to: &str, since: i64) {
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_service_leads_to_the_holder_and_never_to_two() {
+#[ignore = "needs the local cluster of two nodes"]
+fn service_has_only_the_active_signer_as_its_endpoint() {
     let (group, address) = served("served", "endpoint");
     let (endpoints, client) = (Endpoints::watch(&group.stage.namespace), Client::of(address));
-    pause(3);
+    wait_for("the watch and the client to start", || {
+        client.answered("a-0", 0).0.filter(|_| !endpoints.history().is_empty())
+    });
 
     let begun = now();
     group.order(&["failover", "val", "--to", "b"]).expect("a switch");
@@ -139,18 +134,17 @@ fn a_service_leads_to_the_holder_and_never_to_two() {
     let epoch = group.epoch();
     let begun = now();
     group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
-    wait("another term", SOON, || (group.epoch() > epoch).then_some(())).expect("a term");
-    let uid = wait("its signer", SOON, || Some(group.record()?.holder()?.pod.uid.clone())).expect("a signer");
-    wait("the signer's pod to be the only endpoint", SOON, || {
-        (endpoints.led().last()?.1 == BTreeSet::from([uid.clone()])).then_some(())
-    })
-    .expect("an endpoint");
-    wait("an answer", SOON, || client.answered("a-0", begun).1).expect("an answer");
+    wait_for("another term", || (group.epoch() > epoch).then_some(()));
+    let uid = wait_for("its signer", || Some(group.record()?.holder()?.pod.uid.clone()));
+    wait_for("the signer's pod to be the only endpoint", || {
+        (endpoints.history().last()?.1 == BTreeSet::from([uid.clone()])).then_some(())
+    });
+    wait_for("an answer", || client.answered("a-0", begun).1);
 
-    let led = endpoints.led();
-    let most = led.iter().map(|(_, pods)| pods.len()).max().unwrap_or_default();
-    assert_eq!(most, 1, "{led:#?}");
+    let history = endpoints.history();
+    let most = history.iter().map(|(_, pods)| pods.len()).max().unwrap_or_default();
+    assert_eq!(most, 1, "{history:#?}");
     drop(client);
     let writes = group.check_writes(0);
-    println!("endpoint: {} states, none with two pods; {writes} writes of the record", led.len());
+    println!("endpoint: {} states, none with two pods; {writes} writes of the record", history.len());
 }

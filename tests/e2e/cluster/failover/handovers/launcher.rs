@@ -1,16 +1,11 @@
 //! A launcher starts a real validator with its key, and stops it.
 
-use std::time::Duration;
-
 use mainstay_signing::{Phase, Proof};
-use mainstay_test_support::cluster::{
-    rig::{pid_component, signal, wait},
-    stage::{LATER, SOON},
-};
+use mainstay_test_support::cluster::rig::{pid_component, signal, wait_for};
 
 use super::super::{
-    frozen::{Frozen, pause},
-    group::{BLOCK, Group, within},
+    frozen::{Frozen, keep_fault},
+    group::Group,
     keys::{Watch, prepare},
     shape::Shape,
 };
@@ -30,30 +25,27 @@ fn launched(name: &str, label: &'static str, helm: &[&str]) -> (Group, Watch) {
 /// Orders a switch without waiting for its end. First the member's container has to run: a kubelet delays the restart of a
 /// container that has ended.
 fn order(group: &Group, to: &str) {
-    wait(&format!("{to} to run"), LATER, || {
+    wait_for(&format!("{to} to run"), || {
         group.pod(to)["status"]["containerStatuses"][0]["state"]["running"].is_object().then_some(())
-    })
-    .expect("a standby");
+    });
     group.order(&["failover", "val", "--to", to, "--no-wait"]).expect("an order");
 }
 
 /// Waits for a page about the first signing term, with this reason.
-fn calls(sink: &Sink, group: &Group, reason: &str, within: Duration) {
+fn wait_for_page(sink: &Sink, group: &Group, reason: &str) {
     let alert = format!("\"failover/{}/1/{reason}\"", group.identity);
-    wait("a page", within, || sink.alerts().contains(&alert).then_some(())).expect("a page");
+    wait_for("a page", || sink.alerts().contains(&alert).then_some(()));
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_launched_validator_is_moved_there_and_back() {
+#[ignore = "needs the local cluster of two nodes"]
+fn launcher_moves_a_validator_to_the_standby_and_back() {
     let (group, watch) = launched("launched", "launcher", &[]);
     for (member, epoch) in [("b", 1), ("a", 2)] {
         group.blocks(4);
-        wait("the signing term", SOON, || (group.epoch() == epoch).then_some(())).expect("a term");
+        wait_for("the signing term", || (group.epoch() == epoch).then_some(()));
         order(&group, member);
-        let handed = group.handed(member, epoch);
-        // One node has to stop, and the other one has to start and catch up.
-        within(&handed, 30, 2, BLOCK);
+        group.wait_for_handover(member, epoch);
         let fenced = group.proof(epoch);
         assert_eq!(fenced, Some(Proof::SignerRefuses), "its launcher saw the node end");
     }
@@ -61,8 +53,8 @@ fn a_launched_validator_is_moved_there_and_back() {
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_frozen_machine_blocks_until_its_launcher_has_seen_the_node_end() {
+#[ignore = "needs the local cluster of two nodes"]
+fn frozen_machine_blocks_failover_until_its_launcher_has_stopped_the_node() {
     let sink = Sink::listen();
     let (group, watch) = launched("unproven", "launcher frozen", &["--set-json", &sink.values()]);
     group.blocks(4);
@@ -72,28 +64,28 @@ fn a_frozen_machine_blocks_until_its_launcher_has_seen_the_node_end() {
     let missing = group.blocked();
     println!("launcher frozen: {missing}");
     assert!(missing.contains("its pod is not being deleted"), "{missing}");
-    calls(&sink, &group, "Proof", SOON);
+    wait_for_page(&sink, &group, "Proof");
     // Much longer than the hold: time alone is never sufficient.
-    pause(15);
+    keep_fault(15);
     assert_eq!(group.epoch(), 1);
     let signers: Vec<_> = watch.seen().alone.into_keys().collect();
     assert_eq!(signers, [("a".into(), "1".into())], "no other process has the key");
 
     let thawed = machine.thaw();
-    let handed = group.handed("b", 1);
-    println!("launcher frozen: b signs {} ms after the machine went on", handed.first.at - thawed);
+    let handover = group.wait_for_handover("b", 1);
+    println!("launcher frozen: b signs {} ms after the machine went on", handover.first.at - thawed);
     kubelet.thaw();
-    assert!(handed.after > WAIT, "{} ms", handed.after);
+    assert!(handover.after > WAIT, "{} ms", handover.after);
     assert_eq!(group.proof(1), Some(Proof::SignerRefuses), "sealed");
     let late = group.signatures().into_iter().filter(|line| line.epoch == 1 && line.at > thawed).count();
     println!("launcher frozen: the resumed node signed {late} times before it was stopped");
-    wait("the page to be resolved", SOON, || sink.is_over()).expect("an end");
+    wait_for("the page to be resolved", || sink.is_over());
     group.check_with(&watch);
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn a_pod_that_is_deleted_by_force_is_kept_until_its_end_is_proven() {
+#[ignore = "needs the local cluster of two nodes"]
+fn finalizer_keeps_a_force_deleted_pod_until_its_end_is_proven() {
     let (group, watch) = launched("latched", "launcher deleted by force", &[]);
     group.blocks(4);
     let uid = |member: &str| group.pod(member)["metadata"]["uid"].clone();
@@ -107,17 +99,13 @@ fn a_pod_that_is_deleted_by_force_is_kept_until_its_end_is_proven() {
     // The kubelet hangs, and does not stop the orphaned signer. Its launcher reads the record, and seals the term.
     let kubelet = Frozen::process(pid_component("kubelet-1"));
     let former = delete("a");
-    wait("the end of the orphan's term", SOON, || (group.proof(1) == Some(Proof::SignerRefuses)).then_some(()))
-        .expect("a seal");
-    let replacement = wait("the replacement", SOON, || {
+    wait_for("the end of the orphan's term", || (group.proof(1) == Some(Proof::SignerRefuses)).then_some(()));
+    let replacement = wait_for("the replacement", || {
         let pod = group.pod("a");
         (pod["metadata"]["uid"].is_string() && pod["metadata"]["uid"] != former).then_some(pod)
     });
-    let made: jiff::Timestamp = replacement.expect("another pod")["metadata"]["creationTimestamp"]
-        .as_str()
-        .unwrap_or_default()
-        .parse()
-        .expect("a time");
+    let made: jiff::Timestamp =
+        replacement["metadata"]["creationTimestamp"].as_str().unwrap_or_default().parse().expect("a time");
     let over = group
         .writes()
         .into_iter()
@@ -128,25 +116,25 @@ fn a_pod_that_is_deleted_by_force_is_kept_until_its_end_is_proven() {
         "the replacement was created before the end of the term"
     );
     kubelet.thaw();
-    let handed = group.handed("a", 1);
-    println!("launcher deleted by force: the orphan sealed; its replacement signs after {} ms", handed.after);
+    let handover = group.wait_for_handover("a", 1);
+    println!("launcher deleted by force: the orphan sealed; its replacement signs after {} ms", handover.after);
 
     // The container is frozen, but its kubelet runs: the proof is the kubelet's report, after the wait.
     group.blocks(4);
     order(&group, "b");
-    group.handed("b", 2);
+    group.wait_for_handover("b", 2);
     group.blocks(4);
     let machine = Frozen::container(&group, "b", "node");
     let former = delete("b");
     let kept = group.pod("b")["metadata"].clone();
     assert!(kept["uid"] == former && kept["deletionTimestamp"].is_string(), "the finalizer keeps the pod: {kept}");
     order(&group, "a");
-    let handed = group.handed("a", 3);
+    let handover = group.wait_for_handover("a", 3);
     let found = group.proof(3);
-    println!("launcher deleted by force: the kubelet ended a frozen one, after {} ms", handed.after);
+    println!("launcher deleted by force: the kubelet ended a frozen one, after {} ms", handover.after);
     assert!(matches!(&found, Some(Proof::KubeletConfirmed(pod)) if former == pod.uid.as_str()), "{found:?}");
-    assert!(handed.after >= WAIT, "{} ms", handed.after);
-    wait("the finalizer to be removed", SOON, || (uid("b") != former).then_some(())).expect("another pod");
+    assert!(handover.after >= WAIT, "{} ms", handover.after);
+    wait_for("the finalizer to be removed", || (uid("b") != former).then_some(()));
     drop(machine);
     group.check_with(&watch);
 }
@@ -154,25 +142,24 @@ fn a_pod_that_is_deleted_by_force_is_kept_until_its_end_is_proven() {
 /// With a killed launcher all processes of its container end, which only the kubelet can confirm. The next process in the
 /// pod reports that, and exits.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
+#[ignore = "needs the local cluster of two nodes"]
 fn killed_launcher_is_reported_and_replaced_after_its_pod_ends() {
     let sink = Sink::listen();
     let (group, watch) = launched("lost", "launcher killed", &["--set-json", &sink.values()]);
     group.blocks(4);
     signal(group.pid("a", "node"), "KILL").expect("a signal");
-    let why = wait("the group to report it", LATER, || {
-        let [_, reason, message] = group.says("Ready");
+    let why = wait_for("the group to report it", || {
+        let [_, reason, message] = group.condition("Ready");
         (reason == "NotUp").then_some(message)
-    })
-    .expect("a condition");
+    });
     println!("launcher killed: {why}");
-    calls(&sink, &group, "Silent", LATER);
+    wait_for_page(&sink, &group, "Silent");
     assert_eq!((group.epoch(), group.proof(1)), (1, None), "no failover without a proof");
 
     group.stage.kubectl(&["delete", "pod", "a-0", "--wait=false"]);
-    let handed = group.handed("a", 1);
+    let handover = group.wait_for_handover("a", 1);
     let found = group.proof(1);
     assert!(matches!(&found, Some(Proof::KubeletConfirmed(_))), "{found:?}");
-    assert!(handed.after >= WAIT, "{} ms", handed.after);
+    assert!(handover.after >= WAIT, "{} ms", handover.after);
     group.check_with(&watch);
 }

@@ -3,22 +3,19 @@
 use std::fs;
 
 use mainstay_signing::Proof;
-use mainstay_test_support::cluster::{
-    rig::{apply, wait},
-    stage::SOON,
-};
+use mainstay_test_support::cluster::rig::{apply, wait_for};
 
 use super::super::{
-    frozen::{Frozen, pause},
-    group::{BLOCK, Group, within},
+    frozen::Frozen,
+    group::Group,
     keys::{Watch, prepare},
     shape::Shape,
 };
 use crate::cluster::sink::Sink;
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover-full"]
-fn the_owner_s_job_moves_a_validator_and_what_it_cannot_show_blocks() {
+#[ignore = "needs the local cluster of two nodes"]
+fn handover_job_moves_a_validator_and_its_failure_blocks_failover() {
     let sink = Sink::listen();
     let helm = ["--set", "jobs.enabled=true", "--set-json", &sink.values()];
     let watch = Watch::over("e2e-owned");
@@ -30,8 +27,7 @@ fn the_owner_s_job_moves_a_validator_and_what_it_cannot_show_blocks() {
 
     // The job succeeds, which is the owner's confirmation.
     group.order(&["failover", "val", "--to", "b"]).expect("a switch");
-    let handed = group.handed("b", 1);
-    within(&handed, 30, 2, BLOCK);
+    group.wait_for_handover("b", 1);
     assert_eq!(group.proof(1), Some(Proof::JobSucceeded), "its success is the proof");
     group.blocks(4);
 
@@ -42,19 +38,19 @@ fn the_owner_s_job_moves_a_validator_and_what_it_cannot_show_blocks() {
     println!("job: {missing}");
     assert!(missing.contains("the owner's job does not confirm it"), "{missing}");
     let alert = format!("\"failover/{}/2/Proof\"", group.identity);
-    wait("a page", SOON, || sink.alerts().contains(&alert).then_some(())).expect("a page");
-    pause(10);
+    wait_for("a page", || sink.alerts().contains(&alert).then_some(()));
+    group.blocks(20);
     assert_eq!(group.epoch(), 2, "no other member signs");
 
     // The operator sees that the node has ended, and confirms it.
     machine.thaw();
     let runs = group.shared().join("runs-b");
-    wait("the node to end", SOON, || (!runs.exists()).then_some(())).expect("its end");
+    wait_for("the node to end", || (!runs.exists()).then_some(()));
     let pod = group.pod("b")["metadata"]["uid"].as_str().expect("a uid").to_owned();
     let word =
         ["release", "val", "--pod", &pod, "--epoch", "2", "--assert", "its node has ended, and may not start"];
     group.order(&word).expect("a release");
-    group.handed("a", 2);
+    group.wait_for_handover("a", 2);
     assert_eq!(group.proof(2), Some(Proof::Asserted));
     let jobs = fs::read_to_string(group.shared().join("jobs")).expect("the log of the jobs");
     let reported: Vec<_> = jobs.lines().map(|line| line.rsplit_once(' ').unwrap_or_default()).collect();

@@ -6,13 +6,12 @@ use std::{
     io::{self, Read, Write},
     net::{SocketAddr, TcpStream},
     process::Command,
-    thread,
     time::Duration,
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, get, run, state, wait},
-    stage::{LATER, Stage},
+    rig::{apply, get, run, state, wait_at_most, wait_for},
+    stage::Stage,
     traffic::{LABEL, rotated},
 };
 use serde_json::{Value, json};
@@ -111,14 +110,14 @@ fn ask(at: SocketAddr, method: &str) -> io::Result<Value> {
     Ok(answer["result"].clone())
 }
 
+/// The height of the node at this address.
+fn head(at: SocketAddr) -> Option<u64> {
+    u64::from_str_radix(ask(at, "eth_blockNumber").ok()?.as_str()?.trim_start_matches("0x"), 16).ok()
+}
+
 /// Waits until the node at this address has reached a height.
-fn has_blocks(at: SocketAddr, height: u64) {
-    wait(&format!("block {height} of {at}"), LATER, || {
-        let head = ask(at, "eth_blockNumber").ok()?;
-        let head = u64::from_str_radix(head.as_str()?.trim_start_matches("0x"), 16).ok()?;
-        (head >= height).then_some(())
-    })
-    .expect("blocks");
+fn wait_for_height(at: SocketAddr, height: u64) {
+    wait_for(&format!("block {height} of {at}"), || head(at).filter(|head| *head >= height));
 }
 
 fn address(host: &Value) -> Option<SocketAddr> {
@@ -193,13 +192,13 @@ fn explained(stage: &Stage) -> String {
 }
 
 #[test]
-#[ignore = "needs the local cluster, EthereumJS and ten minutes: make e2e-full"]
-fn a_wedge_that_comes_back_after_every_restart_ends_with_a_person() {
+#[ignore = "needs the local cluster with the image of EthereumJS"]
+fn node_that_stalls_after_every_restart_ends_in_a_page() {
     let sink = Sink::listen();
     let stage = Stage::bare("ethereumjs", &["--set-json", &sink.values()]);
     let miner = chain(&stage);
     // Blocks for the follower to catch up with.
-    has_blocks(miner, 16);
+    wait_for_height(miner, 16);
     rules(&stage, miner);
     let enode = ask(miner, "admin_nodeInfo").expect("an answer")["enode"].clone();
     let bootnodes = format!("--bootnodes={}", enode.as_str().expect("the miner's address among nodes"));
@@ -207,21 +206,20 @@ fn a_wedge_that_comes_back_after_every_restart_ends_with_a_person() {
 
     // While it imports its first blocks, Mainstay takes no action.
     let pod = || get(&["-n", &stage.namespace, "pod", "follower-0"]);
-    let follower = wait("an address", LATER, || address(&pod()["status"]["podIP"])).expect("a pod");
-    has_blocks(follower, 1);
+    let follower = wait_for("an address", || address(&pod()["status"]["podIP"]));
+    wait_for_height(follower, 1);
     assert_eq!(steps(&stage), Vec::<String>::new());
 
     // It stalls: first it leaves the rotation, then it is restarted.
     rotated(&stage, "follower-0", "reroute", 0);
     assert_eq!(pod()["metadata"]["labels"][LABEL], "false");
     assert_eq!(stage.removals(), Vec::new());
-    let story = wait("a cooldown", LATER, || {
-        Some(explained(&stage)).filter(|story| story.contains("cooldown after restart 1 of 2"))
+    let explanation = wait_for("a cooldown", || {
+        Some(explained(&stage)).filter(|explanation| explanation.contains("cooldown after restart 1 of 2"))
     });
-    let story = story.expect("a cooldown between two restarts");
-    assert!(story.contains("next: restart"), "{story}");
-    println!("{story}");
-    wait("a page", TIMEOUT, || (!sink.alerts().is_empty()).then_some(())).expect("a page");
+    assert!(explanation.contains("next: restart"), "{explanation}");
+    println!("{explanation}");
+    wait_at_most("a page", TIMEOUT, || (!sink.alerts().is_empty()).then_some(())).expect("a page");
     let escalation = ["reroute", "restart", "restart", "page"];
     assert_eq!(steps(&stage), escalation);
     let removed: Vec<_> = stage.removals().into_iter().map(|(_, at)| at).collect();
@@ -235,14 +233,14 @@ fn a_wedge_that_comes_back_after_every_restart_ends_with_a_person() {
     assert_eq!(pods.len(), 3, "it stalled in each of its pods: {pods:?}");
 
     // The escalation ends there: no further restart, and no second page.
-    thread::sleep(Duration::from_secs(75));
+    wait_for_height(miner, head(miner).expect("the head of the chain") + 40);
     assert_eq!(steps(&stage), escalation);
     assert_eq!(stage.removals().len(), 2);
     assert_eq!(sink.alerts().len(), 1, "one page: {:?}", sink.received("page"));
     assert_eq!(stage.seats(), 0);
     assert_eq!(stage.forbidden(), Vec::<String>::new());
-    let story = explained(&stage);
-    println!("{story}");
+    let explanation = explained(&stage);
+    println!("{explanation}");
     for words in [
         "follower-0  Unhealthy",
         "head stuck at",
@@ -253,6 +251,6 @@ fn a_wedge_that_comes_back_after_every_restart_ends_with_a_person() {
         "attempt 4 page: Succeeded",
         "next: none, all steps are used up",
     ] {
-        assert!(story.contains(words), "{words}: {story}");
+        assert!(explanation.contains(words), "{words}: {explanation}");
     }
 }

@@ -10,7 +10,6 @@ use std::{
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread,
-    time::Duration,
 };
 
 use mainstay_core::encoding::to_hex;
@@ -19,10 +18,7 @@ use mainstay_signer::{
     privval::{BlockId, Place, Step, Timestamp},
     signature_log::SignatureLog,
 };
-use mainstay_test_support::cluster::{
-    rig::{apply, now, pid_component, wait},
-    stage::{LATER, SOON},
-};
+use mainstay_test_support::cluster::rig::{apply, now, pid_component, wait_for};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -48,14 +44,14 @@ struct Permit {
 }
 
 /// Signs everything later than its own last signature, as `CometBFT` with a key file does. It ignores other signers.
-struct Plain {
+struct PlainSigner {
     member: &'static str,
     permit: Permit,
     last: Option<Place>,
     signature_log: SignatureLog,
 }
 
-impl Plain {
+impl PlainSigner {
     fn rule(&mut self, place: Place, block: &BlockId<'_>, time: Timestamp) -> SigningDecision {
         let Permit { signs, floor } = &self.permit;
         let may = signs.load(Ordering::Relaxed) && place.height > floor.load(Ordering::Relaxed);
@@ -86,7 +82,7 @@ impl Plain {
     }
 }
 
-impl DoubleSignGuard for Plain {
+impl DoubleSignGuard for PlainSigner {
     fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision {
         self.rule(request.place, &request.vote.block, request.vote.time)
     }
@@ -119,7 +115,7 @@ impl Signers {
     fn start(&mut self, folder: PathBuf, chain: String, key: &Path, member: &'static str, permit: &Permit) {
         let signer = Signer::new(chain, Key::read(key).expect("a key"));
         let signature_log = SignatureLog::open(&folder).expect("a log");
-        let mut plain = Plain { member, permit: permit.clone(), last: None, signature_log };
+        let mut plain = PlainSigner { member, permit: permit.clone(), last: None, signature_log };
         let stop = self.stop.clone();
         self.threads.push(thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
@@ -157,16 +153,16 @@ pub struct Outcome {
 }
 
 /// Two members with plain signers, of which the first signs.
-struct Rig {
+struct UnprotectedPair {
     group: Group,
     first: Permit,
     second: Permit,
     _signers: Signers,
 }
 
-// === impl Rig ===
+// === impl UnprotectedPair ===
 
-impl Rig {
+impl UnprotectedPair {
     fn new(name: &str, label: &'static str) -> Self {
         let mut signers = Signers { stop: CancellationToken::new(), threads: Vec::new() };
         let (first, second) = (Permit::default(), Permit::default());
@@ -177,7 +173,7 @@ impl Rig {
                 signers.start(homes.join("gate").join(member), chain.to_owned(), &key, member, permit);
             }
         });
-        wait("a to sign", SOON, || (group.signatures().len() > 6).then_some(())).expect("signatures");
+        wait_for("a to sign", || (group.signatures().len() > 6).then_some(()));
         assert_eq!(conflicts(&group.signatures()), [], "one signer causes no violations");
         Self { group, first, second, _signers: signers }
     }
@@ -197,13 +193,13 @@ impl Rig {
 
     /// Waits until a chain that punishes has tombstoned the key.
     fn tombstoned(&self) {
-        let punished = wait("a tombstoned validator", LATER, || {
+        let punished = wait_for("a tombstoned validator", || {
             Some(self.group.tombstoned()).filter(|tombstoned| !tombstoned.is_empty())
         });
         let key = fs::read_to_string(self.group.homes.join("signer/priv_validator_key.json")).expect("a key");
         let key: Value = serde_json::from_str(&key).expect("a key");
         let address = key["address"].as_str().expect("an address").to_owned();
-        assert_eq!(punished.expect("a punishment"), [address]);
+        assert_eq!(punished, [address]);
     }
 
     /// Waits until the signing record disables the key, because the members' nodes report that the chain has punished it.
@@ -222,50 +218,48 @@ spec:
   telemetry: [{{name: rpc, cometbft: {{port: rpc, rest: rest}}, every: 2s, timeout: 1s}}]"
         ))
         .expect("a policy");
-        wait("the key to be disabled", LATER, || {
+        wait_for("the key to be disabled", || {
             self.group.record().filter(|record| record.shut == Some(mainstay_signing::Shut::Punished))
-        })
-        .expect("a disabled key");
-        println!("naive: the record disables the key, because the chain has punished it");
+        });
+        println!("by hand: the record disables the key, because the chain has punished it");
     }
 }
 
 /// The active signer's machine does not respond. Its pod is deleted by force, and the standby starts to sign.
 pub fn by_hand(name: &str) -> Outcome {
-    let rig = Rig::new(name, "naive");
+    let pair = UnprotectedPair::new(name, "by-hand");
     let kubelet = Frozen::process(pid_component("kubelet-1"));
-    let deleted = rig.group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
-    println!("naive: {}", deleted.trim());
-    let start = rig.group.blocks(0);
+    let deleted = pair.group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
+    println!("by hand: {}", deleted.trim());
+    let start = pair.group.blocks(0);
     let decided = now();
-    rig.second.allow(0);
-    let detected = wait("violations", SOON, || {
-        Some(rig.violations()).filter(|(blocks, owners)| !blocks.is_empty() && !owners.is_empty())
+    pair.second.allow(0);
+    let (blocks, owners) = wait_for("violations", || {
+        Some(pair.violations()).filter(|(blocks, owners)| !blocks.is_empty() && !owners.is_empty())
     });
     let after = now() - decided;
     // Both still sign.
-    let reported = rig.group.first_evidence(start);
-    println!("naive: the standby signs from {start}, the chain has evidence {} blocks later", reported - start);
+    let reported = pair.group.first_evidence(start);
+    println!("by hand: the standby signs from {start}, the chain has evidence {} blocks later", reported - start);
     let mut tombstoned = None;
-    if rig.group.kind.rest().is_some() {
+    if pair.group.kind.rest().is_some() {
         assert!(reported <= start + TURNS * PROPOSERS, "{} blocks", reported - start);
-        rig.tombstoned();
+        pair.tombstoned();
         let after = *tombstoned.insert(now() - decided);
-        println!("naive: the chain has tombstoned its validator after {after} ms");
-        rig.is_disabled();
+        println!("by hand: the chain has tombstoned its validator after {after} ms");
+        pair.is_disabled();
     }
     kubelet.thaw();
-    let (blocks, owners) = detected.expect("a violation");
     println!(
-        "naive: after {after} ms the oracle detects {} double signatures, such as {:?}, and {} heights with two signers",
+        "by hand: after {after} ms the oracle detects {} double signatures, such as {:?}, and {} heights with two signers",
         blocks.len(),
         blocks[0],
         owners.len()
     );
     // Include evidence in progress, because the chain detects only few double signatures.
-    thread::sleep(Duration::from_secs(5));
-    let evidence = rig.group.evidence();
-    println!("naive: the chain itself has {evidence} pieces of evidence");
+    pair.group.blocks(10);
+    let evidence = pair.group.evidence();
+    println!("by hand: the chain itself has {evidence} pieces of evidence");
     Outcome {
         decided,
         after,
@@ -273,36 +267,35 @@ pub fn by_hand(name: &str) -> Outcome {
         shared: owners.len(),
         evidence,
         tombstoned,
-        lines: rig.group.signatures(),
+        lines: pair.group.signatures(),
     }
 }
 
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn without_a_fence_the_same_oracle_cries() {
-    let outcome = by_hand("naive");
+#[ignore = "needs the local cluster of two nodes"]
+fn oracle_finds_double_signatures_without_fence_and_floor() {
+    let outcome = by_hand("by-hand");
     assert!(outcome.conflicts > 0 && outcome.shared > 0 && outcome.evidence > 0);
 }
 
 /// The former signer is known to have stopped, which many procedures consider sufficient. But the standby's node hung
 /// before, and now signs the heights that it missed.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn with_a_fence_and_without_a_floor_it_cries_too() {
-    let rig = Rig::new("floorless", "no floor");
-    let standby = Frozen::process(rig.group.pid("b", "node"));
-    rig.group.blocks(20);
-    rig.first.stop();
+#[ignore = "needs the local cluster of two nodes"]
+fn oracle_finds_heights_signed_twice_without_a_floor() {
+    let pair = UnprotectedPair::new("floorless", "no floor");
+    let standby = Frozen::process(pair.group.pid("b", "node"));
+    pair.group.blocks(20);
+    pair.first.stop();
     // Earlier requests are completed.
-    thread::sleep(Duration::from_secs(1));
-    let head = rig.group.signatures().last().map(|line| line.height);
-    assert_eq!(conflicts(&rig.group.signatures()), []);
-    rig.second.allow(0);
+    pair.group.blocks(2);
+    let head = pair.group.signatures().last().map(|line| line.height);
+    assert_eq!(conflicts(&pair.group.signatures()), []);
+    pair.second.allow(0);
     standby.thaw();
-    let (_, owners) = wait("violations", SOON, || Some(rig.violations()).filter(|(_, owners)| !owners.is_empty()))
-        .expect("a violation");
-    thread::sleep(Duration::from_secs(3));
-    let violations = conflicts(&rig.group.signatures());
+    let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
+    pair.group.blocks(6);
+    let violations = conflicts(&pair.group.signatures());
     println!(
         "no floor: the former signer had signed up to {head:?}; violations such as {:?}, {} in total",
         owners[0],
@@ -312,15 +305,14 @@ fn with_a_fence_and_without_a_floor_it_cries_too() {
 
 /// The standby signs only above the chain's head. But the former signer still runs.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make e2e-failover"]
-fn with_a_floor_and_without_a_fence_it_cries_too() {
-    let rig = Rig::new("fenceless", "no fence");
-    let floor = rig.group.blocks(4);
-    rig.second.allow(floor);
-    let (_, owners) = wait("violations", SOON, || Some(rig.violations()).filter(|(_, owners)| !owners.is_empty()))
-        .expect("a violation");
-    thread::sleep(Duration::from_secs(3));
-    let (blocks, lines) = (rig.violations().0, rig.group.signatures());
+#[ignore = "needs the local cluster of two nodes"]
+fn oracle_finds_heights_signed_twice_without_a_fence() {
+    let pair = UnprotectedPair::new("fenceless", "no fence");
+    let floor = pair.group.blocks(4);
+    pair.second.allow(floor);
+    let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
+    pair.group.blocks(6);
+    let (blocks, lines) = (pair.violations().0, pair.group.signatures());
     let lowest = lines.iter().filter(|line| line.member == "b").map(|line| line.height).min();
     println!("no fence: floor {floor}, violations such as {:?}; {} double signatures", owners[0], blocks.len());
     assert!(lowest > Some(floor), "the standby respects the floor: {lowest:?}");

@@ -12,12 +12,13 @@ use mainstay_core::{
 use mainstay_net::{Client, Clock, SystemClock, address::Reach};
 use mainstay_resources::{Network, NetworkLedgerSpec, NodeHealthPolicy};
 use mainstay_telemetry::{AnySource, Source, Target};
+use mainstay_test_support::wait::PATIENCE;
 use serde_json::{Value, json};
 
 const NAMESPACE: &str = "chains";
 
-pub struct Rig {
-    pub world: Fleet,
+pub struct Monitor {
+    pub fleet: Fleet,
     pub clock: SystemClock,
     sources: Vec<(TargetKey, String, AnySource)>,
     references: Vec<(String, AnySource)>,
@@ -27,7 +28,7 @@ pub struct Rig {
     pub proposed: Vec<(String, Step)>,
 }
 
-impl Rig {
+impl Monitor {
     /// One network and one policy, for targets with these names and ports on loopback.
     pub fn new(network: &Value, policy: &Value, targets: &[(&str, &[(&str, u16)])]) -> Self {
         let mut object = json!({
@@ -51,8 +52,8 @@ impl Rig {
         let clock = SystemClock::start();
         let client = Client::new(Reach::Anywhere, &[]).unwrap();
         let pods: Vec<Arc<PodView>> = targets.iter().map(|(name, ports)| Arc::new(pod(name, ports))).collect();
-        let mut world = Fleet::default();
-        let wanted = world.sync(vec![network.clone()], vec![policy.clone()], &pods, Mono(0), clock.mono());
+        let mut fleet = Fleet::default();
+        let wanted = fleet.sync(vec![network.clone()], vec![policy.clone()], &pods, Mono(0), clock.mono());
         let sources = wanted.into_iter().map(|wanted| {
             let target = Target {
                 ip: IpAddr::from([127, 0, 0, 1]),
@@ -71,22 +72,22 @@ impl Rig {
         });
         let (sources, references) = (sources.collect(), references.collect());
         let (polls, proposed) = (BTreeMap::new(), Vec::new());
-        Self { world, clock, sources, references, polls, proposed }
+        Self { fleet, clock, sources, references, polls, proposed }
     }
 
     /// Polls every source once, evaluates the targets, and stores the proposed steps.
     pub async fn round(&mut self) {
-        let asks = self.world.asks().into_iter().next().map_or_else(|| Arc::from([]), |(_, asks)| asks);
+        let asks = self.fleet.asks().into_iter().next().map_or_else(|| Arc::from([]), |(_, asks)| asks);
         for (name, source) in &mut self.references {
             let poll = source.poll(&self.clock, &asks).await;
-            self.world.file_reference("net", name, &poll, self.clock.mono());
+            self.fleet.file_reference("net", name, &poll, self.clock.mono());
         }
         for (target, name, source) in &mut self.sources {
             let poll = source.poll(&self.clock, &asks).await;
-            self.world.file(target, name, &poll, self.clock.mono());
+            self.fleet.file(target, name, &poll, self.clock.mono());
             self.polls.insert(format!("{}/{name}", target.uid), poll);
         }
-        self.world.tick(self.clock.mono());
+        self.fleet.tick(self.clock.mono());
         for name in self.names() {
             if let Decision::Proposed(proposal) = self.decide(&name) {
                 self.proposed.push((name, proposal.step));
@@ -103,7 +104,8 @@ impl Rig {
     }
 
     /// Runs one round per second until `is` returns true.
-    pub async fn until(&mut self, what: &str, seconds: u64, is: impl Fn(&Self) -> bool) {
+    pub async fn until(&mut self, what: &str, is: impl Fn(&Self) -> bool) {
+        let seconds = PATIENCE.as_secs();
         for _ in 0..seconds {
             self.round().await;
             if is(self) {
@@ -116,7 +118,7 @@ impl Rig {
     }
 
     pub fn names(&self) -> Vec<String> {
-        self.world.pods_of(&key()).into_iter().map(|(name, _)| name).collect()
+        self.fleet.pods_of(&key()).into_iter().map(|(name, _)| name).collect()
     }
 
     fn now(&self) -> Now {
@@ -125,7 +127,7 @@ impl Rig {
     }
 
     pub fn health(&self, target: &str) -> TargetHealth {
-        let snapshot = self.world.snapshot(&key(), self.clock.mono(), self.now().server).unwrap();
+        let snapshot = self.fleet.snapshot(&key(), self.clock.mono(), self.now().server).unwrap();
         snapshot.targets.into_iter().find(|known| known.facts.pod == target).unwrap().facts.health
     }
 
@@ -144,7 +146,7 @@ impl Rig {
     /// The decision about a target, as if its pod were an hour old.
     pub fn decide(&self, target: &str) -> Decision {
         let now = self.now();
-        let snapshot = self.world.snapshot(&key(), now.mono, now.server).unwrap();
+        let snapshot = self.fleet.snapshot(&key(), now.mono, now.server).unwrap();
         let of = snapshot.targets.iter().find(|known| known.facts.pod == target).unwrap();
         let mut live = of.live.clone();
         if let PodFacts::Present(pod) = &mut live.pod {
@@ -177,12 +179,12 @@ impl Rig {
 
     /// The snapshot of the network.
     pub fn network(&self) -> mainstay_core::fleet::NetworkSnapshot {
-        self.world.network("net", self.clock.mono()).unwrap()
+        self.fleet.network("net", self.clock.mono()).unwrap()
     }
 
     /// A signal of a target as rules read it, which may be a derived one.
     pub fn read(&self, target: &str, signal: Signal) -> Reading {
-        self.world.read(&TargetKey { policy: key(), uid: target.into() }, signal, self.clock.mono())
+        self.fleet.read(&TargetKey { policy: key(), uid: target.into() }, signal, self.clock.mono())
     }
 }
 

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use crate::chains::{
     ethereum::{answers, anvil, network, quick},
+    faulty_proxy::start_faulty_proxy,
+    monitor::Monitor,
     process::free_port,
-    proxy::liar,
-    rig::Rig,
 };
 
 /// With these references, a correct anvil becomes Healthy, and stays so for 15 rounds.
@@ -19,15 +19,15 @@ async fn stays_healthy(node: u16, references: Value, what: &str) {
         {"name": "preset/behind", "signal": "head_lag", "above": 5, "for": "3s"},
         {"name": "preset/lagging", "signal": "head_lag", "above": 3, "for": "2s", "severity": "Warning"},
     ]));
-    let mut rig = Rig::new(&network("31337", references), &policy, &[("node-0", &[("rpc", node)])]);
-    rig.until("a health state", 20, |rig| rig.kind("node-0") == HealthState::Healthy).await;
+    let mut monitor = Monitor::new(&network("31337", references), &policy, &[("node-0", &[("rpc", node)])]);
+    monitor.until("a health state", |monitor| monitor.kind("node-0") == HealthState::Healthy).await;
     for _ in 0..15 {
-        rig.rounds(1).await;
-        let health = rig.health("node-0");
+        monitor.rounds(1).await;
+        let health = monitor.health("node-0");
         assert_eq!(health.kind, HealthState::Healthy, "{what}: {health:?}");
         assert!(health.findings.is_empty(), "{what}: {health:?}");
     }
-    assert!(rig.proposed.is_empty(), "{what}: {:?}", rig.proposed);
+    assert!(monitor.proposed.is_empty(), "{what}: {:?}", monitor.proposed);
 }
 
 fn url(name: &str, address: impl std::fmt::Display) -> Value {
@@ -46,7 +46,7 @@ fn far_ahead(question: &str, honest: String) -> String {
     answer.to_string()
 }
 
-#[ignore = "needs anvil: make chains"]
+#[ignore = "needs anvil"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn false_frozen_or_foreign_references_change_no_health_state() {
     let dir = tempfile::tempdir().unwrap();
@@ -58,13 +58,13 @@ async fn false_frozen_or_foreign_references_change_no_health_state() {
     let base = format!("http://127.0.0.1:{node}");
     let good = || format!("127.0.0.1:{node}");
 
-    let ahead = liar(base.clone(), far_ahead).await;
-    stays_healthy(node, json!([url("liar", ahead)]), "the only reference is a million ahead").await;
-    let with_honest = json!([url("good", good()), url("other", good()), url("liar", ahead)]);
+    let ahead = start_faulty_proxy(base.clone(), far_ahead).await;
+    stays_healthy(node, json!([url("ahead", ahead)]), "the only reference is a million ahead").await;
+    let with_honest = json!([url("good", good()), url("other", good()), url("ahead", ahead)]);
     stays_healthy(node, with_honest, "one of three is a million ahead").await;
 
     let first = Mutex::new(None::<String>);
-    let frozen = liar(base.clone(), move |question, honest| {
+    let frozen = start_faulty_proxy(base.clone(), move |question, honest| {
         if question != "eth_getBlockByNumber" {
             return honest;
         }
@@ -77,10 +77,10 @@ async fn false_frozen_or_foreign_references_change_no_health_state() {
     let other = format!("127.0.0.1:{foreign}");
     stays_healthy(node, json!([url("foreign", &other), url("good", good())]), "a reference of another chain")
         .await;
-    let garbage = liar(base.clone(), |_, _| "<html>502</html>".into()).await;
+    let garbage = start_faulty_proxy(base.clone(), |_, _| "<html>502</html>".into()).await;
     stays_healthy(node, json!([url("garbage", garbage), url("good", good())]), "a reference of garbage").await;
     // A reference with other hashes than the chain is left out of the quorum, and the node stays healthy.
-    let forked = liar(base, |question, honest| {
+    let forked = start_faulty_proxy(base, |question, honest| {
         let Ok(mut answer) = serde_json::from_str::<Value>(&honest) else { return honest };
         if question == "eth_getBlockByNumber" && answer["result"].is_object() {
             answer["result"]["hash"] = json!(format!("0x{}", "e".repeat(64)));

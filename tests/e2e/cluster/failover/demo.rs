@@ -1,30 +1,30 @@
 //! The scenario of `make demo-failover`: a validator's machine is lost while its node continues to sign. Then the same by
 //! hand, without fencing.
 
-use std::{fs, path::Path, thread, time::Duration};
+use std::{fs, path::Path};
 
 use mainstay_signing::Phase;
 use mainstay_test_support::cluster::{
-    rig::{block, block_to, kubectl, launcher, now, pid_component, remediations, wait},
-    stage::{LATER, SILENT},
+    rig::{block, block_to, kubectl, launcher, now, pid_component, remediations, wait_at_most},
+    stage::SILENT,
 };
+use mainstay_test_support::wait::PATIENCE;
 
 use super::{
-    frozen::{Frozen, pause},
+    frozen::Frozen,
     group::Group,
-    naive::by_hand,
     oracle::ranges,
     picture::{Panel, draw},
+    unprotected::by_hand,
 };
 
 /// The window. With half a second per block, a signer continues for half a minute without the API server.
 const WIDE: u64 = 60;
 
-// W03.
 #[test]
-#[ignore = "needs the local cluster of two nodes: make demo-failover"]
-fn a_machine_is_lost_while_its_validator_signs_on() {
-    let group = Group::unsigned("story", "fenced", &[]).with_window(WIDE);
+#[ignore = "needs the local cluster of two nodes"]
+fn failover_from_a_lost_machine_that_keeps_signing() {
+    let group = Group::unsigned("demo", "fenced", &[]).with_window(WIDE);
     let punishes = if group.kind.rest().is_some() { " that punishes double signatures" } else { "" };
     say(&format!(
         "five validators on a chain{punishes}; the fifth has failover: one key, two members on two nodes"
@@ -43,22 +43,21 @@ fn a_machine_is_lost_while_its_validator_signs_on() {
     let (kubelet, lost) = (Frozen::process(pid_component("kubelet-1")), now());
     cut(&group, true);
     report_progress(&group, lost);
-    let handed = group.handed("b", 1);
-    let first = handed.first.clone();
+    let handover = group.wait_for_handover("b", 1);
+    let first = handover.first.clone();
     say(&format!(
         "b signs height {}, {:.1} s after the decision; a had signed up to {}, and reserved up to {}",
         first.height,
-        seconds(handed.after),
-        handed.head,
-        handed.floor,
+        seconds(handover.after),
+        handover.head,
+        handover.floor,
     ));
-    group.waited_for_floor(&handed);
     group.blocks(10);
 
     say("the machine comes back: its signer reads that its term is over");
     cut(&group, false);
     kubelet.thaw();
-    pause(10);
+    group.wait_until_caught_up("a");
     let lines = group.signatures();
     println!("\n   term  member  first height  last height  (from the logs of both signers)");
     for ((epoch, _, member), (low, high)) in ranges(&lines) {
@@ -67,22 +66,22 @@ fn a_machine_is_lost_while_its_validator_signs_on() {
     group.check();
     let fenced = format!(
         "with Mainstay: no height is signed by both; b signs {:.1} s after the decision",
-        seconds(handed.after)
+        seconds(handover.after)
     );
     say(&fenced);
     drop(group);
 
     say("the same by hand, without fencing: the pod is deleted by force, and the standby starts to sign");
-    let outcome = by_hand("story-naive");
+    let outcome = by_hand("demo-by-hand");
     assert!(outcome.conflicts > 0 && outcome.shared > 0, "the oracle detects no double signatures");
     let end = outcome.tombstoned.map(|after| format!(", after {:.1} s the key is tombstoned", seconds(after)));
-    let naive = format!(
+    let by_hand = format!(
         "by hand: the first double signature after {:.1} s{}",
         seconds(outcome.after),
         end.unwrap_or_default()
     );
     say(&format!(
-        "{naive}; double signatures: {}, heights signed by both: {}, evidence on the chain: {}",
+        "{by_hand}; double signatures: {}, heights signed by both: {}, evidence on the chain: {}",
         outcome.conflicts, outcome.shared, outcome.evidence,
     ));
 
@@ -92,14 +91,14 @@ fn a_machine_is_lost_while_its_validator_signs_on() {
             lines: &lines,
             instants: vec![
                 (lost, "lost".into()),
-                (handed.decided, "decided".into()),
+                (handover.decided, "decided".into()),
                 (first.at, "b signs".into()),
             ],
-            heights: vec![(handed.floor, format!("a reserved up to {}", handed.floor))],
+            heights: vec![(handover.floor, format!("a reserved up to {}", handover.floor))],
             since: lost - 5_000,
         },
         Panel {
-            title: naive,
+            title: by_hand,
             lines: &outcome.lines,
             instants: vec![(outcome.decided, "b may sign".into())],
             heights: Vec::new(),
@@ -124,7 +123,7 @@ fn cut(group: &Group, cut: bool) {
 /// Prints all changes until the next term has begun.
 fn report_progress(group: &Group, since: i64) {
     let mut reported = Vec::new();
-    wait("the next term", LATER, || {
+    wait_at_most("the next term", PATIENCE, || {
         let record = group.record().expect("a record");
         let (epoch, signed) = (record.term.epoch.0, group.signatures().iter().map(|line| line.height).max());
         let ordered = remediations(&group.stage.namespace).len();
@@ -153,7 +152,6 @@ fn report_progress(group: &Group, since: i64) {
         (epoch > 1 && matches!(record.phase, Phase::Active(_))).then_some(())
     })
     .unwrap_or_else(|why| panic!("{why}: {:?}", kubectl(&["get", "nrem,sord,fog", "-A"])));
-    thread::sleep(Duration::from_secs(1));
 }
 
 fn say(what: &str) {
