@@ -72,7 +72,7 @@ fn restarts(fleet: &Fleet) -> Vec<(String, String)> {
     let remediations = fleet.list("noderemediations");
     let restarts = remediations.iter().filter(|of| of["spec"]["action"]["restart"].is_object());
     let mut restarts: Vec<_> =
-        restarts.map(|of| (text(&of["spec"]["target"]["name"]), text(&of["status"]["phase"]))).collect();
+        restarts.map(|of| (text(&of["spec"]["target"]["pod"]), text(&of["status"]["phase"]))).collect();
     restarts.sort();
     restarts
 }
