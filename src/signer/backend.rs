@@ -1,5 +1,5 @@
 //! Gives a running client its key or identity only while its member is the active signer. The time limits are those of a
-//! launcher's command (`core::failover::signing::Launcher`); a [`SigningBackend`] knows how to add the key to the client and
+//! launcher's command (`mainstay_signing::signing::Launcher`); a [`SigningBackend`] knows how to add the key to the client and
 //! remove it.
 
 use std::time::Duration;

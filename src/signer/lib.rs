@@ -1,5 +1,5 @@
 //! `mainstay signer`: the remote signer of a `CometBFT` 0.38 node. It signs only heights that are reserved for its signing
-//! term. The rules are in `core::failover::signing`, pure and model-checked; this module has the socket, the key, the disk
+//! term. The rules are in `mainstay_signing::signing`, pure and model-checked; this module has the socket, the key, the disk
 //! and the API server.
 //!
 //! - `privval/` is the protocol, tested against vectors made by `CometBFT`. [`answer`] answers one request and asks a

@@ -58,7 +58,7 @@ impl Choice {
 }
 
 /// Where a signer hands its files over with the key, and the last one did not: only the member that has them can continue.
-pub fn keep_to_the_memory(record: &Record, candidates: &mut [Candidate]) {
+pub fn require_signing_state(record: &Record, candidates: &mut [Candidate]) {
     let Some(last) = record.carried.as_deref().filter(|carried| carried.files.is_empty()) else { return };
     for candidate in candidates.iter_mut().filter(|one| one.pod.member != last.member && one.rank.is_ok()) {
         candidate.rank = Err(format!(
@@ -110,15 +110,15 @@ mod tests {
     fn tower_that_was_not_handed_over_keeps_signing_with_its_member() {
         let mut record = Record::adopted(Epoch(3), Activation(0), Height(1));
         let mut all = [candidate("a", Ok(0)), candidate("b", Ok(0))];
-        keep_to_the_memory(&record, &mut all);
+        require_signing_state(&record, &mut all);
         assert!(all.iter().all(|one| one.rank.is_ok()), "an operator has begun the term");
         let mut carried = Carried { epoch: Epoch(3), member: "b".into(), files: vec![("t".into(), vec![1])] };
         record.carried = Some(Arc::new(carried.clone()));
-        keep_to_the_memory(&record, &mut all);
+        require_signing_state(&record, &mut all);
         assert!(all.iter().all(|one| one.rank.is_ok()), "it was handed over");
         carried.files.clear();
         record.carried = Some(Arc::new(carried));
-        keep_to_the_memory(&record, &mut all);
+        require_signing_state(&record, &mut all);
         assert_eq!(taken(&choice(&[], true, None), &all).unwrap(), "b");
         assert!(all[0].rank.clone().unwrap_err().contains("the tower of b"));
     }

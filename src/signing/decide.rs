@@ -3,8 +3,8 @@
 
 use super::{
     Activation, Event, HandOver, Height, Holder, Missing, Phase, Proof, Record, Share, Shut, Unreadable,
-    candidates::{Candidate, Choice, keep_to_the_memory},
-    requests::{self, Answer, Request},
+    candidates::{Candidate, Choice, require_signing_state},
+    orders::queue::{self, Answer, Request},
     status::{self, State, Status, Surroundings},
     step,
 };
@@ -172,7 +172,7 @@ pub fn decide(seen: &Observed) -> Decision {
 
 fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     if let Some(why) = &seen.invalid {
-        requests::refuse_all(seen, &why.message, answers);
+        queue::refuse_all(seen, &why.message, answers);
         return Next::Wait(why.clone());
     }
     if !seen.schema_current {
@@ -180,7 +180,7 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
         let why = "the CRDs could not be read, or are older than Mainstay: check the API server, or upgrade them";
         return wait(State::OldSchema, why);
     }
-    if let Some(record) = requests::carry_out(seen, answers) {
+    if let Some(record) = queue::carry_out(seen, answers) {
         return Next::Write(record);
     }
     let record = match &seen.record {
@@ -310,9 +310,9 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     }
     let mut members = seen.members.clone();
     if seen.hands_over_memory {
-        keep_to_the_memory(record, &mut members);
+        require_signing_state(record, &mut members);
     }
-    let choice = match (requests::wanted(&seen.orders, record.term.epoch), seen.last_signer.clone()) {
+    let choice = match (queue::wanted(&seen.orders, record.term.epoch), seen.last_signer.clone()) {
         (Some(wanted), former) => {
             // An order that names no member asks for another one than the last, which is chosen only if there is no other.
             members.sort_by_key(|one| former.as_deref() == Some(one.member()));

@@ -7,7 +7,7 @@
 //!
 //! Where information is missing, the failover waits: a delay costs missed blocks, a second signature costs the key.
 //!
-//! `tests/failover` runs a model checker over these functions, and removes each rule in turn to show that it is needed.
+//! `tests/simulation/failover` runs a model checker over these functions, and removes each rule in turn to show that it is needed.
 
 pub mod candidates;
 mod decide;
@@ -21,7 +21,6 @@ mod name;
 pub mod node_off;
 pub mod orders;
 mod record;
-pub mod requests;
 pub mod signing;
 pub mod status;
 mod transitions;

@@ -159,7 +159,6 @@ mod tests {
         assert_eq!(evaluate(&off()), Ok(Proof::NodeOff(holder())));
     }
 
-    // W07.
     #[test]
     fn machine_is_not_off_if_any_evidence_is_missing() {
         let table: &[(&str, Spoil)] = &[

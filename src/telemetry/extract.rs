@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use mainstay_core::{
     policy::{Conversion, Pick},
     signal::{
-        Mono, Signal, Unit, Unknown, Value, Wall,
+        Mono, Signal, Unit, Unknown, Value, Wall, float,
         metrics::{How, Own, known},
         text::excerpt,
     },
@@ -14,15 +14,14 @@ use mainstay_resources::policy::{Combine, Exporter};
 
 use super::{
     exposition::{Series, Sink},
-    number,
     source::Expected,
 };
 
 /// The most series of one metric.
 const MOST_SERIES: usize = 4096;
-/// A series with an older timestamp (milliseconds) is invalid: T20.
+/// A series with an older timestamp (milliseconds) is invalid.
 const OLDEST: i64 = 300_000;
-/// A series with a timestamp further in the future (milliseconds) is invalid: T21.
+/// A series with a timestamp further in the future (milliseconds) is invalid.
 const FURTHEST: i64 = 60_000;
 
 /// The labels by which Substrate, `CometBFT` and Chainlink name the chain of a series.
@@ -196,7 +195,7 @@ impl Page<'_> {
             }
             let found = &mut self.found[*index];
             let denomination = (want.how == How::Denominated).then(|| series.labels.get("denom")).flatten();
-            let Some(value) = number::of_series(want.how, series.value(), denomination.as_deref()) else {
+            let Some(value) = float::of_series(want.how, series.value(), denomination.as_deref()) else {
                 continue;
             };
             if let Some(error) = out_of_time(series.time(), self.wall) {
@@ -345,10 +344,10 @@ impl Found {
 fn convert(want: &Want, value: f64, wall: Wall) -> Result<Value, Unknown> {
     let unit = want.signal.unit();
     match want.how {
-        How::SinceUnix if value > 0.0 => number::value(unix(wall) - value, unit),
+        How::SinceUnix if value > 0.0 => float::value(unix(wall) - value, unit),
         How::SinceUnix => Err(Unknown::Invalid(format!("{}: not a timestamp", want.name))),
-        How::Progress => number::value(value, Unit::Count),
-        _ => number::value(value, unit),
+        How::Progress => float::value(value, Unit::Count),
+        _ => float::value(value, unit),
     }
 }
 
@@ -367,7 +366,7 @@ fn both(one: &Result<Value, Unknown>, other: Result<Value, Unknown>) -> Result<V
     }
 }
 
-/// T20, T21: a series with a timestamp must be recent.
+/// A series with a timestamp must be recent.
 fn out_of_time(time: Option<i64>, wall: Wall) -> Option<String> {
     let age = wall.0.saturating_sub(time?);
     if age > OLDEST {

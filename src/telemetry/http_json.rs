@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
     policy::{Conversion, Options, Pick},
-    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, text::excerpt},
+    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, float, text::excerpt},
 };
 use mainstay_net::Clock;
 use serde_json::{Value as Json, json};
@@ -117,7 +117,7 @@ fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
             let read =
                 |text: String| number::wide_hex(&text).map(|wide| wide as f64).or_else(|| text.parse().ok());
             let amount = text(found).and_then(read).ok_or_else(|| invalid("not a number"))?;
-            number::value(number::shifted(amount, *places), unit)
+            float::value(float::shifted(amount, *places), unit)
         }
         Conversion::Timestamp => {
             let text = text(found).unwrap_or_default();
@@ -127,7 +127,7 @@ fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
         }
         Conversion::Length => {
             let length = found.as_array().map(Vec::len).or_else(|| found.as_object().map(serde_json::Map::len));
-            number::value(length.ok_or_else(|| invalid("not a list"))? as f64, unit)
+            float::value(length.ok_or_else(|| invalid("not a list"))? as f64, unit)
         }
         Conversion::Equals(wanted) | Conversion::NotEquals(wanted) => {
             let same = match text(found) {
@@ -151,7 +151,7 @@ pub(super) fn pick(document: &Json, pointer: &str, unit: Unit) -> Result<Value, 
         }
         Some(Json::Number(number)) => match (number.as_u64(), number.as_f64()) {
             (Some(whole), _) if unit.is_whole() && (unit != Unit::Flag || whole <= 1) => Ok(Value::Whole(whole)),
-            (_, Some(number)) => number::value(number, unit),
+            (_, Some(number)) => float::value(number, unit),
             _ => refuse("the number is out of range"),
         },
         Some(Json::String(text)) => {
@@ -159,9 +159,9 @@ pub(super) fn pick(document: &Json, pointer: &str, unit: Unit) -> Result<Value, 
             match whole {
                 Some(whole) if unit.is_whole() && (unit != Unit::Flag || whole <= 1) => Ok(Value::Whole(whole)),
                 #[expect(clippy::cast_precision_loss)]
-                Some(whole) => number::value(whole as f64, unit),
+                Some(whole) => float::value(whole as f64, unit),
                 None => match text.parse::<f64>() {
-                    Ok(number) => number::value(number, unit),
+                    Ok(number) => float::value(number, unit),
                     Err(_) => refuse("the text is not a number"),
                 },
             }

@@ -35,7 +35,6 @@ pub mod witness;
 
 pub use any_source::AnySource;
 pub use ask::Endpoint;
-pub use number::{of_series as series_value, value as signal_value};
 pub use prometheus::{History, Prometheus, Query};
 pub use reference::reference_every;
 pub use runner::{Asks, Probe, Runner, SIMULTANEOUS_POLLS};

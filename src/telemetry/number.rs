@@ -1,10 +1,7 @@
 //! Numbers in the formats of the node APIs. 64-bit integers are never converted through a float.
 
 use jiff::Timestamp;
-use mainstay_core::signal::{
-    Unit, Unknown, Value, Wall,
-    metrics::{How, decimals},
-};
+use mainstay_core::signal::{Unknown, Value, Wall};
 use serde::{Deserialize, Deserializer, de};
 
 use super::ask::AskError;
@@ -78,23 +75,6 @@ pub(super) fn coins(smallest: u128, decimals: u32) -> Option<Value> {
     i64::try_from(micros).ok().map(Value::Micros)
 }
 
-/// Converts the value of one series, as far as that needs neither a clock nor other series. `None`: it is left out.
-pub fn of_series(how: How, number: f64, denomination: Option<&str>) -> Option<f64> {
-    let is = |wanted: u32| (number - f64::from(wanted)).abs() < f64::EPSILON;
-    Some(match how {
-        _ if number.is_nan() => number,
-        How::Decimals(places) => shifted(number, places),
-        How::Denominated => shifted(number, decimals(denomination?)?),
-        How::Is(wanted) | How::Was(wanted) => f64::from(is(wanted)),
-        How::IsNot(wanted) => f64::from(!is(wanted)),
-        _ => number,
-    })
-}
-
-pub(super) fn shifted(number: f64, places: u32) -> f64 {
-    number / 10_f64.powf(f64::from(places))
-}
-
 /// A Unix time in seconds, milliseconds, microseconds or nanoseconds, as microseconds. The size shows the unit for all
 /// times between 1973 and 5138.
 pub(super) const fn unix_micros(time: u64) -> i64 {
@@ -110,43 +90,6 @@ pub(super) const fn unix_micros(time: u64) -> i64 {
 /// An unsigned integer as a JSON number, or in a string of decimal or hexadecimal digits.
 pub(super) fn whole(json: &serde_json::Value) -> Option<u64> {
     json.as_u64().or_else(|| json.as_str().and_then(|text| decimal(text).or_else(|| hex(text))))
-}
-
-/// A number from metrics or from a JSON document as a value of the given unit. Invalid: not a number, not finite, or
-/// negative where that is impossible (T05 to T07).
-pub fn value(number: f64, unit: Unit) -> Result<Value, Unknown> {
-    // `{:?}` writes an exponent; `{}` would write all 300 digits of 1e300.
-    let refuse = |why: &str| Err(Unknown::Invalid(format!("{number:?} is {why}")));
-    if number.is_nan() {
-        return refuse("not a number");
-    }
-    if number.is_infinite() {
-        return refuse("not finite");
-    }
-    if unit.is_whole() {
-        // 2^53: integers up to here are exact in a float.
-        const MOST: f64 = 9_007_199_254_740_992.0;
-        if number < 0.0 {
-            return refuse("negative");
-        }
-        if number.fract() != 0.0 || number > MOST {
-            return refuse("not an exact whole number");
-        }
-        if unit == Unit::Flag && number > 1.0 {
-            return refuse("neither 0 nor 1");
-        }
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-        return Ok(Value::Whole(number as u64));
-    }
-    if matches!(unit, Unit::Ratio | Unit::PerSecond | Unit::Coins) && number < 0.0 {
-        return refuse("negative");
-    }
-    let micros = (number * 1e6).round();
-    if micros.abs() > 9e18 {
-        return refuse("out of range");
-    }
-    #[expect(clippy::cast_possible_truncation)]
-    Ok(Value::Micros(micros as i64))
 }
 
 /// An RFC 3339 time in microseconds since the Unix epoch. A node without a block reports year 1, Go's zero time; that
@@ -190,26 +133,5 @@ mod tests {
         assert_eq!(coins(1_500_000_000_000_000_000, 18), Some(Value::Micros(1_500_000)));
         assert_eq!(coins(15, 1), Some(Value::Micros(1_500_000)));
         assert_eq!(coins(u128::MAX, 6), None);
-    }
-
-    /// T05, T06, T07
-    #[test]
-    fn invalid_numbers_are_refused() {
-        for (number, unit) in [
-            (f64::NAN, Unit::Number),
-            (f64::INFINITY, Unit::Seconds),
-            (f64::NEG_INFINITY, Unit::Count),
-            (-1.0, Unit::Count),
-            (1.5, Unit::Height),
-            (2.0, Unit::Flag),
-            (-0.1, Unit::Ratio),
-            (1e300, Unit::Number),
-            (1e17, Unit::Height),
-        ] {
-            let Err(Unknown::Invalid(why)) = value(number, unit) else { panic!("{number} {unit:?}") };
-            assert!(why.len() < 60, "{why}");
-        }
-        assert_eq!(value(-0.0, Unit::Count), Ok(Value::Whole(0)));
-        assert_eq!(value(-2.5, Unit::Seconds), Ok(Value::Micros(-2_500_000)));
     }
 }

@@ -2,8 +2,8 @@
 //! per pod.
 //!
 //! An instant query returns a series for five minutes after its last sample, with the time of the query. So the samples' own
-//! times are read too, with `timestamp()`. A sample older than the source's interval allows is unknown (T20), and so is one
-//! from the future (T21).
+//! times are read too, with `timestamp()`. A sample older than the source's interval allows is unknown, and so is one
+//! from the future.
 //!
 //! Thanos and `VictoriaMetrics` answer although a part of their stores is missing, unless a request forbids it
 //! (`partial_response`, Thanos at 003eb7a, `docs/components/query.md`; `deny_partial_response`, `VictoriaMetrics`,
@@ -12,16 +12,13 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use http::HeaderMap;
-use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value, Wall, text::excerpt};
+use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value, Wall, float, text::excerpt};
 use mainstay_net::{BODY_CAP, Client, Clock, Deadline};
 use serde::Deserialize;
 
-use super::{
-    ask::{AskError, document, encoded},
-    number,
-};
+use super::ask::{AskError, document, encoded};
 
-/// A sample further in the future (milliseconds) is invalid: T21.
+/// A sample further in the future (milliseconds) is invalid.
 const FURTHEST: i64 = 60_000;
 /// The most points of a history.
 const MOST_POINTS: u64 = 500;
@@ -95,7 +92,7 @@ impl Prometheus {
         Self { client, base: base.trim_end_matches('/').to_owned(), headers }
     }
 
-    /// Queries all targets at once and returns a poll for each pod's name. A target without a series is unknown (T09: an
+    /// Queries all targets at once and returns a poll for each pod's name. A target without a series is unknown (an
     /// empty answer means neither healthy nor unhealthy).
     pub async fn ask(&self, query: &Query, targets: &[String], clock: &dyn Clock) -> Vec<(String, Poll)> {
         let asked_at = clock.mono();
@@ -141,7 +138,7 @@ impl Prometheus {
         for Range { metric, values } in series {
             let Some(target) = query.target_of(&metric) else { continue };
             let points = values.iter().filter_map(|(at, text)| {
-                let value = number::value(text.parse().ok()?, query.signal.unit()).ok()?;
+                let value = float::value(text.parse().ok()?, query.signal.unit()).ok()?;
                 Some((Wall(millis(*at)), value))
             });
             history.entry(target).or_default().extend(points);
@@ -194,7 +191,7 @@ impl Prometheus {
                 (Ok(value), Some(at)) => Ok((value, *at)),
                 _ => Err(Unknown::Invalid(excerpt(format!("not a number with a timestamp: {text}").as_bytes()))),
             };
-            // T10, T11: with two series the value is ambiguous.
+            // With two series the value is ambiguous.
             found
                 .entry(target)
                 .and_modify(|known| {
@@ -258,7 +255,7 @@ fn dated(value: f64, at: i64, query: &Query, now: Mono, wall: Wall) -> Result<(V
     if age > query.stale_after {
         return Err(Unknown::Stale(age));
     }
-    let value = number::value(value, query.signal.unit())?;
+    let value = float::value(value, query.signal.unit())?;
     Ok((value, Mono(now.0.saturating_sub(age))))
 }
 

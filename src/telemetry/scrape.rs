@@ -237,7 +237,6 @@ mod tests {
         }
     }
 
-    /// T17
     #[test]
     fn overlong_label_affects_only_its_own_line() {
         let page = [b"a 1\nb{c=\"".as_slice(), &vec![b'x'; 10_000_000], b"\"} 2\nd 3\n"].concat();

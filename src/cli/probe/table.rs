@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use jiff::Timestamp;
 use mainstay_core::{
     chain::NetworkView,
-    signal::{LatestValues, Mono, Poll, Reading, Signal, Value, Wall},
+    signal::{LatestValues, Mono, Poll, Reading, Signal, Value, Wall, text::abbreviate},
 };
 use serde_json::{Value as Json, json};
 
@@ -104,8 +104,7 @@ fn number(value: &Value) -> Json {
 
 /// Truncates long values, such as hashes.
 fn shown(value: &Value) -> String {
-    let text = value.to_string();
-    if text.chars().count() <= 24 { text } else { text.chars().take(23).chain(['…']).collect() }
+    abbreviate(&value.to_string(), 24)
 }
 
 #[expect(clippy::cast_precision_loss)]

@@ -17,7 +17,7 @@ pub use csv_file::Repeats;
 use crate::cli::terminal;
 use mainstay_analysis::simulation::Recording;
 use mainstay_core::signal::{
-    Signal, Unit, Value,
+    Signal, Unit, Value, float,
     metrics::{EXPORTERS, How, Metric, known},
     text::line,
 };
@@ -175,7 +175,7 @@ pub fn answer(
         let (name, denomination) = (series.metric.get("__name__"), series.metric.get("denom").map(String::as_str));
         for &(seconds, Number(value)) in &series.values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;
-            let Some(number) = mainstay_telemetry::series_value(how, value, denomination) else { continue };
+            let Some(number) = float::of_series(how, value, denomination) else { continue };
             let Some((before, named)) = values.get_mut(&at) else {
                 values.insert(at, (number, name));
                 continue;
@@ -197,7 +197,7 @@ pub fn answer(
     }
     let points = found.into_iter().flat_map(|((target, signal), values)| {
         // An invalid value, such as NaN, means unknown.
-        let valid = move |number| mainstay_telemetry::signal_value(number, signal.unit()).ok();
+        let valid = move |number| float::value(number, signal.unit()).ok();
         values.into_iter().filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
     });
     Ok(points.collect())

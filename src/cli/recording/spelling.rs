@@ -1,6 +1,6 @@
 //! Times and numbers as spreadsheets, Grafana and people write them.
 
-use mainstay_core::signal::{Signal, Value, text::excerpt};
+use mainstay_core::signal::{Signal, Value, float, text::excerpt};
 
 /// How `1/2/2026` is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,7 +131,7 @@ pub fn number(signal: Signal, text: &str, sign: Option<char>) -> Result<Value, S
     let is_grouped = whole.split(thousands).skip(1).all(|group| group.len() == 3) && !whole.starts_with(thousands);
     let number = plain.replace(thousands, "").replace(sign, ".").parse().ok().filter(|_| is_grouped);
     let number: f64 = number.ok_or_else(|| format!("{cited} is not a number"))?;
-    mainstay_telemetry::signal_value(number, signal.unit()).map_err(|unknown| unknown.to_string())
+    float::value(number, signal.unit()).map_err(|unknown| unknown.to_string())
 }
 
 #[cfg(test)]

@@ -3,7 +3,11 @@
 use std::fmt::Write;
 
 use mainstay_analysis::simulation::{SimulationResult, What};
-use mainstay_core::{health::HealthState, plan::Step, signal::text::line};
+use mainstay_core::{
+    health::HealthState,
+    plan::Step,
+    signal::text::{abbreviate, line},
+};
 use mainstay_resources::Phase;
 
 use super::table::{clock, ratio};
@@ -131,7 +135,7 @@ const fn letter(step: Step) -> &'static str {
 
 /// Truncates a name to the margin beside a lane.
 fn short(name: &str) -> String {
-    if name.chars().count() <= 18 { name.to_owned() } else { name.chars().take(17).chain(['…']).collect() }
+    abbreviate(name, 18)
 }
 
 fn escaped(text: &str) -> String {

@@ -336,7 +336,6 @@ fn judge_reports_only_new_states_and_findings() {
     assert!(!poll(&mut scene, 20, 0));
 }
 
-/// T25 of the fault table.
 #[test]
 fn source_that_flaps_with_every_sample_never_fires() {
     let mut scene = Scene::new(vec![silent()]);

@@ -24,7 +24,7 @@ pub struct Asked<'a> {
 
 /// One approval or rejection. Admission control guarantees that `approver` is its author.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Given {
+pub struct ApprovalRecord {
     pub approver: String,
     /// By the API server's clock.
     pub at: Server,
@@ -44,7 +44,7 @@ pub enum Approval {
 }
 
 /// Evaluates the answers against the current facts.
-pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[Given]) -> Approval {
+pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[ApprovalRecord]) -> Approval {
     let policy = facts.policy;
     if policy.mode != Mode::Approve || !asked.step.needs_approval() {
         return Approval::NotNeeded;
@@ -57,11 +57,11 @@ pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[Given]) -> Approv
     if !facts.target.by_hand && then != now {
         return Approval::Void("other rules fire than when the approval was requested".into());
     }
-    let fresh = |given: &&Given| facts.now.server.since(given.at) < APPROVAL_AT_MOST;
+    let fresh = |given: &&ApprovalRecord| facts.now.server.since(given.at) < APPROVAL_AT_MOST;
     if let Some(no) = given.iter().find(|given| !given.yes) {
         return Approval::Rejected(format!("rejected by {}", no.approver));
     }
-    let others = |given: &&Given| given.approver != asked.requested_by;
+    let others = |given: &&ApprovalRecord| given.approver != asked.requested_by;
     let who: BTreeSet<&str> =
         given.iter().filter(fresh).filter(others).map(|given| given.approver.as_str()).collect();
     let required = policy.limits.approvals.max(1);

@@ -5,6 +5,7 @@ use super::{
     escalation::{gives_way, is_a_detour},
     is_to_rejoin, next_steps, record,
 };
+use crate::signal::text::first_bytes;
 
 /// What to do about one target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +82,8 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
         (step, results) = (next, all(facts, next));
     }
     if let Some((guard, held)) = first_held(&results) {
-        let page = held_for_too_long(facts, step, guard).then(|| call(facts, step, guard.name(), &held.why));
+        let page = held_for_too_long(facts, step, guard)
+            .then(|| blocked_step_alert(facts, step, guard.name(), &held.why));
         return match page.flatten() {
             Some(page) => Decision::Proposed(page),
             None => Decision::Refused(Refusal { step: Some(step), guard, held, results }),
@@ -89,20 +91,20 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
     }
     // The guards let the step pass, but the cluster may refuse it again and again.
     if let Some(why) = facts.target.stopped.as_deref().filter(|_| waited_for_too_long(facts, step))
-        && let Some(page) = call(facts, step, "the cluster", why)
+        && let Some(page) = blocked_step_alert(facts, step, "the cluster", why)
     {
         return Decision::Proposed(page);
     }
     Decision::Proposed(Proposal {
         step,
         rules: firing.iter().map(|finding| finding.rule.clone()).collect(),
-        evidence: bounded(&evidence, 1024),
+        evidence: first_bytes(&evidence, 1024).to_owned(),
         record: record::write_down(facts, step, &results),
     })
 }
 
 /// An alert about a step that is blocked.
-fn call(facts: &Facts<'_>, step: Step, what: &str, why: &str) -> Option<Proposal> {
+fn blocked_step_alert(facts: &Facts<'_>, step: Step, what: &str, why: &str) -> Option<Proposal> {
     let results = all(facts, Step::Page);
     if first_held(&results).is_some() {
         return None;
@@ -113,7 +115,7 @@ fn call(facts: &Facts<'_>, step: Step, what: &str, why: &str) -> Option<Proposal
     Some(Proposal {
         step: Step::Page,
         rules: firing.iter().map(|finding| finding.rule.clone()).collect(),
-        evidence: bounded(&evidence, 1024),
+        evidence: first_bytes(&evidence, 1024).to_owned(),
         record: record::write_down(facts, Step::Page, &results),
     })
 }
@@ -154,12 +156,4 @@ fn waited_for_too_long(facts: &Facts<'_>, step: Step) -> bool {
     let waited = facts.now.mono.since(facts.breach_since());
     let untold = facts.policy.escalation.page && !current_record(facts).paged;
     untold && waited >= patience
-}
-
-pub(super) fn bounded(text: &str, most: usize) -> String {
-    let mut end = text.len().min(most);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text[..end].to_owned()
 }

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Facts, Guard, Place, PodFacts,
-    guard::Blocked,
-    guard_checks::held_until,
+    guards::{Blocked, checks::held_until},
     ledger::{self, Tries},
 };
 use crate::{health::HealthState, signal::Server};
@@ -95,7 +94,7 @@ pub fn current_record(facts: &Facts<'_>) -> SlotRecord {
 }
 
 /// A dry run changes nothing, but gets the time that the step would have had: otherwise every step would follow at once.
-pub(super) fn only_written_down(facts: &Facts<'_>) -> Option<Blocked> {
+pub(super) fn dry_run_wait(facts: &Facts<'_>) -> Option<Blocked> {
     let record = facts.simulated().then(|| current_record(facts))?;
     let escalation = &facts.policy.escalation;
     let (step, within) = Step::ALL.into_iter().rev().find_map(|step| {
@@ -128,7 +127,7 @@ pub(super) fn exhausted(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
 /// Whether the slot is in the cooldown after the last disruptive step of this kind.
 pub(super) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
     let tries = Tries::of(step, &facts.policy.escalation, &current_record(facts))?;
-    if let Some(held) = only_written_down(facts) {
+    if let Some(held) = dry_run_wait(facts) {
         return Some(held);
     }
     held_until(facts, tries.rests_until()?, |left| {

@@ -2,43 +2,31 @@
 //! ledger records what limits are based on.
 
 mod approval;
-mod budget;
-mod claims;
-mod concurrency_locks;
 mod decision;
 mod escalation;
 mod facts;
-mod failover;
-mod guard;
-mod guard_checks;
-mod incident;
-mod job;
+mod guards;
 pub mod ledger;
-pub mod ownership;
-mod peers;
-mod progress;
 pub mod record;
-mod room;
-mod rotation;
-mod settle;
-mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use approval::{APPROVAL_AT_MOST, Approval, Asked, Given, approval};
-pub use budget::Spending;
-pub use claims::contested;
+pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{Step, current_record, is_to_rejoin, next_steps};
 pub use facts::{
-    ChainFacts, CronJobFacts, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts, OwnFacts, Place,
-    PodFacts, PodPresent, Rotation, ServiceFacts, Services, Stop, TargetFacts, WorkloadFacts,
+    ChainFacts, CronJobFacts, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts, OwnFacts, Pace,
+    Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Stop, SyncFacts, TargetFacts, WorkloadFacts,
 };
-pub use failover::GroupFacts;
-pub use guard::{Blocked, Guard, GuardResult, all, guards_of};
-pub use peers::{PeerView, Said};
-pub use rotation::{ENDPOINTS, Switch};
-pub use sync::{Pace, SyncFacts};
+pub use guards::{
+    Blocked, Guard, GuardResult, all,
+    claims::contested,
+    failover::GroupFacts,
+    guards_of,
+    peers::{PeerReport, PeerView},
+    rotation::{ENDPOINTS, Switch},
+};
+pub use ledger::{budget::Spending, ownership};

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     ChainFacts, Decision, Facts, FleetFacts, GuardResult, Hours, JoinedFacts, Live, OwnFacts, Step, TargetFacts,
-    decision::bounded, guard_checks::repairs, propose,
+    guards::checks::repairs, propose,
 };
 use crate::{
     policy::{NetworkPlan, Policy},
-    signal::{Now, Server},
+    signal::{Now, Server, text::first_bytes},
 };
 
 /// The longest record (bytes), as in the schema of the journal.
@@ -72,7 +72,7 @@ pub(super) fn write_down(facts: &Facts<'_>, step: Step, guards: &[GuardResult]) 
     for sentence in [usize::MAX, 256, 64, 0] {
         let health = &mut record.target.health;
         for finding in &mut health.findings {
-            finding.evidence = bounded(&finding.evidence, sentence);
+            finding.evidence = first_bytes(&finding.evidence, sentence).to_owned();
         }
         if sentence == 0 {
             let no_help = |signal| !repairs(signal);

@@ -267,7 +267,7 @@ impl Given {
         self.ledger.actions.push(ActionRecord {
             policy: self.policy.id.uid.clone(),
             remediation: format!("before-{}", self.ledger.actions.len()),
-            slot: super::budget::stands_for(SLOT),
+            slot: super::ledger::budget::stands_for(SLOT),
             at: server_ago(millis_ago),
             simulated,
             other: OtherFields::default(),

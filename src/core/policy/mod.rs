@@ -1,14 +1,13 @@
 //! PURE. Policies and networks after validation: all defaults and presets are filled in, and no `Option` means "default".
 
 mod network;
-mod options;
 mod preset;
 mod selector;
 mod share;
 mod source;
-mod sources;
 mod step_settings;
 mod validate;
+mod validate_sources;
 mod window;
 pub mod words;
 

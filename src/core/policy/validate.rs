@@ -9,7 +9,7 @@ use mainstay_resources::{
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
-    preset, selector::Term, sources, step_settings::escalation,
+    preset, selector::Term, step_settings::escalation, validate_sources,
 };
 use crate::signal::{Signal, Unit, text::line};
 
@@ -39,7 +39,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let chain = chain.into();
     let family = chain.family;
     let base = preset(chain, spec.role);
-    let sources = sources::compile(&spec.telemetry, base.sources, family, spec.role)?;
+    let sources = validate_sources::compile(&spec.telemetry, base.sources, family, spec.role)?;
     let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, spec.role)?;
     let limits = limits(&spec.guard, base.limits)?;

@@ -293,7 +293,6 @@ mod tests {
         assert_eq!(heads(&[(10, 0, Ok(9)), (5, 0, Ok(8))]).read(Signal::Head, Mono(12)).whole(), Some(9));
     }
 
-    /// T08 of the fault table.
     #[test]
     fn deep_fall_of_the_head_needs_a_second_sample() {
         let small = heads(&[(0, 0, Ok(1000)), (10, 0, Ok(990))]);
@@ -310,7 +309,6 @@ mod tests {
         assert_eq!(falling.read(Signal::Head, Mono(21)).whole(), None, "it keeps falling");
     }
 
-    /// T23 of the fault table.
     #[test]
     fn first_source_counts_and_a_contradiction_is_unknown() {
         let near = heads(&[(0, 0, Ok(1000)), (5, 1, Ok(1010))]);

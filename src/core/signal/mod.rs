@@ -2,6 +2,7 @@
 
 mod arrival;
 mod catalogue;
+pub mod float;
 pub mod kubernetes;
 mod lag_trend;
 mod latest_values;

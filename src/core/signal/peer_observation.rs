@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Mono, Reading};
+use super::{Mono, Reading, text::first_chars};
 
 /// Maximum length of text from another process (characters).
 const LONGEST: usize = 160;
@@ -38,24 +38,23 @@ impl PeerObservation {
                     _ => Self::Unknown { why: format!("reachable is {}", sample.value) },
                 }
             }
-            Reading::Unknown(why) => Self::Unknown { why: bounded(&why.to_string()) },
+            Reading::Unknown(why) => Self::Unknown { why: status_line(&why.to_string()) },
         }
     }
 
     /// Parses a response from the network, which may come from any process.
     pub fn read(text: &[u8]) -> Result<Self, String> {
         match serde_json::from_slice(text) {
-            Ok(Self::Unknown { why }) => Ok(Self::Unknown { why: bounded(&why) }),
+            Ok(Self::Unknown { why }) => Ok(Self::Unknown { why: status_line(&why) }),
             Ok(said) => Ok(said),
-            Err(error) => Err(format!("invalid answer: {}", bounded(&error.to_string()))),
+            Err(error) => Err(format!("invalid answer: {}", status_line(&error.to_string()))),
         }
     }
 }
 
 /// One line of limited length, for use in a status.
-fn bounded(text: &str) -> String {
-    let printable = |character: char| if character.is_control() { ' ' } else { character };
-    text.chars().take(LONGEST).map(printable).collect()
+fn status_line(text: &str) -> String {
+    first_chars(text, LONGEST).replace(char::is_control, " ")
 }
 
 #[cfg(test)]

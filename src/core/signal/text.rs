@@ -1,4 +1,4 @@
-//! Makes text from other software safe for logs, Events and status.
+//! Shortens texts, and makes text from other software safe for logs, Events and status.
 
 /// Maximum length (characters).
 const KEPT: usize = 200;
@@ -41,9 +41,55 @@ pub fn excerpt(bytes: &[u8]) -> String {
     text
 }
 
+/// The beginning of a text, of at most so many bytes.
+pub fn first_bytes(text: &str, most: usize) -> &str {
+    prefix(text, most, char::len_utf8)
+}
+
+/// The beginning of a text, of at most so many characters.
+pub fn first_chars(text: &str, most: usize) -> &str {
+    prefix(text, most, |_| 1)
+}
+
+/// The beginning of a text, of at most so many UTF-16 units: the largest count that a service may mean by characters.
+pub fn first_utf16_units(text: &str, most: usize) -> &str {
+    prefix(text, most, char::len_utf16)
+}
+
+/// At most so many characters, the last of which is an ellipsis if the text is longer.
+pub fn abbreviate(text: &str, most: usize) -> String {
+    if first_chars(text, most) == text {
+        text.to_owned()
+    } else {
+        format!("{}…", first_chars(text, most.saturating_sub(1)))
+    }
+}
+
+fn prefix(text: &str, most: usize, size: impl Fn(char) -> usize) -> &str {
+    // No character is larger in any unit than in bytes.
+    if text.len() <= most {
+        return text;
+    }
+    let mut length = 0;
+    let end = text.find(|character| {
+        length += size(character);
+        length > most
+    });
+    &text[..end.unwrap_or(text.len())]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn text_is_shortened_in_each_unit_without_splitting_a_character() {
+        let text = "aé🔬z";
+        assert_eq!([0, 2, 3, 6, 7, 8].map(|most| first_bytes(text, most)), ["", "a", "aé", "aé", "aé🔬", text]);
+        assert_eq!([0, 2, 3, 4].map(|most| first_chars(text, most)), ["", "aé", "aé🔬", text]);
+        assert_eq!([2, 3, 4, 5].map(|most| first_utf16_units(text, most)), ["aé", "aé", "aé🔬", text]);
+        assert_eq!([3, 4].map(|most| abbreviate(text, most)), ["aé…", text]);
+    }
 
     #[test]
     fn plain_text_is_unchanged() {
@@ -63,7 +109,6 @@ mod tests {
         assert!(text.ends_with('…'));
     }
 
-    /// T17 of the fault table.
     #[test]
     fn characters_that_could_harm_a_log_are_escaped() {
         assert_eq!(excerpt(b"a\0b\nc\x1b[31m"), "a\\0b\\nc\\u{1b}[31m");

@@ -9,7 +9,7 @@ use kube::{
     api::{DynamicObject, ListParams},
     core::ApiResource,
 };
-use mainstay_core::{plan::Given, signal::Server};
+use mainstay_core::{plan::ApprovalRecord, signal::Server};
 use mainstay_resources::{RemediationApproval, SCHEMA, SCHEMA_ANNOTATION};
 
 use super::{Failed, Verb, call::call, watch::read};
@@ -25,7 +25,7 @@ pub async fn given(
     guard: &str,
     namespace: &str,
     (name, uid): (&str, &str),
-) -> Result<Vec<Given>, Failed> {
+) -> Result<Vec<ApprovalRecord>, Failed> {
     let api: Api<DynamicObject> =
         Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<RemediationApproval>(&()));
     let of = ListParams::default().fields(&format!("spec.remediation.uid={uid}")).limit(MOST);
@@ -40,7 +40,11 @@ pub async fn given(
     };
     let given = found.items.into_iter().filter_map(readable).filter(meant).filter_map(|approval| {
         let at = Server(approval.metadata.creation_timestamp.as_ref()?.0.as_millisecond());
-        (at >= since).then_some(Given { approver: approval.spec.approver, at, yes: !approval.spec.reject })
+        (at >= since).then_some(ApprovalRecord {
+            approver: approval.spec.approver,
+            at,
+            yes: !approval.spec.reject,
+        })
     });
     Ok(given.collect())
 }
@@ -122,7 +126,7 @@ mod tests {
         let answers = [Answer::json(200, list.clone()), policy("Fail", &now()), binding("Deny", GUARD)];
         let (client, fake) = Fake::answering(answers);
         let at = Server(1_767_225_660_000);
-        let word = |approver: &str, yes| Given { approver: approver.into(), at, yes };
+        let word = |approver: &str, yes| ApprovalRecord { approver: approver.into(), at, yes };
         assert_eq!(given(&client, GUARD, "cosmos", mine).await, Ok(vec![word("ann", true), word("no", false)]));
         let request = &fake.requests()[0];
         assert_eq!(request.line(), "GET /apis/mainstay.dev/v1alpha1/namespaces/cosmos/remediationapprovals");

@@ -5,7 +5,7 @@ use kube::{
     Client,
     runtime::events::{Event, EventType, Recorder, Reporter},
 };
-use mainstay_core::signal::text::line;
+use mainstay_core::signal::text::{first_bytes, line};
 
 use crate::cluster::clients::{DEADLINE, deadline};
 
@@ -45,9 +45,9 @@ impl Events {
         let Note { warning, reason, action, note } = reported;
         let event = Event {
             type_: if warning { EventType::Warning } else { EventType::Normal },
-            reason: cut(reason, LONGEST_WORD),
-            action: cut(action, LONGEST_WORD),
-            note: Some(cut(line(&note), LONGEST_NOTE)),
+            reason: first_bytes(&reason, LONGEST_WORD).to_owned(),
+            action: first_bytes(&action, LONGEST_WORD).to_owned(),
+            note: Some(first_bytes(&line(&note), LONGEST_NOTE).to_owned()),
             secondary: None,
         };
         match deadline(DEADLINE, self.recorder.publish(&event, regarding)).await {
@@ -59,12 +59,6 @@ impl Events {
             }
         }
     }
-}
-
-fn cut(mut text: String, longest: usize) -> String {
-    let end = text.char_indices().map(|(at, char)| at + char.len_utf8()).take_while(|end| *end <= longest).last();
-    text.truncate(end.unwrap_or(0));
-    text
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use kube::core::Status;
-use mainstay_core::signal::text::line;
+use mainstay_core::signal::text::{first_chars, line};
 
 use crate::cluster::clients::CallError;
 
@@ -140,7 +140,7 @@ fn retry_after(status: &Status) -> u64 {
 }
 
 pub(super) fn bounded(text: &str) -> String {
-    line(text).chars().take(LONGEST).collect()
+    first_chars(&line(text), LONGEST).to_owned()
 }
 
 #[cfg(test)]

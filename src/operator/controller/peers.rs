@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 use futures::future::join_all;
 use mainstay_core::{
     fleet::PodView,
-    plan::{PeerView, Said},
+    plan::{PeerReport, PeerView},
     signal::PeerObservation,
 };
 use mainstay_net::{Client, Deadline, address::resolve_port};
@@ -51,10 +51,10 @@ impl Others {
                 Some(why) => Err(why.clone()),
                 None => ask(client, replica, policy, pod).await,
             };
-            Said { replica: replica.name.clone(), reported }
+            PeerReport { replica: replica.name.clone(), reported }
         }));
         let said = said.await;
-        for Said { replica, reported } in &said {
+        for PeerReport { replica, reported } in &said {
             if let Err(why) = reported {
                 self.mute.insert(replica.clone(), why.clone());
             }

@@ -5,6 +5,7 @@ use std::{
     time::Duration,
 };
 
+use mainstay_core::signal::text::first_chars;
 use reqwest::{Client, Method, Response, redirect, retry};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -155,7 +156,7 @@ impl Keymanager {
             code @ (401 | 403) => Err(ApiError::Unauthorized(code)),
             code => {
                 let text = text(answer).await.unwrap_or_default();
-                Err(ApiError::Refused(format!("{code}: {}", text.chars().take(256).collect::<String>())))
+                Err(ApiError::Refused(format!("{code}: {}", first_chars(&text, 256))))
             }
         }
     }

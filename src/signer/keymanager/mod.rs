@@ -1,5 +1,5 @@
 //! `mainstay signer --keymanager URL`: for Ethereum validator clients. The client always runs, and has its key only while
-//! this member is the active signer. The rules are those of a launcher (`core::failover::signing::Launcher`).
+//! this member is the active signer. The rules are those of a launcher (`mainstay_signing::signing::Launcher`).
 //!
 //! [`api`] is the client of the Eth2 Keymanager API, [`export`] stores the slashing protection history, [`leave`] removes
 //! the key, and [`supervisor`] decides.

@@ -1,5 +1,5 @@
 //! `mainstay signer -- COMMAND`: a launcher, for signers that read their key themselves. The rules for when the command may
-//! run are in `core::failover::signing::Launcher`, pure and model-checked; this module has the processes, the key and the
+//! run are in `mainstay_signing::signing::Launcher`, pure and model-checked; this module has the processes, the key and the
 //! API server.
 //!
 //! Three processes:

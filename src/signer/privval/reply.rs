@@ -1,5 +1,7 @@
 //! PURE. The signer's answers.
 
+use mainstay_core::signal::text::first_chars;
+
 use super::{
     message::{Proposal, Vote},
     wire::{put_bytes, put_delimited, put_message},
@@ -64,7 +66,7 @@ fn answer(content: &[u8], refusal: Option<&str>) -> Vec<u8> {
     if let Some(why) = refusal {
         let mut error = Vec::new();
         // Field 1 is an error code. CometBFT's own signer always sends zero, which protobuf omits.
-        put_bytes(&mut error, 2, why.chars().take(LONGEST_REASON).collect::<String>().as_bytes());
+        put_bytes(&mut error, 2, first_chars(why, LONGEST_REASON).as_bytes());
         put_message(&mut body, 2, &error);
     }
     body

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use mainstay_core::signal::text::first_chars;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -134,7 +135,7 @@ impl Line {
             return Err(odd("the answer has the id of another request"));
         }
         if let Some(code) = answer["error"]["code"].as_i64() {
-            let message = answer["error"]["message"].as_str().unwrap_or_default().chars().take(512).collect();
+            let message = first_chars(answer["error"]["message"].as_str().unwrap_or_default(), 512).to_owned();
             return Err(AdminError::Refused { code, message });
         }
         match answer.get_mut("result") {

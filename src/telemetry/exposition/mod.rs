@@ -46,7 +46,7 @@ pub struct Reader {
     summary: Summary,
 }
 
-/// The longest valid line (bytes): T17.
+/// The longest valid line (bytes).
 pub const LONGEST_LINE: usize = 64 * 1024;
 
 /// Receives the contents of a page.

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_core::{
     fleet::{Owner, PodView},
     plan::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Rotation, Said, Stop,
+        CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Rotation, Stop,
         WorkloadFacts,
     },
     signal::{Mono, Now, PeerObservation, Poll, Server, Signal, Unknown, Value, Wall},
@@ -329,7 +329,7 @@ impl Toy {
             node: if cordoned { NodeFacts::Unfit("x".into()) } else { NodeFacts::Ready },
             cron_job: CronJobFacts::Unread,
             group: GroupFacts::Absent,
-            peers: PeerView::Asked(vec![Said { replica: "another".into(), reported: Ok(reported) }]),
+            peers: PeerView::Asked(vec![PeerReport { replica: "another".into(), reported: Ok(reported) }]),
         }
     }
 

@@ -5,10 +5,13 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use mainstay_resources::{IGNORE, IN_ROTATION, ROTATED_AT, ROTATED_BY};
 use serde::{Deserialize, Deserializer};
 
-use crate::signal::kubernetes::{Ending, fatal};
 use crate::{
     fleet::{Gate, PodView, readiness},
-    signal::Server,
+    signal::{
+        Server,
+        kubernetes::{Ending, fatal},
+        text::first_chars,
+    },
 };
 
 mod raw;
@@ -86,10 +89,17 @@ fn last_turned(
     if gate.is_some() && !metadata.labels.contains_key(IN_ROTATION) {
         let condition = status.condition(IN_ROTATION)?;
         let (by, at) = readiness::teller(&condition.reason, &condition.message)?;
-        return Some((bounded(&by), Some(at)));
+        return Some((first_chars(&by, LONGEST_REASON).to_owned(), Some(at)));
     }
     let at = metadata.annotations.get(ROTATED_AT).and_then(|at| at.parse().ok()).map(Server);
-    Some((metadata.annotations.get(ROTATED_BY).map(|by| bounded(by)).unwrap_or_default(), at))
+    Some((
+        metadata
+            .annotations
+            .get(ROTATED_BY)
+            .map(|by| first_chars(by, LONGEST_REASON).to_owned())
+            .unwrap_or_default(),
+        at,
+    ))
 }
 
 /// Whether the pod is ready. While our own readiness gate is closed the kubelet never reports that, so the containers and
@@ -121,7 +131,7 @@ fn waiting_reason(status: &raw::Status) -> String {
         _ => 1,
     };
     let worst = waiting.map(|waiting| waiting.reason.as_str()).min_by_key(|reason| rank(reason));
-    worst.map(bounded).unwrap_or_default()
+    first_chars(worst.unwrap_or_default(), LONGEST_REASON).to_owned()
 }
 
 /// The last exit of a container. Successful init containers are ignored, because they always end.
@@ -137,12 +147,8 @@ fn last_exit(status: &raw::Status) -> (String, bool) {
         return (String::new(), false);
     };
     let fatal = fatal(&Ending { code: end.exit_code, reason: &end.reason, message: &end.message, image: &image });
-    let text = format!("{} (exit {})", bounded(&end.reason), end.exit_code);
+    let text = format!("{} (exit {})", first_chars(&end.reason, LONGEST_REASON), end.exit_code);
     (fatal.map_or(text.clone(), |why| format!("{text}: {why}")), fatal.is_some())
-}
-
-fn bounded(reason: &str) -> String {
-    reason.chars().take(LONGEST_REASON).collect()
 }
 
 #[cfg(test)]

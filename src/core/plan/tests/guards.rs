@@ -131,7 +131,7 @@ fn evidence_from_an_outage_of_all_targets_does_not_count_after_it() {
 }
 
 #[test]
-/// Fault T24: all targets are unhealthy at once.
+/// All targets are unhealthy at once.
 fn an_outage_of_all_targets_blocks_restarts() {
     let broken = |targets, unhealthy, unknown| {
         facts()
@@ -171,7 +171,7 @@ fn min_healthy_one_of_three_restarts_one_at_a_time() {
     assert!(held.why.contains("gaia-1"), "{}", held.why);
 }
 
-// Fault P08: percentages of small sets.
+// Percentages of small sets.
 #[test]
 fn one_target_of_a_small_set_can_always_be_restarted() {
     let required: Vec<_> = (1..=7).map(|n| required_healthy(HealthyShare::Percent(51), n)).collect();
@@ -193,7 +193,7 @@ fn one_target_of_a_small_set_can_always_be_restarted() {
     facts().min_healthy(HealthyShare::Count(3)).is_held_by(Guard::MinHealthy);
 }
 
-// Fault P07: a budget of 0 allows no action; it is not unlimited.
+// A budget of 0 allows no action; it is not unlimited.
 #[test]
 fn an_empty_budget_means_no_automatic_action() {
     for budget in [&[(0, HOUR)][..], &[], &[(3, HOUR), (0, MINUTE)]] {
@@ -282,7 +282,7 @@ fn protected_and_bare_pods_are_never_touched() {
     facts().pod(|pod| pod.host_network = true).is_held_by(Guard::NeverTouched);
 }
 
-// Faults W01 and W02: another pod has the name, maybe on another Kubernetes node.
+// Another pod has the name, maybe on another Kubernetes node.
 #[test]
 fn a_deleted_terminating_or_replaced_pod_is_not_the_target() {
     facts().with(|given| given.live.pod = PodFacts::Gone).is_held_by(Guard::Moved);
@@ -290,7 +290,7 @@ fn a_deleted_terminating_or_replaced_pod_is_not_the_target() {
     facts().pod(|pod| pod.uid = "pod-uid-2".into()).is_held_by(Guard::Moved);
 }
 
-// Fault W13: a crash loop.
+// A crash loop.
 #[test]
 fn rollouts_bad_nodes_crash_loops_and_pauses_block_restarts() {
     facts()

@@ -60,7 +60,7 @@ fn each_target_has_its_own_budget() {
     acted_on(of_target(facts()), SLOT, HOUR).is_restarted();
 }
 
-// Fault W15: one budget for all policies and namespaces.
+// One budget for all policies and namespaces.
 #[test]
 fn the_budget_of_a_network_counts_all_its_policies() {
     let of_network = |millis: u64| {
@@ -134,7 +134,7 @@ fn failures_of_a_whole_zone_block_restarts() {
     in_zone(1, 0, 1).is_restarted();
 }
 
-// Fault P02: a selector suddenly matches ten times as many pods.
+// A selector suddenly matches ten times as many pods.
 #[test]
 fn sudden_growth_of_the_selection_blocks_restarts() {
     let new =

@@ -2,7 +2,7 @@
 
 use crate::{
     plan::{
-        Decision, Guard, PeerView, Place, Rotation, Said, ServiceFacts, Services, Step, guards_of,
+        Decision, Guard, PeerReport, PeerView, Place, Rotation, ServiceFacts, Services, Step, guards_of,
         record::{Record, Replay},
         testing::*,
     },
@@ -25,7 +25,7 @@ fn unknown(why: &str) -> PeerObservation {
 
 /// The reports of the replicas `m-2`, `m-3`…
 fn others(given: Given, reported: &[Result<PeerObservation, &str>]) -> Given {
-    let said = reported.iter().enumerate().map(|(index, reported)| Said {
+    let said = reported.iter().enumerate().map(|(index, reported)| PeerReport {
         replica: format!("m-{}", index + 2),
         reported: reported.clone().map_err(str::to_owned),
     });

@@ -8,7 +8,7 @@ use mainstay_signing::{
     Activation, HandOver, Height, Holder, HolderPod, Observed, Phase, Pod, Record, SEAL_WITHIN,
     candidates::Candidate,
     handover, mismatch,
-    requests::{ignored_pods, wanted},
+    orders::queue::{ignored_pods, wanted},
     status::{State, Status},
 };
 use ring::rand::{SecureRandom, SystemRandom};

@@ -12,7 +12,7 @@ use mainstay_resources::{
 use mainstay_signing::{
     Event, HandOver, Phase, Record, Share,
     finalizer::{LABEL, SignerPod, may_go},
-    requests::TOGETHER,
+    orders::queue::TOGETHER,
     status::{RETRY, State, Status},
     step,
 };

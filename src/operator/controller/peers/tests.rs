@@ -73,7 +73,7 @@ async fn stranger(name: &str, does: Does) -> (PodView, Arc<AtomicUsize>) {
     (replica(name, port), asked)
 }
 
-async fn reported(replicas: Vec<PodView>) -> Vec<Said> {
+async fn reported(replicas: Vec<PodView>) -> Vec<PeerReport> {
     let mut others = Others { found: Some(Ok(replicas)), ..Others::default() };
     match others.reported(&client(), "p", "u").await {
         PeerView::Asked(said) => said,
@@ -95,7 +95,7 @@ async fn peer_api_of_a_replica_is_read() {
         _ => PeerObservation::Reaches { age: 7 },
     });
     let said = reported(vec![replica("m-2", port)]).await;
-    assert_eq!(said, [Said { replica: "m-2".into(), reported: Ok(PeerObservation::Silent { age: 7 }) }]);
+    assert_eq!(said, [PeerReport { replica: "m-2".into(), reported: Ok(PeerObservation::Silent { age: 7 }) }]);
     server.abort();
 }
 

@@ -9,7 +9,9 @@ use mainstay_resources::{
 };
 use mainstay_signing::{
     Activation, Epoch, HandOver, HolderPod, Next, Observed, Phase, Pod, Proof, Record, Share,
-    candidates::Candidate, decide, orders::Kind, requests::Request,
+    candidates::Candidate,
+    decide,
+    orders::{Kind, queue::Request},
 };
 
 use super::{
@@ -117,7 +119,7 @@ impl Cluster {
 
     /// Writes the answers into the orders, and forgets the orders that are over. Returns why the order was given that is
     /// carried out now.
-    fn answers(&mut self, answers: &[mainstay_signing::requests::Answer]) -> Option<Cause> {
+    fn answers(&mut self, answers: &[mainstay_signing::orders::queue::Answer]) -> Option<Cause> {
         let mut cause = None;
         for answer in answers {
             let Some(at) = self.orders.iter().position(|one| one.request.uid == answer.order) else { continue };

@@ -2,7 +2,7 @@
 
 use mainstay_core::{encoding::to_hex, plan::CronJobFacts};
 use mainstay_resources::{FailoverGroup, JobHandover};
-use mainstay_signing::{External, HandOver, Holder, Part, Phase, Record, Run, requests::wanted};
+use mainstay_signing::{External, HandOver, Holder, Part, Phase, Record, Run, orders::queue::wanted};
 use ring::digest::{SHA256, digest};
 
 use super::{

@@ -2,7 +2,7 @@
 
 use mainstay_core::signal::Server;
 use mainstay_resources::{FailoverGroup, OrderOutcome, SigningOrder};
-use mainstay_signing::requests::Request;
+use mainstay_signing::orders::queue::Request;
 
 use super::super::names::own_name;
 use crate::{

@@ -2,10 +2,13 @@
 
 use mainstay_resources::policy::Mode;
 
-use super::{
-    Facts, Hours, NodeFacts, PodFacts, Stop, WorkloadFacts, budget::Reached, facts::GROWTH, guard::Blocked, ledger,
-};
+use super::Blocked;
 use crate::{
+    plan::{
+        Facts, Hours, NodeFacts, PodFacts, Stop, WorkloadFacts,
+        facts::GROWTH,
+        ledger::{self, budget::Reached},
+    },
     policy::required_healthy,
     signal::{Mono, Server, Signal},
 };
@@ -21,7 +24,7 @@ pub(super) fn emergency_stop(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(super) fn old_schema(facts: &Facts<'_>) -> Option<Blocked> {
-    old_crds(facts).or_else(|| super::ledger::written_later(facts.ledger).and_then(Blocked::because))
+    old_crds(facts).or_else(|| crate::plan::ledger::written_later(facts.ledger).and_then(Blocked::because))
 }
 
 pub(super) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
@@ -119,7 +122,7 @@ pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// Whether a restart can repair what is wrong with this signal.
-pub(super) const fn repairs(signal: Signal) -> bool {
+pub(in crate::plan) const fn repairs(signal: Signal) -> bool {
     !matches!(
         signal,
         Signal::DiskUsedRatio
@@ -344,7 +347,7 @@ pub(super) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// Converts a time of the API server's clock into one of the monotonic clock.
-pub(super) fn held_until(facts: &Facts<'_>, end: Server, why: impl Fn(u64) -> String) -> Option<Blocked> {
+pub(in crate::plan) fn held_until(facts: &Facts<'_>, end: Server, why: impl Fn(u64) -> String) -> Option<Blocked> {
     let left = end.since(facts.now.server);
     if left == 0 {
         return None;

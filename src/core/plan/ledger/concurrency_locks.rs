@@ -2,8 +2,7 @@
 
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef};
 
-use super::Step;
-use crate::{policy::Policy, signal::Server};
+use crate::{plan::Step, policy::Policy, signal::Server};
 
 /// Why a slot gets no concurrency lock.
 pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {

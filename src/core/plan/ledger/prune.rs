@@ -2,7 +2,7 @@
 
 use mainstay_resources::{NetworkLedgerSpec, SlotRecord};
 
-use super::ledger::{Ask, HOUR, LONGEST};
+use super::{Ask, HOUR, LONGEST};
 use crate::signal::Server;
 
 /// The largest ledger as JSON (bytes): 64 KiB, less what the metadata of the object needs.

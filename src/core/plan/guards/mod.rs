@@ -1,9 +1,17 @@
 //! Guards: reasons not to act. All guards of a step are evaluated every time, and the first that blocks it is the refusal. A
 //! guard is a function and one row of the table below, which gives its name, its meaning and the steps that it may block.
 
+pub(super) mod checks;
+pub(super) mod claims;
+pub(super) mod failover;
+mod job;
+pub(super) mod peers;
+mod progress;
+pub(super) mod rotation;
+
 use serde::{Deserialize, Serialize};
 
-use super::{Facts, Step, claims, escalation, failover, guard_checks, job, peers, rotation};
+use super::{Facts, Step, escalation};
 use crate::signal::Mono;
 
 type Check = fn(&Facts<'_>) -> Option<Blocked>;
@@ -49,61 +57,61 @@ macro_rules! guards {
 // - Page only alerts.
 guards! {
     /// The emergency stop is active.
-    EmergencyStop Waits { Reroute Rejoin Restart Job Failover => guard_checks::emergency_stop }
+    EmergencyStop Waits { Reroute Rejoin Restart Job Failover => checks::emergency_stop }
     /// The custom resource definitions are older than this operator, or a later version has written the ledger.
-    OldSchema Alerts { Reroute Rejoin Restart Job Failover => guard_checks::old_schema, Page => guard_checks::old_crds }
+    OldSchema Alerts { Reroute Rejoin Restart Job Failover => checks::old_schema, Page => checks::old_crds }
     /// Another installation owns this network, or another policy acts on this pod with the same priority.
     Conflict Waits { Reroute Rejoin Restart Job Failover Page => claims::conflict }
     /// Another policy acts on this pod with a higher priority.
     Outranked Waits { Reroute Rejoin Restart Job Failover Page => claims::outranked }
     /// The policy only observes.
-    Mode Waits { Reroute Rejoin Restart Job Failover Page => guard_checks::mode }
+    Mode Waits { Reroute Rejoin Restart Job Failover Page => checks::mode }
     /// The step needs an approval that was not given, or cannot be given.
-    Approval Alerts { Reroute Restart Job Failover => guard_checks::approval }
+    Approval Alerts { Reroute Restart Job Failover => checks::approval }
     /// The policy is paused.
-    Paused Waits { Reroute Restart Job Failover => guard_checks::paused }
+    Paused Waits { Reroute Restart Job Failover => checks::paused }
     /// The pod has opted out, has no controller, or is protected.
-    NeverTouched Alerts { Reroute Rejoin Restart Job Failover => guard_checks::never_touched }
+    NeverTouched Alerts { Reroute Rejoin Restart Job Failover => checks::never_touched }
     /// The pod is gone or is being deleted.
-    Moved Waits { Reroute Rejoin Restart Job => guard_checks::moved, Failover => failover::moved }
+    Moved Waits { Reroute Rejoin Restart Job => checks::moved, Failover => failover::moved }
     /// A rollout is in progress.
-    Rollout Alerts { Restart Job => guard_checks::rollout }
+    Rollout Alerts { Restart Job => checks::rollout }
     /// The Kubernetes node is cordoned or not ready.
-    NodeUnfit Alerts { Restart Job => guard_checks::node_unfit }
+    NodeUnfit Alerts { Restart Job => checks::node_unfit }
     /// The kubelet restarts a container of the pod again and again.
-    CrashLoop Alerts { Restart => guard_checks::crash_loop }
+    CrashLoop Alerts { Restart => checks::crash_loop }
     /// A restart cannot repair the cause.
-    Cause Alerts { Restart => guard_checks::cause, Failover => failover::cause }
+    Cause Alerts { Restart => checks::cause, Failover => failover::cause }
     /// The `CronJob` is missing, is not suspended, or may not be run.
     CronJob Alerts { Job => job::runnable }
     /// Outside of the times in which the policy acts.
-    Window Waits { Restart Job Failover => guard_checks::window }
+    Window Waits { Restart Job Failover => checks::window }
     /// The telemetry may be wrong, and not the targets.
-    TelemetryLost Waits { Reroute Restart Job Failover => guard_checks::telemetry_lost }
+    TelemetryLost Waits { Reroute Restart Job Failover => checks::telemetry_lost }
     /// All unhealthy targets are on one Kubernetes node or in one zone.
-    Correlated Alerts { Restart Job => guard_checks::correlated }
+    Correlated Alerts { Restart Job => checks::correlated }
     /// The policy suddenly has far more targets than before.
-    Growth Alerts { Restart Job Failover => guard_checks::growth }
+    Growth Alerts { Restart Job Failover => checks::growth }
     /// A node that the target depends on is being remediated.
-    Dependency Waits { Restart Job => guard_checks::dependency }
+    Dependency Waits { Restart Job => checks::dependency }
     /// The chain is about to be upgraded, or waits for it.
-    Upgrading Alerts { Reroute Restart Job Failover => guard_checks::upgrading }
+    Upgrading Alerts { Reroute Restart Job Failover => checks::upgrading }
     /// The nodes of the network follow two chains.
-    Diverged Waits { Reroute Restart Job Failover => guard_checks::diverged }
+    Diverged Waits { Reroute Restart Job Failover => checks::diverged }
     /// The chain as a whole makes no blocks.
-    NetworkStalled Waits { Reroute Restart Job Failover => guard_checks::network_stalled }
+    NetworkStalled Waits { Reroute Restart Job Failover => checks::network_stalled }
     /// The target is not unhealthy by fresh evidence.
-    Evidence Waits { Reroute Restart Job Failover Page => guard_checks::evidence, Rejoin => rotation::is_well }
+    Evidence Waits { Reroute Restart Job Failover Page => checks::evidence, Rejoin => rotation::is_well }
     /// The target does not answer this replica, and no other replica confirms that.
     Unconfirmed Alerts { Reroute Restart Job Failover => peers::unconfirmed }
     /// The cache of pods is out of date.
-    StaleCache Waits { Reroute Rejoin Restart Job Failover => guard_checks::stale_cache }
+    StaleCache Waits { Reroute Rejoin Restart Job Failover => checks::stale_cache }
     /// The pod has started a short time ago.
-    WarmUp Waits { Restart Job Failover => guard_checks::warm_up }
+    WarmUp Waits { Restart Job Failover => checks::warm_up }
     /// The node is stuck at a block that was slow for the whole network.
-    HeavyBlock Alerts { Restart Job => super::progress::heavy_block }
+    HeavyBlock Alerts { Restart Job => progress::heavy_block }
     /// The node is catching up and makes progress.
-    Progress Waits { Restart Job => super::progress::progress }
+    Progress Waits { Restart Job => progress::progress }
     /// The pod left its Services a short time ago, and may recover by itself.
     Rerouted Waits { Restart Job Page => rotation::settling }
     /// No Service selects the pod, it is the last ready pod of one, or it was moved a short time ago.
@@ -122,18 +130,18 @@ guards! {
         Restart => |facts| escalation::cooldown(facts, Step::Restart),
         Job => |facts| escalation::cooldown(facts, Step::Job),
         Failover => |facts| escalation::cooldown(facts, Step::Failover),
-        Page => escalation::only_written_down,
+        Page => escalation::dry_run_wait,
     }
     /// A budget of the policy, the target or the network is used up.
-    Budget Alerts { Restart Job Failover => guard_checks::budget }
+    Budget Alerts { Restart Job Failover => checks::budget }
     /// Too many targets were acted on in a short time.
-    Storm Alerts { Restart Job Failover => guard_checks::storm }
+    Storm Alerts { Restart Job Failover => checks::storm }
     /// Too few other targets are healthy.
-    MinHealthy Alerts { Restart Job => guard_checks::min_healthy }
+    MinHealthy Alerts { Restart Job => checks::min_healthy }
     /// Other targets are being acted on.
     MaxConcurrent Waits {
         Reroute Rejoin => rotation::one_at_a_time,
-        Restart Job Failover => guard_checks::max_concurrent,
+        Restart Job Failover => checks::max_concurrent,
     }
     /// The ledger has no room for another entry.
     LedgerFull Alerts {}

@@ -1,17 +1,12 @@
-//! Orders about a signing identity: each is carried out or refused once, the oldest first.
+//! The open orders of a signing identity: each is carried out or refused once, the oldest first.
 
 use std::collections::BTreeSet;
 
 use mainstay_resources::{MAINSTAY, OrderOutcome, SigningOrderSpec, SigningOrderStatus};
 use sha2::{Digest, Sha256};
 
-use super::{
-    Activation, Epoch, Event, Height, Record,
-    candidates::Choice,
-    decide::Observed,
-    orders::{Kind, Order, Reply, fate, repair},
-    step,
-};
+use super::{Kind, Order, Reply, fate, repair};
+use crate::{Activation, Epoch, Event, Height, Record, candidates::Choice, decide::Observed, step};
 
 /// An order of a policy depends on what was observed when it was given, and is outdated after this time (milliseconds), like
 /// a remediation that could not begin.

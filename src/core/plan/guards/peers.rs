@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Facts, guard::Blocked};
-use crate::signal::PeerObservation;
+use super::Blocked;
+use crate::{plan::Facts, signal::PeerObservation};
 
 /// What the other replicas report about a target.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -15,12 +15,12 @@ pub enum PeerView {
     Unread,
     Unfound(String),
     /// The report of each ready replica; empty if there is no other.
-    Asked(Vec<Said>),
+    Asked(Vec<PeerReport>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Said {
+pub struct PeerReport {
     pub replica: String,
     /// Its observation, or why there is none.
     #[serde(rename = "told")]
@@ -43,7 +43,7 @@ pub(super) fn unconfirmed(facts: &Facts<'_>) -> Option<Blocked> {
         }
         PeerView::Asked(said) => said,
     };
-    if let Some(Said { replica, .. }) =
+    if let Some(PeerReport { replica, .. }) =
         said.iter().find(|said| matches!(said.reported, Ok(PeerObservation::Reaches { .. })))
     {
         return Blocked::because(format!(
@@ -58,7 +58,7 @@ pub(super) fn unconfirmed(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let first = said.first()?;
     let most = facts.policy.limits.evidence_max_age;
-    let confirms = |said: &Said| matches!(said.reported, Ok(PeerObservation::Silent { age }) if age <= most);
+    let confirms = |said: &PeerReport| matches!(said.reported, Ok(PeerObservation::Silent { age }) if age <= most);
     if said.iter().any(confirms) {
         return None;
     }

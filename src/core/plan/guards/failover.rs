@@ -2,8 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Facts, NodeFacts, PodFacts, guard::Blocked, guard_checks};
-use crate::signal::Signal;
+use super::{Blocked, checks};
+use crate::{
+    plan::{Facts, NodeFacts, PodFacts},
+    signal::Signal,
+};
 
 /// The `FailoverGroup` of the policy, with the signing record of its identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -45,7 +48,7 @@ pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
     let lost = facts.live.node != NodeFacts::Ready || facts.live.group == GroupFacts::Unread;
     match &facts.live.pod {
         PodFacts::Present(pod) if pod.uid == facts.target.uid && pod.terminating && lost => None,
-        PodFacts::Present(_) | PodFacts::Gone => guard_checks::moved(facts),
+        PodFacts::Present(_) | PodFacts::Gone => checks::moved(facts),
     }
 }
 

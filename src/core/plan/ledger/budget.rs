@@ -2,7 +2,7 @@
 
 use mainstay_resources::{ActionRecord, NetworkLedgerSpec};
 
-use super::ledger::{HOUR, span};
+use super::{HOUR, span};
 use crate::{
     policy::{BudgetLimit, Policy},
     signal::Server,
@@ -28,7 +28,7 @@ pub struct Reached {
 
 /// Identifies a slot in the record of an action: 64-bit FNV-1a with the published constants. On a collision two slots share
 /// their limits, which only makes those tighter.
-pub(super) fn stands_for(slot: &str) -> String {
+pub(in crate::plan) fn stands_for(slot: &str) -> String {
     let hash = slot.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     });

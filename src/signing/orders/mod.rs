@@ -1,6 +1,8 @@
 //! Decides about orders for a signing identity, given by an operator or an escalation. Orders are objects of their own,
 //! because only Mainstay and the signers may write the signing record.
 
+pub mod queue;
+
 use super::{Activation, Epoch, Event, Height, Holder, Phase, Record, Shut, Unreadable};
 
 /// An order that is not answered yet.

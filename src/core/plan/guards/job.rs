@@ -2,7 +2,8 @@
 
 use mainstay_resources::policy::Role;
 
-use super::{CronJobFacts, Facts, guard::Blocked};
+use super::Blocked;
+use crate::plan::{CronJobFacts, Facts};
 
 /// The target does not sign, and the `CronJob` exists, is suspended and may be run. A manual request may name another one
 /// than the policy does.

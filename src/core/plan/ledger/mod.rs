@@ -3,6 +3,13 @@
 //! Each function takes the ledger as read and returns what to write by compare-and-swap; on a conflict, the caller reads and
 //! decides again. All are idempotent by the uid of the remediation, so that a call with an unknown outcome can be repeated.
 
+mod attempts;
+pub(super) mod budget;
+mod clamp_times;
+mod concurrency_locks;
+pub mod ownership;
+mod prune;
+
 use mainstay_resources::{
     ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep, SlotRecord,
 };
@@ -12,14 +19,13 @@ use crate::{
     signal::Server,
 };
 
-pub use super::concurrency_locks::{doubtful, expected, lock_refused, rotation_refused};
-pub use super::incident::{Tries, begin_incident, in_this_incident, rerouted_enough};
-pub use super::settle::settled;
-use super::{
-    Guard, Step,
+use super::{Guard, Step};
+pub use attempts::{Tries, begin_incident, in_this_incident, rerouted_enough};
+pub use clamp_times::settled;
+pub use concurrency_locks::{doubtful, expected, lock_refused, rotation_refused};
+use {
     budget::{Spending, stands_for},
-    ownership,
-    room::{MOST_ACTIONS, MOST_SLOTS, forget},
+    prune::{MOST_ACTIONS, MOST_SLOTS, forget},
 };
 
 /// The most Services that a concurrency lock names, as in the schema.

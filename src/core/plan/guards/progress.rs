@@ -1,6 +1,6 @@
 //! The guards that keep a restart from discarding the work of a node.
 
-use super::{Blocked, Facts, Pace, SyncFacts};
+use crate::plan::{Blocked, Facts, Pace, SyncFacts};
 
 /// A heavy block may take this many times `progress.within`: the migration of an upgrade took large nodes an hour (Kava
 /// issue 1593), and starts over after a restart.

@@ -1,9 +1,10 @@
-//! What was tried on a slot in one incident, and what is left.
+//! The attempts on a slot since its incident began, and how many are left.
 
 use mainstay_resources::SlotRecord;
 
-use super::{Step, ledger::LONGEST};
+use super::LONGEST;
 use crate::{
+    plan::Step,
     policy::{Escalation, RerouteStep},
     signal::Server,
 };

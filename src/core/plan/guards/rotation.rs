@@ -6,11 +6,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Facts, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Step, escalation::current_record,
-    guard::Blocked, ledger,
+use super::Blocked;
+use crate::{
+    health::HealthState,
+    plan::{
+        Facts, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Step, escalation::current_record,
+        ledger,
+    },
+    signal::Mono,
 };
-use crate::{health::HealthState, signal::Mono};
 
 /// What decides whether a pod serves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

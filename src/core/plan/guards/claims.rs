@@ -4,8 +4,11 @@ use std::borrow::Cow;
 
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec};
 
-use super::{Facts, TargetFacts, guard::Blocked, ownership};
-use crate::policy::Policy;
+use super::Blocked;
+use crate::{
+    plan::{Facts, TargetFacts, ledger::ownership},
+    policy::Policy,
+};
 
 impl Facts<'_> {
     /// The ledger with the concurrency locks that block this step. A dry run takes none, so that the lock of another policy
