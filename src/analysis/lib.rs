@@ -1,4 +1,12 @@
-//! PURE. What is computed from series of samples: forecasts, anomalies, and simulations of a policy.
+//! PURE. What is computed from recordings and from the journal: forecasts, anomalies, simulations of a policy, incidents
+//! and reports.
 
+pub mod anomalies;
+pub mod canary;
 pub mod foresight;
+pub mod format;
+pub mod incidents;
+pub mod recording;
+pub mod report;
 pub mod simulation;
+pub mod slashing;

@@ -31,7 +31,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let spec = args.node.as_deref().map(super::spec::read).transpose()?;
     let described = spec.map(|(policy, network)| {
-        let telemetry = policy.sources.iter().map(super::explain::filled::source).collect();
+        let telemetry = policy.sources.iter().map(mainstay_manifests::explain::defaults::source).collect();
         mainstay_demo::Described::new(network.chain_id, policy.sources, telemetry)
     });
     block_on(mainstay_demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;

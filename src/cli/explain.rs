@@ -1,26 +1,16 @@
 //! `mainstay explain`: a policy with every default filled in, in plain words.
 
 mod experimental;
-pub(super) mod filled;
 pub mod live;
-mod words;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    process::ExitCode,
-};
+use std::{collections::BTreeSet, process::ExitCode};
 
 use clap::ValueEnum;
-use serde_json::Value;
+use mainstay_core::policy::ChainKind;
+use mainstay_manifests::{check, explain, networks, policies};
+use mainstay_resources::Family;
 
-pub use live::LiveError;
-
-use super::{
-    check,
-    terminal::{CliError, in_lines, print, warn},
-};
-use mainstay_core::policy::{self, ChainKind};
-use mainstay_resources::{Family, Network, NodeHealthPolicy};
+use super::terminal::{CliError, in_lines, print, warn};
 
 /// Arguments of `mainstay explain`.
 #[derive(Debug, clap::Args)]
@@ -71,6 +61,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         return Ok(ExitCode::from(1));
     }
     let networks = networks(&text);
+    let (output, separator) = match args.output {
+        Output::Text => (explain::Output::Text, "\n"),
+        Output::Yaml => (explain::Output::Yaml, "---\n"),
+    };
     let mut missing = BTreeSet::new();
     let explained = policies.iter().map(|object| {
         let network = &object.spec.network;
@@ -78,88 +72,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         if chain.is_none() && missing.insert(network) {
             warn(&format!("{} has no Network {network}: assuming --family CometBFT", args.file));
         }
-        explain(object, chain.unwrap_or(Family::CometBFT.into()), args.output)
+        explain::explain(object, chain.unwrap_or(Family::CometBFT.into()), output)
     });
-    let separator = if args.output == Output::Yaml { "---\n" } else { "\n" };
     print(&explained.collect::<Result<Vec<_>, _>>()?.join(separator))?;
     Ok(ExitCode::SUCCESS)
-}
-
-/// Explains one policy in which `check` found no error.
-pub fn explain(object: &NodeHealthPolicy, chain: ChainKind, output: Output) -> Result<String, serde_yaml::Error> {
-    match policy::validate(object, chain) {
-        Ok(policy) if output == Output::Text => Ok(words::explain(object, &policy, chain)),
-        Ok(policy) => serde_yaml::to_string(&filled::object(object, &policy)),
-        Err(problem) => Ok(format!("{problem}\n")),
-    }
-}
-
-/// The readable policies of a YAML text.
-pub fn policies(text: &str) -> Vec<NodeHealthPolicy> {
-    objects(text, "NodeHealthPolicy")
-}
-
-/// The readable networks of a YAML text, by name.
-pub fn networks(text: &str) -> BTreeMap<String, Network> {
-    objects::<Network>(text, "Network")
-        .into_iter()
-        .filter_map(|of| Some((of.metadata.name.clone()?, of)))
-        .collect()
-}
-
-fn objects<T: serde::de::DeserializeOwned>(text: &str, kind: &str) -> Vec<T> {
-    let documents = check::documents(text).0.into_iter().map(|document| check::without_nulls(document.value));
-    documents
-        .filter(|value: &Value| value["kind"] == kind)
-        .filter_map(|value| serde_json::from_value(value).ok())
-        .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SHORT: &str = include_str!("explain/testdata/short.yaml");
-    const LONG: &str = include_str!("explain/testdata/long.yaml");
-
-    fn explained(text: &str, output: Output) -> String {
-        let report = check::check(&[("policy.yaml".into(), text.into())], None);
-        assert_eq!(report.errors(), 0, "{report}");
-        explain(&policies(text)[0], Family::CometBFT.into(), output).unwrap()
-    }
-
-    #[test]
-    fn short_policy_shows_what_its_preset_adds() {
-        insta::assert_snapshot!(explained(SHORT, Output::Text));
-    }
-
-    #[test]
-    fn long_policy_shows_its_own_values() {
-        insta::assert_snapshot!(explained(LONG, Output::Text));
-    }
-
-    #[test]
-    fn yaml_output_has_every_default() {
-        insta::assert_snapshot!(explained(LONG, Output::Yaml));
-    }
-
-    #[test]
-    fn yaml_output_means_the_same_as_its_input() {
-        for text in [SHORT, LONG] {
-            let filled = explained(text, Output::Yaml);
-            let meaning = |text: &str| policy::validate(&policies(text)[0], Family::CometBFT).unwrap();
-            let (short, long) = (meaning(text), meaning(&filled));
-            let sorted = |mut policy: policy::Policy| {
-                policy.rules.sort_by(|a, b| a.name.cmp(&b.name));
-                policy
-            };
-            assert_eq!(sorted(short), sorted(long));
-            assert_eq!(explained(&filled, Output::Yaml), filled, "all defaults are present already");
-        }
-    }
-
-    #[test]
-    fn short_policy_fits_on_one_screen() {
-        assert!(explained(SHORT, Output::Text).lines().count() <= 50);
-    }
 }

@@ -1,24 +1,27 @@
 //! `mainstay learn`: proposes thresholds from history.
 
-mod manifest;
 mod page;
 
-use std::{collections::BTreeMap, process::ExitCode};
+use std::process::ExitCode;
 
 use mainstay_analysis::{
     foresight::{
         has_default_goal,
-        learn::{Series, learn},
-        median, number,
+        learn::{by_signal, learn},
     },
-    simulation::Recording,
+    recording::Repeats,
 };
-use mainstay_core::signal::{Signal, Unit};
+use mainstay_core::signal::Signal;
+use mainstay_manifests::PolicyFile;
 
 use super::{
-    recording::{Repeats, fetch, recording},
+    recording::{fetch, recording},
     terminal::{self, CliError, block_on, print, warn},
 };
+
+/// Gets the rules if the user names no policy.
+const NEW_POLICY: &str = "apiVersion: mainstay.dev/v1alpha1\nkind: NodeHealthPolicy\nmetadata: {name: learned}\n\
+    spec: {network: my-network, role: FullNode, selector: {matchLabels: {app: my-node}}, mode: Observe}";
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -49,7 +52,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         return Err(format!("{file} exists, and its comments would be lost: name a new file with --write").into());
     }
     let mut lessons = Vec::new();
-    let manifest = manifest::Manifest::read(args.policy.as_deref())?;
+    let manifest = match &args.policy {
+        Some(file) => PolicyFile::parse(file, &terminal::read(file)?)?,
+        None => PolicyFile::parse("", NEW_POLICY)?,
+    };
     let history = if args.recordings.is_empty() {
         block_on(args.server.fetch(args.days, jiff::Timestamp::now().as_second(), args.label.as_deref()))??
     } else {
@@ -77,7 +83,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if let Some(file) = &args.svg {
         terminal::write_picture(file, &page::picture(&lessons))?;
     }
-    let policy = manifest.with(lessons.iter().filter_map(|lesson| Some(&lesson.proposal.as_ref()?.0)))?;
+    let policy = manifest.with_rules(lessons.iter().filter_map(|lesson| Some(&lesson.proposal.as_ref()?.0)))?;
     // Files first: a closed pipe ends the command.
     if let Some(file) = &args.write {
         terminal::write(file, &policy)?;
@@ -88,31 +94,6 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         print(&format!("---\n{policy}"))?;
     }
     Ok(ExitCode::SUCCESS)
-}
-
-/// The series that have a normal range. Heads become the lag behind the others at the same moment.
-fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
-    let numbers =
-        |points: &[_]| -> Series { points.iter().filter_map(|(at, value)| Some((*at, number(value)?))).collect() };
-    let mut heads = BTreeMap::<i64, Vec<f64>>::new();
-    for (at, head) in
-        history.series().filter(|(_, signal, _)| *signal == Signal::Head).flat_map(|(.., points)| numbers(points))
-    {
-        heads.entry(at).or_default().push(head);
-    }
-    let network: BTreeMap<_, _> =
-        heads.into_iter().filter(|(_, heads)| heads.len() > 1).map(|(at, heads)| (at, median(heads))).collect();
-    let mut signals = BTreeMap::<Signal, Vec<Series>>::new();
-    for (_, signal, points) in history.series().filter(|(target, ..)| !target.starts_with('@')) {
-        let is_counter = matches!(signal, Signal::Restarts | Signal::MissedBlocks | Signal::ScheduledFork);
-        if signal == Signal::Head && !network.is_empty() {
-            let lags = numbers(points).into_iter().filter_map(|(at, head)| Some((at, network.get(&at)? - head)));
-            signals.entry(Signal::HeadLag).or_default().push(lags.collect());
-        } else if !is_counter && !matches!(signal.unit(), Unit::Flag | Unit::Height | Unit::Text) {
-            signals.entry(signal).or_default().push(numbers(points));
-        }
-    }
-    signals
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use mainstay_resources::{
     AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
     SigningOrderSpec, SwitchOrder,
 };
+use mainstay_signer::adoption_floor::{Evidence, FloorError, floor};
 use mainstay_signing::{
     Activation, Epoch, Record,
     orders::{Kind, Order, Reply, fate, stands},
@@ -18,9 +19,6 @@ use super::{
     approve::who_am_i,
     terminal::{CliError, block_on, print},
 };
-use floor::FloorError;
-
-mod floor;
 
 /// How long the outcome of an order is awaited.
 const MOST: Duration = Duration::from_secs(180);
@@ -242,7 +240,8 @@ fn spec(
                 return Err(OrderError::Epoch { stands, epoch });
             }
             spec.epoch = args.epoch.unwrap_or(epoch);
-            let floor = floor::floor(args, object.spec.window, record.as_ref())?;
+            let evidence = Evidence { states: args.state.clone(), head: args.head, pod: args.pod.clone() };
+            let floor = floor(&evidence, object.spec.window, record.as_ref())?;
             let (pod_uid, assertion) = (args.pod.clone(), args.assertion.clone());
             spec.adopt = Some(AdoptOrder { floor, pod_uid, assertion });
         }

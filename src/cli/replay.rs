@@ -10,10 +10,7 @@ use mainstay_core::plan::{
 use mainstay_resources::Duration;
 use serde_json::{Value, json};
 
-use super::{
-    check,
-    terminal::{CliError, in_lines, print},
-};
+use super::terminal::{CliError, in_lines, print};
 
 /// Arguments of `mainstay replay`.
 #[derive(Debug, clap::Args)]
@@ -66,7 +63,12 @@ fn decision(text: &str, file: &str) -> Result<Record, ReplayError> {
     let bare = serde_json::from_str::<Value>(text).ok();
     let value = match bare {
         Some(value) => value,
-        None => check::documents(text).0.into_iter().next().map(|document| document.value).ok_or_else(nothing)?,
+        None => mainstay_manifests::documents(text)
+            .0
+            .into_iter()
+            .next()
+            .map(|document| document.value)
+            .ok_or_else(nothing)?,
     };
     let kept = match &value["spec"]["decision"] {
         Value::Null if value["kind"] == "NodeRemediation" => return Err(ReplayError::Empty(file.to_owned())),

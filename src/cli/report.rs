@@ -1,8 +1,5 @@
 //! `mainstay report`: a month or one incident, from the journal and from recorded telemetry.
 
-mod availability;
-mod incidents;
-mod markdown;
 mod sources;
 #[cfg(test)]
 mod tests;
@@ -10,7 +7,10 @@ mod tests;
 use std::process::ExitCode;
 
 use jiff::{Timestamp, ToSpan, civil::Date, tz::TimeZone};
-use serde::Serialize;
+use mainstay_analysis::{
+    incidents,
+    report::{Period, Report, markdown},
+};
 
 use super::{
     recording::fetch,
@@ -50,27 +50,6 @@ enum Output {
     Json,
 }
 
-/// From the first instant, and without the second.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-struct Period {
-    from: Timestamp,
-    to: Timestamp,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Report {
-    version: u32,
-    scope: String,
-    period: Period,
-    summary: Vec<incidents::Figure>,
-    availability: Vec<availability::Row>,
-    incidents: Vec<incidents::Incident>,
-    /// What the sources cannot show.
-    gaps: Vec<String>,
-    sources: Vec<sources::Source>,
-}
-
 fn month(text: &str) -> Result<Date, &'static str> {
     let date = text.trim().split_once(['-', '/', '.']).and_then(|(first, second)| {
         let (year, month) = if first.len() == 4 { (first, second) } else { (second, first) };
@@ -85,14 +64,13 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
-    let sources::Journal { entries: journal, source, unmatched } = sources::journal(args, now)?;
-    let mut sources = vec![source];
-    let mut incidents = incidents::group(&journal);
+    let journal = sources::journal(args, now)?;
     if let Some(name) = &args.incident {
+        let (incidents, sources) = (incidents::group(&journal.entries), [journal.source]);
         let found = incidents.iter().find(|incident| incident.steps.iter().any(|step| step.remediation == *name));
         let incident = found.ok_or_else(|| format!("no incident has the remediation {name}: `kubectl get nrem -A` lists them; a dry run is no incident"))?;
         return Ok(match args.output {
-            Output::Markdown => markdown::post_mortem(incident, "# Post mortem:") + &markdown::sources(&sources),
+            Output::Markdown => markdown::post_mortem(incident, &sources),
             Output::Json => {
                 format!("{:#}\n", serde_json::json!({"version": 1, "incident": incident, "sources": sources}))
             }
@@ -106,37 +84,9 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
     if period.from >= now {
         return Err("that month has not begun: name an earlier one with --month".into());
     }
-    incidents.retain(|incident| (period.from..period.to).contains(&incident.began));
-    let mut availability = Vec::new();
-    for (recording, source) in sources::telemetry(args, period)? {
-        let rows = availability::rows(&recording, period, &source.id);
-        if rows.is_empty() {
-            return Err(format!(
-                "{} has none of the signals reachable, jailed and custom/signed",
-                source.description
-            )
-            .into());
-        }
-        availability.extend(rows);
-        sources.push(source);
-    }
-    let mut gaps = incidents::gaps(&journal, period);
-    gaps.extend(unmatched);
-    if availability.is_empty() {
-        gaps.push("No telemetry was given, so uptime and the times without observation are unknown.".into());
-    }
     let scope = args.network.as_ref().map_or("all networks".into(), |name| format!("network {name}"));
     let scope = args.namespace.iter().fold(scope, |scope, name| format!("{scope} in namespace {name}"));
-    let report = Report {
-        version: 1,
-        scope,
-        period,
-        summary: incidents::summary(&incidents),
-        availability,
-        incidents,
-        gaps,
-        sources,
-    };
+    let report = Report::new(scope, period, journal, sources::telemetry(args, period)?)?;
     Ok(match args.output {
         Output::Markdown => markdown::report(&report),
         Output::Json => serde_json::to_string_pretty(&report)? + "\n",

@@ -1,7 +1,6 @@
 //! `mainstay simulate`: shows what a policy would do with recorded or synthetic telemetry.
 
 pub mod picture;
-mod slashing;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -14,23 +13,19 @@ use std::{
 
 use clap::{ValueEnum, builder::PossibleValuesParser};
 use mainstay_analysis::{
-    foresight::Foresight,
-    simulation::{self, Fault, Recording, Scenario, SimulationResult},
+    recording::{Repeats, SIGNED, with_signal},
+    simulation::{self, Fault, SimulationError, SimulationResult},
+    slashing,
 };
 use mainstay_core::{
-    fleet::Fleet,
-    policy::{self, NetworkPlan, Policy, Reference},
-    signal::{Now, text::line},
+    policy::{self, NetworkPlan, Policy},
+    signal::text::line,
 };
-use mainstay_resources::{
-    Duration, Family,
-    policy::{Mode, Role},
-};
+use mainstay_manifests::check::{self, Weight};
+use mainstay_resources::{Duration, Family, policy::Mode};
 
 use super::{
-    check::{self, Weight},
-    explain,
-    recording::{self, RecordingError, Repeats},
+    recording::recording,
     terminal::{CliError, print, warn},
 };
 
@@ -81,33 +76,19 @@ enum Output {
     Json,
 }
 
-/// Limit of a simulation (milliseconds): four weeks.
-const LONGEST: u64 = 28 * 86_400_000;
-
-/// Why nothing could be simulated.
 #[derive(Debug, thiserror::Error)]
-pub enum SimulateError {
-    #[error("{0}: check the files with `mainstay check`")]
-    Policy(String),
-    #[error(
-        "scenarios simulate only nodes that follow a chain, and the policy's role is {0:?}: use --recording instead"
-    )]
-    Role(Role),
-    #[error("{0} is longer than four weeks: write a shorter --for")]
-    Long(Duration),
-    #[error("the recording lasts from {0:.0} to {1:.0}, longer than four weeks: correct its times, or cut it")]
-    LongRecording(jiff::Timestamp, jiff::Timestamp),
-    #[error(transparent)]
-    Recording(#[from] RecordingError),
-}
+#[error("{0}: check the files with `mainstay check`")]
+struct PolicyError(String);
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if let Some(parameters) = args.slashing {
-        print(&slashing::replay(
-            parameters,
-            &[&args.files[..], &args.recordings].concat(),
-            args.output == Output::Json,
-        )?)?;
+        let files = args.files.iter().chain(&args.recordings);
+        let files: Vec<_> = files.map(|file| format!("{SIGNED}={}", with_signal(file).1)).collect();
+        if files.is_empty() {
+            return Err("--slashing needs a recording: make one with `mainstay signatures`".into());
+        }
+        let recording = recording(&files, None, Repeats::Refuse)?;
+        print(&slashing::replay(parameters, &recording, args.output == Output::Json)?)?;
         return Ok(ExitCode::SUCCESS);
     }
     let texts = args.files.iter().map(|file| Ok((file.clone(), super::terminal::read(file)?)));
@@ -126,12 +107,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let (mut policy, mut network) =
         subject(args, &texts.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join("\n---\n"))?;
     let result = if let Some(scenario) = &args.scenario {
-        made_up(args, scenario, policy.clone(), &mut network)?
+        run_scenario(args, scenario, policy.clone(), &mut network)?
     } else {
-        let recording = recording::recording(&args.recordings, args.label.as_deref(), Repeats::Refuse)
-            .map_err(SimulateError::from)?;
+        let recording = recording(&args.recordings, args.label.as_deref(), Repeats::Refuse)?;
         policy.mode = Mode::DryRun;
-        recorded(recording, &policy, &mut network)?
+        simulation::run_recording(recording, &policy, &mut network, progress())?
     };
     if io::stderr().is_terminal() {
         // Clears the line of the progress.
@@ -148,93 +128,39 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The policy and its network. A missing network is replaced by a synthetic one: only its name, family and block time
-/// matter.
-fn subject(args: &Args, text: &str) -> Result<(Policy, NetworkPlan), SimulateError> {
+/// The policy and its network. A missing network is replaced by a synthetic one.
+fn subject(args: &Args, text: &str) -> Result<(Policy, NetworkPlan), PolicyError> {
     let wanted = |name: Option<&str>| args.policy.is_none() || args.policy.as_deref() == name;
-    let object = explain::policies(text).into_iter().find(|object| wanted(object.metadata.name.as_deref()));
     let object =
-        object.ok_or_else(|| SimulateError::Policy(format!("policy not found in {}", args.files.join(", "))))?;
-    let network = explain::networks(text).remove(&object.spec.network);
+        mainstay_manifests::policies(text).into_iter().find(|object| wanted(object.metadata.name.as_deref()));
+    let object = object.ok_or_else(|| PolicyError(format!("policy not found in {}", args.files.join(", "))))?;
+    let network = mainstay_manifests::networks(text).remove(&object.spec.network);
     let family = network.as_ref().map(|network| network.spec.family).or(args.family);
     if family.is_none() {
         warn(&format!("no file has the Network {}: assuming --family CometBFT", line(&object.spec.network)));
     }
     let family = family.unwrap_or(Family::CometBFT);
-    let problem = |problem: &dyn std::fmt::Display| SimulateError::Policy(problem.to_string());
+    let problem = |problem: &dyn std::fmt::Display| PolicyError(problem.to_string());
     let chain = network.as_ref().map_or(family.into(), |network| policy::ChainKind::from(&network.spec));
     let mut policy = policy::validate(&object, chain).map_err(|error| problem(&error))?;
     // As in the operator: without a sink there are no alerts.
     policy.escalation.page &= !policy.sinks.is_empty();
     let mut plan = match network {
         Some(network) => policy::validate_network(&network).map_err(|error| problem(&error))?,
-        None => made_up_network(&policy),
+        None => simulation::synthetic_network(&policy),
     };
     plan.allowed_namespaces = vec![policy.id.namespace.clone()];
     Ok((policy, plan))
 }
 
-fn made_up_network(policy: &Policy) -> NetworkPlan {
-    let block_time = match policy.family {
-        Family::EthereumExecution | Family::EthereumConsensus => 12_000,
-        Family::Solana => 400,
-        Family::CometBFT | Family::Substrate | Family::Other => 6_000,
-    };
-    NetworkPlan {
-        name: policy.network.clone(),
-        uid: "simulated".into(),
-        family: policy.family,
-        chain_id: "simulated".into(),
-        block_time,
-        allowed_namespaces: Vec::new(),
-        references: Vec::new(),
-        stalled_after: (20 * block_time).max(60_000),
-        max_concurrent: 1,
-        budget: Vec::new(),
-        upgrades: false,
-    }
-}
-
-fn made_up(
+fn run_scenario(
     args: &Args,
     name: &str,
     policy: Policy,
     network: &mut NetworkPlan,
-) -> Result<SimulationResult, SimulateError> {
-    if !policy.follows_the_chain() {
-        return Err(SimulateError::Role(policy.role));
-    }
-    if args.lasts.as_millis() > LONGEST {
-        return Err(SimulateError::Long(args.lasts));
-    }
+) -> Result<SimulationResult, SimulationError> {
     let fault = Fault::ALL.into_iter().find(|(known, _)| *known == name).map_or(Fault::Hung, |(_, fault)| fault);
-    network.references = vec![reference("reference")];
-    let mut stage = Scenario::new(fault, args.targets, network.block_time, args.lasts.as_millis());
-    Ok(simulation::run(&mut stage, &Policy { mode: Mode::Enforce, ..policy }, network, forecasts(), progress()))
-}
-
-fn recorded(
-    mut recording: Recording,
-    policy: &Policy,
-    network: &mut NetworkPlan,
-) -> Result<SimulationResult, SimulateError> {
-    let until = simulation::Stage::until(&recording);
-    if until > LONGEST {
-        let from = simulation::Stage::begins_at(&recording);
-        let time = |at| jiff::Timestamp::from_millisecond(at).unwrap_or_default();
-        return Err(SimulateError::LongRecording(time(from), time(from.saturating_add_unsigned(until))));
-    }
-    network.references = recording.references().map(reference).collect();
-    Ok(simulation::run(&mut recording, policy, network, forecasts(), progress()))
-}
-
-fn forecasts() -> impl FnMut(&mut Fleet, &Policy, Now) {
-    let mut foresight = Foresight::default();
-    move |fleet, policy, now| {
-        if policy.rules.iter().any(|rule| matches!(rule.condition, policy::Condition::Forecast(_))) {
-            foresight.observe(fleet, policy, now);
-        }
-    }
+    simulation::run_scenario(fault, args.targets, args.lasts, policy, network, progress())
 }
 
 /// Shows on a terminal how far a long simulation is.
@@ -247,8 +173,4 @@ fn progress() -> impl FnMut(u64, u64) {
             eprint!("\rsimulated {} of {} hours", at / 3_600_000, until.div_ceil(3_600_000));
         }
     }
-}
-
-fn reference(name: &str) -> Reference {
-    Reference { name: name.to_owned(), url: "recorded".into(), rest: None }
 }

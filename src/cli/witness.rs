@@ -26,10 +26,7 @@ use ring::{
     signature::{Ed25519KeyPair, KeyPair},
 };
 
-use super::{
-    explain, spec,
-    terminal::{self, CliError, block_on, log, print},
-};
+use super::terminal::{self, CliError, block_on, log, print};
 
 /// Parties that start together have not read each other before this time.
 const START_UP: Duration = Duration::from_secs(60);
@@ -76,8 +73,8 @@ fn create_key(file: &str) -> Result<(), CliError> {
 
 async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Option<&Path>) -> Result<(), CliError> {
     let text = terminal::read(manifest)?;
-    spec::checked(manifest, &text)?;
-    let networks = explain::networks(&text);
+    mainstay_manifests::check::require_valid(manifest, &text)?;
+    let networks = mainstay_manifests::networks(&text);
     let witnessed: Vec<_> =
         networks.values().filter_map(|network| Some((network, network.spec.witnesses.as_ref()?))).collect();
     let [(network, listed)] = witnessed[..] else {

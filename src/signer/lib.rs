@@ -16,6 +16,7 @@
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]
 
+pub mod adoption_floor;
 #[deny(clippy::disallowed_methods)]
 pub mod answer;
 pub mod backend;

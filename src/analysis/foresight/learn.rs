@@ -1,5 +1,7 @@
 //! Proposes a rule for a signal from its history.
 
+use std::collections::BTreeMap;
+
 use mainstay_core::{
     chain::NetworkView,
     health::TargetState,
@@ -8,7 +10,8 @@ use mainstay_core::{
 };
 use mainstay_resources::policy::Severity;
 
-use super::numbers::{float, hour_of_day, median, quantile, rounded, whole};
+use super::numbers::{float, hour_of_day, median, number, quantile, rounded, whole};
+use crate::simulation::Recording;
 
 const MINUTE: u64 = 60_000;
 const DAY: f64 = 86_400_000.0;
@@ -121,4 +124,29 @@ fn alerts(rule: &Rule, series: &Series, spacing: u64) -> usize {
         before = fires;
     }
     alerts
+}
+
+/// The series that have a normal range. Heads become the lag behind the others at the same moment.
+pub fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
+    let numbers =
+        |points: &[_]| -> Series { points.iter().filter_map(|(at, value)| Some((*at, number(value)?))).collect() };
+    let mut heads = BTreeMap::<i64, Vec<f64>>::new();
+    for (at, head) in
+        history.series().filter(|(_, signal, _)| *signal == Signal::Head).flat_map(|(.., points)| numbers(points))
+    {
+        heads.entry(at).or_default().push(head);
+    }
+    let network: BTreeMap<_, _> =
+        heads.into_iter().filter(|(_, heads)| heads.len() > 1).map(|(at, heads)| (at, median(heads))).collect();
+    let mut signals = BTreeMap::<Signal, Vec<Series>>::new();
+    for (_, signal, points) in history.series().filter(|(target, ..)| !target.starts_with('@')) {
+        let is_counter = matches!(signal, Signal::Restarts | Signal::MissedBlocks | Signal::ScheduledFork);
+        if signal == Signal::Head && !network.is_empty() {
+            let lags = numbers(points).into_iter().filter_map(|(at, head)| Some((at, network.get(&at)? - head)));
+            signals.entry(Signal::HeadLag).or_default().push(lags.collect());
+        } else if !is_counter && !matches!(signal.unit(), Unit::Flag | Unit::Height | Unit::Text) {
+            signals.entry(signal).or_default().push(numbers(points));
+        }
+    }
+    signals
 }

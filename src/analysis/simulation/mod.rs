@@ -10,6 +10,7 @@ mod remediation;
 mod result;
 mod run;
 mod scenario;
+mod setup;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +20,7 @@ pub use recorded::Recording;
 pub use result::{Event, SimulationResult, Track, What};
 pub use run::run;
 pub use scenario::{Fault, Scenario};
+pub use setup::{SimulationError, run_recording, run_scenario, synthetic_network};
 
 use mainstay_core::{
     fleet::{Owner, PodView},

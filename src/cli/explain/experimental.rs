@@ -2,7 +2,7 @@
 
 use mainstay_resources::{FailoverGroup, Way};
 
-use crate::cli::{check, terminal::in_lines};
+use crate::cli::terminal::in_lines;
 
 /// The warning about a group, if its handover is experimental.
 pub fn warning(group: FailoverGroup) -> Option<String> {
@@ -18,9 +18,7 @@ pub fn warning(group: FailoverGroup) -> Option<String> {
 
 /// The warnings about all groups in a YAML text.
 pub fn warnings(text: &str) -> Vec<String> {
-    let documents = check::documents(text).0.into_iter().map(|document| check::without_nulls(document.value));
-    let groups = documents.filter(|value| value["kind"] == "FailoverGroup");
-    groups.filter_map(|value| warning(serde_json::from_value(value).ok()?)).collect()
+    mainstay_manifests::objects(text, "FailoverGroup").into_iter().filter_map(warning).collect()
 }
 
 #[cfg(test)]

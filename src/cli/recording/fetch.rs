@@ -2,15 +2,15 @@
 
 use std::{io::IsTerminal, path::PathBuf};
 
-use mainstay_analysis::simulation::Recording;
+use mainstay_analysis::{
+    recording::{self, RecordingError},
+    simulation::Recording,
+};
 use mainstay_net::{Client, address::Reach};
 use mainstay_operator::config::Config;
 use mainstay_telemetry::Prometheus;
 
-use crate::cli::{
-    recording::{self, RecordingError},
-    terminal::CliError,
-};
+use crate::cli::terminal::{CliError, warn};
 
 const DAY: i64 = 86_400;
 const MOST_POINTS: usize = 10_000_000;
@@ -43,7 +43,7 @@ impl Server {
                 let answer = server.range(query, (end - DAY + 60, end), 60).await;
                 let answer =
                     answer.map_err(|failure| format!("failed to read {query} from Prometheus: {failure}"))?;
-                match recording::answer(query, &answer, signal, label) {
+                match recording::prometheus::read(query, &answer, signal, label, warn) {
                     // Before the retention of the server, or in an outage.
                     Err(RecordingError::NoSeries(_)) => {}
                     Err(RecordingError::Answer { why, .. }) => {

@@ -1,42 +1,30 @@
 //! Reads what a report is made of, and describes it so that a reader can check it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use kube::{Api, ResourceExt, api::ListParams};
-use mainstay_analysis::simulation::Recording;
+use mainstay_analysis::{
+    incidents::JOURNAL,
+    recording::{Repeats, with_signal},
+    report::{Journal, Period, Source, journal},
+    simulation::Recording,
+};
 use mainstay_resources::NodeRemediation;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::{Args, Period};
+use super::Args;
 use crate::cli::{
     api_server,
-    recording::{Repeats, recording, with_signal},
+    recording::recording,
     status::StatusError,
     terminal::{self, CliError, block_on},
 };
 
-pub const JOURNAL: &str = "journal";
-
-#[derive(Debug, Serialize)]
-pub struct Source {
-    pub id: String,
-    pub description: String,
-}
-
-pub struct Journal {
-    pub entries: Vec<NodeRemediation>,
-    pub source: Source,
-    /// Set if the filters match none of its steps: a misspelt name would look like a month without incidents.
-    pub unmatched: Option<String>,
-}
-
 pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let (mut entries, mut origins) = (Vec::new(), Vec::new());
     for file in &args.journals {
-        let read = exported(&terminal::read(file)?);
+        let read = journal::parse(&terminal::read(file)?);
         entries
             .extend(read.map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?);
         origins.push(described(file));
@@ -65,39 +53,13 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
         terminal::warn(&format!("no step matches --network and --namespace: the journal has only {scopes}"));
         "The journal has steps, but only of other networks or namespaces: check the names in the title.".into()
     });
-    // Of the copies in several exports, the most advanced one stays.
-    entries.sort_by_key(|entry| entry.status.as_ref().map(|status| status.timeline.len()));
-    let unique: BTreeMap<_, _> = entries
-        .into_iter()
-        .map(|entry| ((entry.metadata.uid.clone(), entry.metadata.name.clone()), entry))
-        .collect();
+    let unique = journal::deduplicate(entries);
     let description = format!(
         "Mainstay's record of each step ({} NodeRemediation objects), from {}",
         unique.len(),
         origins.join(", ")
     );
-    Ok(Journal {
-        entries: unique.into_values().collect(),
-        source: Source { id: JOURNAL.into(), description },
-        unmatched,
-    })
-}
-
-fn exported(text: &str) -> Result<Vec<NodeRemediation>, CliError> {
-    let documents: Vec<Value> = if text.trim_start().starts_with(['{', '[']) {
-        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<_, _>>()?
-    } else {
-        serde_yaml::Deserializer::from_str(text).map(Value::deserialize).collect::<Result<_, _>>()?
-    };
-    if documents.iter().all(Value::is_null) {
-        return Err("it is empty".into());
-    }
-    let objects = documents
-        .iter()
-        .flat_map(|of| of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(of), Vec::as_slice));
-    let read =
-        objects.filter(|object| !object.is_null()).map(NodeRemediation::deserialize).collect::<Result<_, _>>();
-    read.map_err(|error| mainstay_core::signal::text::excerpt(error.to_string().as_bytes()).into())
+    Ok(Journal { entries: unique, source: Source { id: JOURNAL.into(), description }, unmatched })
 }
 
 pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>, CliError> {

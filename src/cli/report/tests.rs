@@ -47,8 +47,3 @@ fn report_says_when_its_filter_matches_no_step() {
     assert!(written("--network cosmoshub").contains("only of other networks"));
     assert!(!written("--network cosmos").contains("only of other networks"));
 }
-
-#[test]
-fn text_stays_text() {
-    assert_eq!(markdown::escaped("a|<b>[c](d)\n"), r"a\|\<b\>\[c\](d)\\n");
-}

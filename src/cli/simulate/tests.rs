@@ -1,11 +1,9 @@
 use std::{fmt::Write, fs};
 
+use mainstay_analysis::recording::{merged, parse};
 use mainstay_core::{health::HealthState, plan::Step};
 
-use super::{
-    recording::{csv_file, merged},
-    *,
-};
+use super::*;
 
 const POLICY: &str = "
 apiVersion: mainstay.dev/v1alpha1
@@ -41,7 +39,7 @@ fn args() -> Args {
 
 fn scenario(name: &str) -> SimulationResult {
     let (policy, mut network) = subject(&args(), POLICY).unwrap();
-    made_up(&args(), name, policy, &mut network).unwrap()
+    run_scenario(&args(), name, policy, &mut network).unwrap()
 }
 
 fn steps(result: &SimulationResult, step: Step) -> u32 {
@@ -122,10 +120,10 @@ fn csv(interval: usize) -> String {
 
 #[test]
 fn recording_shows_the_steps_of_a_dry_run() {
-    let recording = merged(csv_file::points("x.csv", &csv(10), None).unwrap()).unwrap();
+    let recording = merged(parse("x.csv", &csv(10), None, None, Repeats::Refuse, warn).unwrap()).unwrap();
     let (mut policy, mut network) = subject(&args(), POLICY).unwrap();
     policy.mode = Mode::DryRun;
-    let result = recorded(recording, &policy, &mut network).unwrap();
+    let result = simulation::run_recording(recording, &policy, &mut network, progress()).unwrap();
     assert!(result.tracks["full-1"].count(Step::Restart) >= 1, "{result:?}");
     assert_eq!(result.tracks["full-0"].steps.len() + result.tracks["full-2"].steps.len(), 0);
     let text = table::text(&policy, &network, &result, None);
@@ -141,44 +139,12 @@ fn dead_node_is_found_at_every_interval_of_the_recording() {
     let (mut policy, mut network) = subject(&args(), POLICY).unwrap();
     policy.mode = Mode::DryRun;
     for interval in [1, 5, 8, 12, 15, 20, 30, 45, 60, 120] {
-        let points = csv_file::points("x.csv", &csv(interval), None).unwrap();
-        let result = recorded(merged(points).unwrap(), &policy, &mut network).unwrap();
+        let points = parse("x.csv", &csv(interval), None, None, Repeats::Refuse, warn).unwrap();
+        let result =
+            simulation::run_recording(merged(points).unwrap(), &policy, &mut network, progress()).unwrap();
         assert!(result.tracks["full-1"].count(Step::Restart) >= 1, "{interval} s: {:?}", result.events);
         assert!(result.tracks["full-0"].steps.is_empty(), "{interval} s: {:?}", result.events);
     }
-}
-
-#[test]
-fn prometheus_metrics_are_mapped_to_signals() {
-    let values: Vec<_> = (0..60).map(|step| (1_767_571_200 + step * 15, (100 + step).to_string())).collect();
-    let body = serde_json::json!({"status": "success", "data": {"resultType": "matrix", "result": [
-        {"metric": {"__name__": "cometbft_consensus_height", "pod": "full-0"}, "values": values},
-        {"metric": {"__name__": "something_else", "pod": "full-0"}, "values": values},
-    ]}})
-    .to_string();
-    let points = recording::answer("x.json", &body, None, None).unwrap();
-    assert_eq!(points.len(), 60);
-    assert!(points.iter().all(|(target, signal, ..)| target.as_ref() == "full-0" && signal.name() == "head"));
-    let named = recording::answer("x.json", &body, mainstay_core::signal::Signal::named("peers"), None).unwrap();
-    assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
-    let wrong = recording::answer("x.json", &body, None, Some("node")).unwrap_err().to_string();
-    assert!(wrong.contains("--label"), "{wrong}");
-}
-
-#[test]
-fn invalid_recordings_are_refused_with_a_reason() {
-    let say = |text: &str| csv_file::points("x.csv", text, None).unwrap_err().to_string();
-    assert!(say("1,full-0,heat,7").contains("x.csv, line 1: heat is not a signal"));
-    assert!(say("1,full-0,head").contains("it has 3 fields"));
-    assert!(say("1,full-0,head,-7").contains("negative"));
-    assert!(say("noon,full-0,head,7").contains("noon is neither"));
-    assert!(say("1,full-0,head_lag,7").contains("is derived from other signals"));
-    assert!(
-        merged(csv_file::points("x.csv", "1,@hub,head,7", None).unwrap()).is_err(),
-        "it has only references and no target"
-    );
-    let vector = r#"{"data": {"resultType": "vector", "result": []}}"#;
-    assert!(recording::answer("x.json", vector, None, None).unwrap_err().to_string().contains("query_range"));
 }
 
 #[test]
@@ -190,7 +156,7 @@ fn too_many_targets_are_refused_with_the_limit() {
         }
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, csv).unwrap();
-        recording::recording(&[file.path().display().to_string()], None, Repeats::Refuse).map(drop)
+        super::recording(&[file.path().display().to_string()], None, Repeats::Refuse).map(drop)
     };
     recording(1_000).unwrap();
     let error = recording(1_001).unwrap_err().to_string();
@@ -202,12 +168,4 @@ fn too_many_targets_are_refused_with_the_limit() {
     };
     scenario("100").unwrap();
     assert!(scenario("101").unwrap_err().to_string().contains("1..=100"));
-}
-
-#[test]
-fn refused_range_query_is_reported_with_the_reason_of_prometheus() {
-    let why = "exceeded maximum resolution of 11,000 points per timeseries";
-    let body = serde_json::json!({"status": "error", "errorType": "bad_data", "error": why}).to_string();
-    let error = recording::answer("x.json", &body, None, None).unwrap_err().to_string();
-    assert!(error.starts_with(&format!("x.json: Prometheus refused the query: {why}")), "{error}");
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mainstay::cli::check::{Report, Weight, check};
+use mainstay_manifests::check::{Report, Weight, check};
 use serde_json::Value;
 
 use crate::api_server::refusals::{accepted, refused};

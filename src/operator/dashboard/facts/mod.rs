@@ -1,12 +1,12 @@
 //! What the pages say, as plain data.
 
 pub mod connected_chains;
-pub mod format;
 pub mod incidents;
 mod networks;
 pub mod overview;
 mod state;
 
+pub use mainstay_analysis::format;
 pub use networks::NetworkRow;
 pub use overview::{Action, Filter, Look, Matter, Overview, Subject};
 pub use state::{Details, LiveNetwork, Mark, RelayerValues, SignalValue, Source, State, TargetRow};

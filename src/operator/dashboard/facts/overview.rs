@@ -4,7 +4,8 @@ use std::{cmp::Reverse, collections::BTreeSet, sync::Arc};
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use mainstay_core::plan::{Step, record::Account};
+use mainstay_analysis::incidents::doing;
+use mainstay_core::plan::record::Account;
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation, Phase,
     policy::{Mode, TargetStatus},
@@ -355,17 +356,6 @@ pub fn running(entry: &NodeRemediation) -> Action {
 }
 
 /// The step of a remediation while it runs.
-pub fn doing(entry: &NodeRemediation) -> &'static str {
-    match Step::of(&entry.spec.action) {
-        Step::Reroute => "Re-routing",
-        Step::Rejoin => "Returning",
-        Step::Restart => "Restarting",
-        Step::Job => "Running a job",
-        Step::Failover => "Failing over",
-        Step::Page => "Alerting",
-    }
-}
-
 /// `ChainStalled` as `Chain stalled`.
 fn words(kind: &str) -> String {
     let mut words = String::new();

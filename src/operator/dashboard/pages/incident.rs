@@ -1,13 +1,11 @@
 //! Incidents: a list, and the time line of one.
 
 use jiff::Timestamp;
+use mainstay_analysis::incidents::{StepSummary, summarize};
 use maud::{Markup, html};
 
 use super::{Links, Page, state};
-use crate::dashboard::facts::{
-    Filter, State, format,
-    incidents::{self, Incident},
-};
+use crate::dashboard::facts::{Filter, State, format, incidents};
 
 const LISTED: usize = 100;
 
@@ -22,7 +20,7 @@ pub(super) fn list(state: &State, filter: &Filter, links: &Links) -> Page {
     Page { title: "Incidents".to_owned(), parts: vec![("incidents", shown)] }
 }
 
-pub(super) fn table(rows: &[Incident], now: Timestamp, links: &Links) -> Markup {
+pub(super) fn table(rows: &[StepSummary], now: Timestamp, links: &Links) -> Markup {
     html! {
         @if rows.is_empty() {
             p.card.pad.soft { "No incident. Each step that Mainstay takes would be listed here, with how long it took." }
@@ -35,7 +33,7 @@ pub(super) fn table(rows: &[Incident], now: Timestamp, links: &Links) -> Markup 
                         span.soft { (row.network) }
                     }
                     td data-label="Step" { (row.step.name()) }
-                    td data-label="Result" { (state(row.look, &row.word)) }
+                    td data-label="Result" { (state(incidents::look(row), &row.word)) }
                     td.num data-label="Began" { (super::ago(row.began, now)) }
                     td.num data-label="Recovered in" {
                         @if let Some((_, took)) = row.stages.iter().find(|(label, _)| *label == "Recovered in") { (took) }
@@ -52,13 +50,13 @@ pub(super) fn one(now: &State, namespace: &str, name: &str, links: &Links) -> Op
         entry.metadata.namespace.as_deref() == Some(namespace) && entry.metadata.name.as_deref() == Some(name)
     };
     let entry = now.remediations.iter().find(is)?;
-    let of = incidents::incident(entry);
+    let of = summarize(entry);
     let related = incidents::related(now, entry);
     let title = format!("{} {}: {}", of.pod, of.step.name(), of.word.to_lowercase());
     let head = html! {
         p.trail { a href=(links.to(&["incidents"])) { "Incidents" } " /" }
         h1 { bdi { (of.pod) } ": " (of.step.name()) }
-        p { (state(of.look, &of.word)) " " span.soft { (format::date(of.began)) " · network " (of.network) " · policy " (of.namespace) "/" (of.policy) } }
+        p { (state(incidents::look(&of), &of.word)) " " span.soft { (format::date(of.began)) " · network " (of.network) " · policy " (of.namespace) "/" (of.policy) } }
         @if !of.message.is_empty() { p { (of.message) } }
         @if !of.stages.is_empty() {
             dl.facts.card { @for (label, value) in &of.stages { div { dt { (label) } dd { (value) } } } }

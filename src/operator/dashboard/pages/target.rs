@@ -1,13 +1,13 @@
 //! One target: why it is in its state, what Mainstay does or why it does nothing, and what was observed.
 
 use jiff::{SignedDuration, Timestamp};
+use mainstay_analysis::incidents::StepSummary;
 use mainstay_resources::policy::TargetStatus;
 use maud::{Markup, html};
 
 use super::{Links, Page, action, since, state};
 use crate::dashboard::facts::{
-    Details, Filter, Look, Mark, SignalValue, Source, State, format,
-    incidents::{self, Incident},
+    Details, Filter, Look, Mark, SignalValue, Source, State, format, incidents,
     overview::{self, names},
 };
 
@@ -80,10 +80,10 @@ pub(super) async fn page(
     Some(Page { title, parts: vec![("head", head), ("why", why), ("seen", seen), ("commands", commands)] })
 }
 
-fn taken(steps: &[Incident], links: &Links) -> Markup {
+fn taken(steps: &[StepSummary], links: &Links) -> Markup {
     html! {
         @if !steps.is_empty() {
-            ol.steps { @for step in steps.iter().rev() { li class=(step.look.class()) {
+            ol.steps { @for step in steps.iter().rev() { li class=(incidents::look(step).class()) {
                 a href=(links.to(&["incidents", &step.namespace, &step.name])) { (step.step.name()) } " " span.soft { (step.word) ", " (format::date(step.began)) }
             } } }
         }
@@ -124,7 +124,7 @@ fn findings(details: &Details) -> Markup {
 }
 
 /// The health in the last hour, with the steps marked in it.
-fn hour(details: &Details, steps: &[Incident], now: Timestamp) -> Markup {
+fn hour(details: &Details, steps: &[StepSummary], now: Timestamp) -> Markup {
     let begin = now.saturating_sub(SignedDuration::from_secs(HOUR)).unwrap_or(now);
     let x = |at: Timestamp| at.duration_since(begin).as_secs().clamp(0, HOUR) * WIDTH / HOUR;
     let mut spans = Vec::new();

@@ -1,8 +1,4 @@
-//! Reads recordings: CSV, and responses of Prometheus to range queries.
-
-pub mod csv_file;
-pub mod fetch;
-mod spelling;
+//! Reads responses of Prometheus to range queries.
 
 use std::{
     borrow::Cow,
@@ -10,97 +6,18 @@ use std::{
     rc::Rc,
 };
 
-use serde::Deserialize;
-
-pub use csv_file::Repeats;
-
-use crate::cli::terminal;
-use mainstay_analysis::simulation::Recording;
 use mainstay_core::signal::{
-    Signal, Unit, Value, float,
+    Signal, Unit, float,
     metrics::{EXPORTERS, How, Metric, known},
     text::line,
 };
 use mainstay_resources::policy::Combine;
+use serde::Deserialize;
 
-#[derive(Debug, thiserror::Error)]
-pub enum RecordingError {
-    #[error("{0}")]
-    File(String),
-    #[error(
-        "{file}, line {line}: {why}; a line is time,target,signal,value, as in 2026-01-05T00:00:00Z,full-0,head,81204"
-    )]
-    Line { file: String, line: u64, why: String },
-    #[error("{file}: {why}: save the times with their seconds")]
-    Times { file: String, why: String },
-    #[error("the recording has {0} targets, and the limit is {MOST_TARGETS}: select fewer in the query")]
-    Targets(usize),
-    #[error("{file}: {why}; use a response of /api/v1/query_range")]
-    Answer { file: String, why: String },
-    #[error("{file}: no series is a known signal{named}; name the signal with SIGNAL={file}")]
-    NoSignal {
-        file: String,
-        /// The metrics that it has instead.
-        named: String,
-    },
-    #[error("{file}: a series has none of the labels {labels}: name the label of the target with --label")]
-    NoTarget { file: String, labels: String },
-    #[error("{file}: {target} has two heights at once, {one} and {other}: select one chain or stage in the query")]
-    Heights { file: String, target: String, one: f64, other: f64 },
-    #[error("the recording has no data of any target")]
-    Empty,
-    #[error("{0}: the query found no series")]
-    NoSeries(String),
-}
-
-/// The most targets of a recording.
-const MOST_TARGETS: usize = 1_000;
+use super::{Point, RecordingError, milliseconds};
 
 /// Series of one height that differ by more blocks are not of the same chain or stage.
 const HEIGHTS_APART: f64 = 1_000.0;
-
-/// One point: target, signal, time (Unix milliseconds), value.
-pub type Point = (Rc<str>, Signal, i64, Value);
-
-/// Reads and merges recordings.
-pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Result<Recording, RecordingError> {
-    let mut points = Vec::new();
-    for argument in files {
-        let (signal, file) = with_signal(argument);
-        let text = terminal::read(file).map_err(|error| RecordingError::File(error.to_string()))?;
-        if text.trim_start().starts_with(['{', '<']) {
-            points.push(answer(file, &text, signal, label)?);
-        } else {
-            points.push(csv_file::read(file, &text, signal, repeats)?);
-        }
-    }
-    merged(points.into_iter().flatten())
-}
-
-/// 1: the validator signed the block of that time; 0: it missed it.
-pub const SIGNED: &str = "custom/signed";
-
-/// Splits `[SIGNAL=]REST`.
-pub fn with_signal(argument: &str) -> (Option<Signal>, &str) {
-    let named = argument.split_once('=').and_then(|(name, rest)| Some((csv_file::named(name)?, rest)));
-    named.map_or((None, argument), |(signal, rest)| (Some(signal), rest))
-}
-
-pub fn merged(points: impl IntoIterator<Item = Point>) -> Result<Recording, RecordingError> {
-    let points = points.into_iter().map(|(target, signal, at, value)| (String::from(&*target), signal, at, value));
-    let recording = Recording::of(points).ok_or(RecordingError::Empty)?;
-    match recording.targets().count() {
-        targets if targets > MOST_TARGETS => Err(RecordingError::Targets(targets)),
-        _ => Ok(recording),
-    }
-}
-
-/// Milliseconds since 1970.
-pub(super) fn milliseconds(seconds: f64) -> Option<i64> {
-    // Up to the year 9999.
-    #[expect(clippy::cast_possible_truncation)]
-    (0.0..253_402_300_800.0).contains(&seconds).then_some((seconds * 1000.0).round() as i64)
-}
 
 #[derive(Deserialize)]
 struct Answer {
@@ -136,11 +53,13 @@ impl<'de> Deserialize<'de> for Number {
 }
 
 /// Parses a response of Prometheus. Several series of one target and signal are combined as the operator process does.
-pub fn answer(
+/// `warn` gets the warnings of Prometheus.
+pub fn read(
     file: &str,
     text: &str,
     signal: Option<Signal>,
     label: Option<&str>,
+    mut warn: impl FnMut(&str),
 ) -> Result<Vec<Point>, RecordingError> {
     let wrong = |why: String| RecordingError::Answer { file: file.to_owned(), why: line(&why) };
     if text.trim_start().starts_with('<') {
@@ -158,7 +77,7 @@ pub fn answer(
         return Err(RecordingError::NoSeries(file.to_owned()));
     }
     for warning in answer.warnings.iter().filter(|warning| !warning.starts_with("PromQL ")) {
-        terminal::warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
+        warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
     }
     let labels: Vec<&str> = label.map_or_else(|| vec!["pod", "instance"], |label| vec![label]);
     let mut found = BTreeMap::<(Rc<str>, Signal), BTreeMap<i64, (f64, Option<&String>)>>::new();
@@ -246,6 +165,8 @@ fn combined(how: Combine, first: f64, second: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use mainstay_core::signal::Value;
+
     use super::*;
 
     #[test]
@@ -254,7 +175,7 @@ mod tests {
             let series =
                 heights.map(|height| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, height]]}));
             let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
-            answer("f", &text, Some(Signal::Head), None).map(|points| points[0].3.clone())
+            read("f", &text, Some(Signal::Head), None, |_| ()).map(|points| points[0].3.clone())
         };
         assert_eq!(head(["700", "699"]).unwrap(), Value::Whole(700));
         assert!(matches!(head(["700", "90000"]), Err(RecordingError::Heights { .. })));
@@ -264,6 +185,31 @@ mod tests {
     fn target_is_unreachable_if_one_of_its_series_is() {
         let series = ["0", "1"].map(|up| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, up]]}));
         let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
-        assert_eq!(answer("f", &text, Some(Signal::Reachable), None).unwrap()[0].3, Value::Whole(0));
+        assert_eq!(read("f", &text, Some(Signal::Reachable), None, |_| ()).unwrap()[0].3, Value::Whole(0));
+    }
+
+    #[test]
+    fn prometheus_metrics_are_mapped_to_signals() {
+        let values: Vec<_> = (0..60).map(|step| (1_767_571_200 + step * 15, (100 + step).to_string())).collect();
+        let body = serde_json::json!({"status": "success", "data": {"resultType": "matrix", "result": [
+            {"metric": {"__name__": "cometbft_consensus_height", "pod": "full-0"}, "values": values},
+            {"metric": {"__name__": "something_else", "pod": "full-0"}, "values": values},
+        ]}})
+        .to_string();
+        let points = read("x.json", &body, None, None, |_| ()).unwrap();
+        assert_eq!(points.len(), 60);
+        assert!(points.iter().all(|(target, signal, ..)| target.as_ref() == "full-0" && signal.name() == "head"));
+        let named = read("x.json", &body, Signal::named("peers"), None, |_| ()).unwrap();
+        assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
+        let wrong = read("x.json", &body, None, Some("node"), |_| ()).unwrap_err().to_string();
+        assert!(wrong.contains("--label"), "{wrong}");
+    }
+
+    #[test]
+    fn refused_range_query_is_reported_with_the_reason_of_prometheus() {
+        let why = "exceeded maximum resolution of 11,000 points per timeseries";
+        let body = serde_json::json!({"status": "error", "errorType": "bad_data", "error": why}).to_string();
+        let error = read("x.json", &body, None, None, |_| ()).unwrap_err().to_string();
+        assert!(error.starts_with(&format!("x.json: Prometheus refused the query: {why}")), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! `mainstay simulate --slashing`: who would have been jailed under other parameters.
+//! Replays recorded signatures: who would have been jailed under other slashing parameters.
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
@@ -10,17 +10,15 @@ use mainstay_core::{
 };
 use serde_json::json;
 
-use crate::cli::{
-    recording::{Repeats, SIGNED, recording},
-    terminal::CliError,
-};
+use crate::{recording::SIGNED, simulation::Recording};
 
-pub fn replay(slashing: Slashing, files: &[String], as_json: bool) -> Result<String, CliError> {
-    let signatures = read(files)?;
+/// The result as text or as JSON. The error says what is wrong with the recording.
+pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Result<String, String> {
+    let signatures = signatures(recording)?;
     let blocks: BTreeSet<_> = signatures.values().flatten().map(|(at, _)| *at).collect();
     let blocks = Vec::from_iter(blocks);
     let (Some(from), Some(to)) = (blocks.first(), blocks.last()) else {
-        return Err(format!("the recording has no signal {SIGNED}: make one with `mainstay signatures`").into());
+        return Err(format!("the recording has no signal {SIGNED}: make one with `mainstay signatures`"));
     };
     let time = |at: i64| format!("{:.0}", Timestamp::from_millisecond(at).unwrap_or_default());
     let (jailings, from, to) = (slashing.replay(&signatures), time(*from), time(*to));
@@ -72,16 +70,9 @@ fn gaps(blocks: &[i64]) -> impl Iterator<Item = [i64; 2]> {
     blocks.windows(2).map(|pair| [pair[0], pair[1]]).filter(move |[from, to]| (to - from) / 20 > usual)
 }
 
-fn read(files: &[String]) -> Result<Signatures, CliError> {
-    if files.is_empty() {
-        return Err("--slashing needs a recording: make one with `mainstay signatures`".into());
-    }
-    let files: Vec<_> =
-        files.iter().map(|file| format!("{SIGNED}={}", crate::cli::recording::with_signal(file).1)).collect();
+fn signatures(recording: &Recording) -> Result<Signatures, String> {
     let mut signatures = Signatures::new();
-    for (validator, _, points) in
-        recording(&files, None, Repeats::Refuse)?.series().filter(|(_, signal, _)| signal.name() == SIGNED)
-    {
+    for (validator, _, points) in recording.series().filter(|(_, signal, _)| signal.name() == SIGNED) {
         let duty = |(at, value): &(i64, Value)| match value.micros() {
             Some(micros @ (0 | 1_000_000)) => Ok((*at, micros > 0)),
             _ => Err(format!(
@@ -98,16 +89,18 @@ fn read(files: &[String]) -> Result<Signatures, CliError> {
 
 #[cfg(test)]
 mod tests {
+    use mainstay_core::signal::Signal;
+
     use super::*;
+    use crate::recording::{Repeats, merged, parse};
 
     #[test]
     fn gap_in_the_recording_is_named() {
         let page = |last: &str| {
-            let file = tempfile::NamedTempFile::new().unwrap();
             let rows = ["00:00", "00:06", "00:12", last].map(|time| format!("2026-01-01T00:{time}Z,0\n"));
-            std::fs::write(&file, format!("time,v\n{}", rows.concat())).unwrap();
-            replay(Slashing { window: 4, min_signed: 500_000 }, &[file.path().display().to_string()], false)
-                .unwrap()
+            let text = format!("time,v\n{}", rows.concat());
+            let points = parse("s.csv", &text, Signal::named(SIGNED), None, Repeats::Refuse, |_| ()).unwrap();
+            replay(Slashing { window: 4, min_signed: 500_000 }, &merged(points).unwrap(), false).unwrap()
         };
         assert!(page("30:00").contains("the first from 2026-01-01T00:00:12Z to 2026-01-01T00:30:00Z"));
         assert!(!page("00:40").contains("Gaps"));

@@ -19,7 +19,7 @@ const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
 struct Row {
     line: u64,
-    fields: ::csv::StringRecord,
+    fields: csv::StringRecord,
 }
 
 /// What the columns mean.
@@ -143,11 +143,11 @@ fn is_missing(value: &str) -> bool {
 
 /// The rows that are neither empty nor comments.
 fn rows(text: &str, separator: u8) -> Result<Vec<Row>, (u64, String)> {
-    let mut reader = ::csv::ReaderBuilder::new()
+    let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
         .delimiter(separator)
         .comment(Some(b'#'))
-        .trim(::csv::Trim::All)
+        .trim(csv::Trim::All)
         .flexible(true)
         .from_reader(text.as_bytes());
     let mut rows = Vec::new();
@@ -155,7 +155,7 @@ fn rows(text: &str, separator: u8) -> Result<Vec<Row>, (u64, String)> {
     for record in reader.records() {
         let fields = record.map_err(|error| (line, format!("it is not CSV: {error}")))?;
         // The position of a record is before the empty lines and comments that precede it.
-        let position = fields.position().map_or(0, ::csv::Position::byte);
+        let position = fields.position().map_or(0, csv::Position::byte);
         let begin = begin(text, usize::try_from(position).unwrap_or(usize::MAX));
         line += text[counted..begin].matches('\n').count() as u64;
         counted = begin;

@@ -1,13 +1,15 @@
 //! Checks one object: its schema, then its rules, then the operator process's own validation.
 
-use mainstay_apiserver::Definition;
+use mainstay_apiserver::{Definition, without_nulls};
 use mainstay_core::policy;
-use mainstay_resources::crds;
-use mainstay_resources::{FailoverGroup, Family, GROUP, Network, NodeHealthPolicy, SigningIdentity, VERSION};
+use mainstay_resources::{
+    FailoverGroup, Family, GROUP, Network, NodeHealthPolicy, SigningIdentity, VERSION, crds,
+};
 use mainstay_signing::{plain_name, split};
 use serde_json::Value;
 
-use super::{Document, Families, Finding, Weight, without_nulls};
+use super::{Families, Finding, Weight};
+use crate::Document;
 
 /// The kinds of `mainstay.dev`.
 pub struct Kinds(Vec<Kind>);
@@ -58,7 +60,7 @@ impl Object {
     }
 
     /// Finds everything that would be refused.
-    pub fn check(&mut self, kinds: &Kinds, families: &Families) -> Vec<Finding> {
+    pub(super) fn check(&mut self, kinds: &Kinds, families: &Families) -> Vec<Finding> {
         let value = &self.document.value;
         let known = || kinds.0.iter().map(|kind| kind.name.as_str()).collect::<Vec<_>>().join(", ");
         if text(value, "/apiVersion") != format!("{GROUP}/{VERSION}") {
@@ -168,7 +170,7 @@ fn is_label(label: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::cli::check::check;
+    use crate::check::check;
 
     #[test]
     fn identity_name_must_match_its_key() {

@@ -1,12 +1,12 @@
-//! PURE. A report for people.
+//! A report for people.
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use jiff::Timestamp;
 use mainstay_core::signal::text::line;
-use mainstay_operator::dashboard::format;
 
-use super::{Period, Report, availability::Row, incidents::Incident, sources::Source};
+use super::{Period, Report, Source, availability::Row};
+use crate::{format, incidents::Incident};
 
 /// Periods in one list; the JSON has all.
 const MOST: usize = 20;
@@ -65,7 +65,7 @@ pub fn report(report: &Report) -> String {
     page.extend(report.gaps.iter().map(|gap| format!("- {}\n", escaped(gap))));
     page += &periods("Not observed", &report.availability, |row| &row.unobserved);
     for (index, incident) in report.incidents.iter().enumerate() {
-        page += &post_mortem(incident, &format!("\n## Incident {}:", index + 1));
+        page += &section(incident, &format!("\n## Incident {}:", index + 1));
     }
     page + &sources(&report.sources)
 }
@@ -94,7 +94,11 @@ fn periods(title: &str, rows: &[Row], of: fn(&Row) -> &Vec<Period>) -> String {
     list
 }
 
-pub fn post_mortem(incident: &Incident, heading: &str) -> String {
+pub fn post_mortem(incident: &Incident, from: &[Source]) -> String {
+    section(incident, "# Post mortem:") + &sources(from)
+}
+
+fn section(incident: &Incident, heading: &str) -> String {
     let [target, network, namespace, policy, evidence] = [
         &incident.target,
         &incident.network,
@@ -131,7 +135,7 @@ pub fn post_mortem(incident: &Incident, heading: &str) -> String {
     page
 }
 
-pub fn sources(sources: &[Source]) -> String {
+fn sources(sources: &[Source]) -> String {
     sources.iter().fold("\n## Sources\n\n".into(), |page, source| {
         format!("{page}- {}: {}\n", source.id, escaped(&source.description))
     })
@@ -142,9 +146,19 @@ fn time(at: Timestamp) -> String {
 }
 
 /// Text of nodes and users must not become a link, a tag or another cell.
-pub fn escaped(text: &str) -> String {
+fn escaped(text: &str) -> String {
     line(text)
         .chars()
         .flat_map(|character| "\\`*_[]<>|&~$".contains(character).then_some('\\').into_iter().chain([character]))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_stays_text() {
+        assert_eq!(escaped("a|<b>[c](d)\n"), r"a\|\<b\>\[c\](d)\\n");
+    }
 }

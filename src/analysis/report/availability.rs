@@ -1,12 +1,11 @@
-//! PURE. Uptime, signed blocks and time in jail. Time without samples counts as neither good nor bad.
+//! Uptime, signed blocks and time in jail. Time without samples counts as neither good nor bad.
 
 use jiff::Timestamp;
-use mainstay_analysis::{foresight::float, simulation::Recording};
 use mainstay_core::signal::Value;
 use serde::Serialize;
 
 use super::Period;
-use crate::cli::recording::SIGNED;
+use crate::{foresight::float, recording::SIGNED, simulation::Recording};
 
 const BLOCKS: &str = "blocks signed";
 

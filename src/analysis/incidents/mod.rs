@@ -1,15 +1,18 @@
-//! PURE. The steps of the journal, grouped into incidents.
+//! Incidents: the steps of the journal, grouped by the fault of one replica that led to them.
+
+mod step;
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use mainstay_analysis::foresight::{float, median};
 use mainstay_core::plan::Step;
-use mainstay_operator::dashboard::incidents::incident;
 use mainstay_resources::{NodeRemediation, Phase};
 use serde::Serialize;
 
-use super::{Period, sources::JOURNAL};
+pub use step::{StepSummary, doing, summarize};
+
+/// How reports name the journal as a source.
+pub const JOURNAL: &str = "journal";
 
 /// A breach this long after the last step on a replica is a new incident (seconds).
 const APART: i64 = 3_600;
@@ -50,15 +53,6 @@ pub struct TakenStep {
     pub result: String,
 }
 
-#[derive(Debug, Serialize)]
-pub struct Figure {
-    pub name: &'static str,
-    pub value: Option<f64>,
-    /// The number of incidents that it is based on.
-    pub incidents: usize,
-    pub source: &'static str,
-}
-
 impl Outcome {
     pub const fn words(self) -> &'static str {
         match self {
@@ -70,7 +64,7 @@ impl Outcome {
     }
 }
 
-fn created(entry: &NodeRemediation) -> Timestamp {
+pub(crate) fn created(entry: &NodeRemediation) -> Timestamp {
     entry.metadata.creation_timestamp.as_ref().map(|time| time.0).unwrap_or_default()
 }
 
@@ -83,7 +77,7 @@ fn recovers(entry: &NodeRemediation) -> bool {
 }
 
 /// The entries of each replica, oldest first.
-fn replicas(journal: &[NodeRemediation]) -> impl Iterator<Item = Vec<&NodeRemediation>> {
+pub(crate) fn replicas(journal: &[NodeRemediation]) -> impl Iterator<Item = Vec<&NodeRemediation>> {
     let mut replicas = BTreeMap::<_, Vec<_>>::new();
     for entry in journal {
         replicas.entry((&entry.spec.policy.uid, &entry.spec.target.slot)).or_default().push(entry);
@@ -99,7 +93,7 @@ pub fn group(journal: &[NodeRemediation]) -> Vec<Incident> {
     for mut entries in replicas(journal) {
         entries.retain(|entry| entry.phase() != Phase::DryRun);
         let continues = |before: &&NodeRemediation, next: &&NodeRemediation| {
-            let pause = incident(next).began.as_second() - ended(before).as_second();
+            let pause = summarize(next).began.as_second() - ended(before).as_second();
             next.spec.action.rejoin.is_some() || pause < if recovers(before) { 0 } else { APART }
         };
         incidents.extend(entries.chunk_by(continues).map(of_steps));
@@ -109,7 +103,7 @@ pub fn group(journal: &[NodeRemediation]) -> Vec<Incident> {
 }
 
 fn of_steps(entries: &[&NodeRemediation]) -> Incident {
-    let first = incident(entries[0]);
+    let first = summarize(entries[0]);
     let after = |millis: i64| {
         Some(millis.saturating_sub(first.began.as_millisecond()))
             .filter(|after| *after >= 0)
@@ -130,7 +124,7 @@ fn of_steps(entries: &[&NodeRemediation]) -> Incident {
         None => Outcome::Unverified,
     };
     let steps = entries.iter().map(|entry| {
-        let step = incident(entry);
+        let step = summarize(entry);
         let reasons = step.before.into_iter().filter(|_| step.step == Step::Page);
         let result =
             [format!("{}: {}", step.word, step.message)].into_iter().chain(reasons).collect::<Vec<_>>().join("; ");
@@ -150,59 +144,4 @@ fn of_steps(entries: &[&NodeRemediation]) -> Incident {
         steps: steps.collect(),
         source: JOURNAL,
     }
-}
-
-pub fn summary(incidents: &[Incident]) -> Vec<Figure> {
-    let count = |name, count: usize| Figure {
-        name,
-        value: Some(float(count)),
-        incidents: incidents.len(),
-        source: JOURNAL,
-    };
-    let outcomes = [Outcome::Repaired, Outcome::RepairedOnRequest, Outcome::OperatorAlerted, Outcome::Unverified];
-    let outcomes = outcomes
-        .map(|outcome| count(outcome.words(), incidents.iter().filter(|of| of.outcome == outcome).count()));
-    let time = |name, of: fn(&Incident) -> Option<i64>| {
-        let times: Vec<_> = incidents.iter().filter_map(of).map(float).collect();
-        Figure { name, incidents: times.len(), value: (!times.is_empty()).then(|| median(times)), source: JOURNAL }
-    };
-    let times = [
-        time("median seconds from the first symptom to detection", |of| of.seconds_to_detect),
-        time("median seconds from the first symptom to an action", |of| of.seconds_to_act),
-        time("median seconds from the first symptom to verified recovery", |of| of.seconds_to_recover),
-    ];
-    [count("incidents", incidents.len())].into_iter().chain(outcomes).chain(times).collect()
-}
-
-pub fn gaps(journal: &[NodeRemediation], period: Period) -> Vec<String> {
-    let mut gaps = vec![
-        "The journal has only faults that led to a step. It lacks those that ended by themselves, that a guard \
-        blocked without an alert (such as a halt of the chain), or that occurred while Mainstay did not run."
-            .to_owned(),
-    ];
-    for entries in replicas(journal) {
-        // Attempts are numbered, so a deleted one shows.
-        let (mut number, mut since, mut missing) = (0_i64, Timestamp::MIN, 0);
-        for entry in entries.iter().filter(|entry| !entry.spec.by_hand()) {
-            if created(entry) >= period.from && since < period.to {
-                missing += (i64::from(entry.spec.attempt) - number - 1).max(0);
-            }
-            (number, since) = (entry.spec.attempt.into(), created(entry));
-        }
-        if missing > 0 {
-            gaps.push(format!(
-                "Steps on {} that are no longer in the journal, and may belong to this period: {missing}.",
-                entries[0].spec.target.slot
-            ));
-        }
-    }
-    let dry = journal
-        .iter()
-        .filter(|entry| entry.phase() == Phase::DryRun && (period.from..period.to).contains(&created(entry)))
-        .count();
-    gaps.extend(
-        (dry > 0)
-            .then(|| format!("Steps that the journal has only as dry runs, and that are not counted: {dry}.")),
-    );
-    gaps
 }

@@ -1,38 +1,22 @@
-//! `mainstay check`: finds what the API server or the operator process would refuse, without a cluster.
+//! Finds what the API server or the operator process would refuse, without a cluster.
 
 mod object;
-mod read;
 mod warnings;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
-    process::ExitCode,
 };
 
 use mainstay_core::signal::text::line;
 use mainstay_resources::Family;
 
-use super::terminal::{CliError, print};
+use crate::read::{SyntaxError, documents};
 use object::{Kinds, Object};
-
-pub use mainstay_apiserver::without_nulls;
-pub use read::{Document, SyntaxError, documents};
-
-/// Arguments of `mainstay check`.
-#[derive(Debug, clap::Args)]
-pub struct Args {
-    /// Files to check: YAML with one or more documents, or JSON; `-` for stdin
-    #[arg(required = true, value_name = "FILE")]
-    files: Vec<String>,
-    /// Family of networks that are not in these files
-    #[arg(long, value_parser = super::family::family)]
-    family: Option<Family>,
-}
 
 /// The families of the networks in the files, and one for all others.
 #[derive(Clone, Debug)]
-pub struct Families {
+struct Families {
     known: BTreeMap<String, Family>,
     others: Family,
 }
@@ -71,13 +55,6 @@ pub struct Report {
     /// Number of Mainstay's objects that were checked.
     pub objects: usize,
     pub findings: Vec<Finding>,
-}
-
-pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    let files = args.files.iter().map(|name| Ok((name.clone(), super::terminal::read(name)?)));
-    let report = check(&files.collect::<Result<Vec<_>, CliError>>()?, args.family);
-    print(&report.to_string())?;
-    Ok(if report.errors() == 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }
 
 /// Checks pairs of file name and text. Networks and policies may be in different files.
@@ -130,6 +107,13 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
     let order = |finding: &Finding| files.iter().position(|(name, _)| *name == finding.file);
     findings.sort_by_key(|finding| (order(finding), finding.line, finding.weight));
     Report { objects: objects.len(), findings }
+}
+
+/// Fails with the first error in a file.
+pub fn require_valid(file: &str, text: &str) -> Result<(), String> {
+    let report = check(&[(file.to_owned(), text.to_owned())], None);
+    let error = report.findings.iter().find(|finding| finding.weight == Weight::Error);
+    error.map_or(Ok(()), |error| Err(error.to_string()))
 }
 
 impl Report {

@@ -1,9 +1,21 @@
 //! The floor of an adoption, from the signers' states and the chain's height that the user gives.
 
-use mainstay_signer::last_height::{self, Past, PastError};
+use std::path::PathBuf;
+
 use mainstay_signing::{HandOver, Height, Record, above_head};
 
-use super::AdoptArgs;
+use crate::last_height::{self, Past, PastError};
+
+/// What the user of `mainstay adopt` knows about the former signers.
+#[derive(Debug)]
+pub struct Evidence {
+    /// Their state files and volumes.
+    pub states: Vec<PathBuf>,
+    /// A verified height of the chain.
+    pub head: Option<u64>,
+    /// The uid of the active signer's pod, if it has stopped for good.
+    pub pod: Option<String>,
+}
 
 /// Why no floor can be computed.
 #[derive(Debug, thiserror::Error)]
@@ -35,16 +47,16 @@ pub enum FloorError {
 }
 
 /// The highest height that may have been signed, by the previous signers' states and by the chain.
-pub fn floor(args: &AdoptArgs, window: i64, record: Option<&Record>) -> Result<i64, FloorError> {
-    let past = args.state.iter().map(|path| last_height::read(path)).collect::<Result<Vec<_>, _>>()?;
+pub fn floor(evidence: &Evidence, window: i64, record: Option<&Record>) -> Result<i64, FloorError> {
+    let past = evidence.states.iter().map(|path| last_height::read(path)).collect::<Result<Vec<_>, _>>()?;
     let of_gates = past.iter().filter_map(|past| if let Past::Gate(height) = past { Some(*height) } else { None });
     let of_gates = of_gates.max().map(Height);
     let copied = past.iter().filter_map(|past| if let Past::Plain(height) = past { Some(*height) } else { None });
     let copied = copied.max().map(Height);
     let window = u64::try_from(window).unwrap_or(0);
-    let head = args.head.map(|head| above_head(Height(head), window, record));
+    let head = evidence.head.map(|head| above_head(Height(head), window, record));
     let of_gate = record.is_some_and(|record| record.hand_over == HandOver::Gate);
-    let floor = match (&args.pod, head) {
+    let floor = match (&evidence.pod, head) {
         (Some(_), Some(_)) if of_gate => return Err(FloorError::Head),
         (Some(uid), None) if of_gate => {
             let signed = of_gates.ok_or_else(|| FloorError::NoState(uid.clone()))?;
@@ -59,16 +71,15 @@ pub fn floor(args: &AdoptArgs, window: i64, record: Option<&Record>) -> Result<i
 
 #[cfg(test)]
 mod tests {
-    use std::{path::PathBuf, sync::Arc};
+    use std::sync::Arc;
 
-    use super::*;
-    use crate::cli::order::Whose;
     use mainstay_signing::{Activation, Epoch, Event, Pod, step};
 
-    fn args(state: &[&PathBuf], head: Option<u64>, pod: Option<&str>) -> AdoptArgs {
-        let whose = Whose { group: "val".into(), namespace: None, no_wait: false };
-        let state = state.iter().map(|path| (*path).clone()).collect();
-        AdoptArgs { whose, state, head, epoch: None, pod: pod.map(Into::into), assertion: "stopped".into() }
+    use super::*;
+
+    fn evidence(states: &[&PathBuf], head: Option<u64>, pod: Option<&str>) -> Evidence {
+        let states = states.iter().map(|path| (*path).clone()).collect();
+        Evidence { states, head, pod: pod.map(Into::into) }
     }
 
     /// Term 4 of pod u1, being revoked, with heights 100 to 120.
@@ -86,18 +97,18 @@ mod tests {
         let copy = folder.path().join("state.json");
         std::fs::write(&copy, r#"{"height":"500","round":0,"step":3}"#).unwrap();
         let record = revoking();
-        let floor = |args: &AdoptArgs, record| super::floor(args, 20, record);
-        assert_eq!(floor(&args(&[&copy], Some(400), None), None).unwrap(), 500);
-        assert_eq!(floor(&args(&[&copy], Some(490), None), None).unwrap(), 511);
-        assert_eq!(floor(&args(&[], Some(490), None), None).unwrap(), 511);
+        let floor = |evidence: &Evidence, record| super::floor(evidence, 20, record);
+        assert_eq!(floor(&evidence(&[&copy], Some(400), None), None).unwrap(), 500);
+        assert_eq!(floor(&evidence(&[&copy], Some(490), None), None).unwrap(), 511);
+        assert_eq!(floor(&evidence(&[], Some(490), None), None).unwrap(), 511);
         assert_eq!(
-            floor(&args(&[], Some(50), None), Some(&record)).unwrap(),
+            floor(&evidence(&[], Some(50), None), Some(&record)).unwrap(),
             120,
             "the record reserves these heights"
         );
-        assert!(matches!(floor(&args(&[&copy], None, None), None), Err(FloorError::NoHead)));
-        assert!(matches!(floor(&args(&[], None, None), None), Err(FloorError::Nothing)));
-        assert!(matches!(floor(&args(&[], Some(u64::MAX), None), None), Err(FloorError::Height(_))));
+        assert!(matches!(floor(&evidence(&[&copy], None, None), None), Err(FloorError::NoHead)));
+        assert!(matches!(floor(&evidence(&[], None, None), None), Err(FloorError::Nothing)));
+        assert!(matches!(floor(&evidence(&[], Some(u64::MAX), None), None), Err(FloorError::Height(_))));
     }
 
     #[test]
@@ -114,7 +125,7 @@ mod tests {
         let copy = folder.path().join("state.json");
         std::fs::write(&copy, r#"{"height":"105","round":0,"step":3}"#).unwrap();
         let (record, low, high) = (revoking(), log(90), log(105));
-        let floor = |state: &[&PathBuf], head, pod| super::floor(&args(state, head, pod), 20, Some(&record));
+        let floor = |state: &[&PathBuf], head, pod| super::floor(&evidence(state, head, pod), 20, Some(&record));
         assert_eq!(floor(&[&high], None, Some("u1")).unwrap(), 105, "and not 120");
         assert_eq!(floor(&[&low, &high], None, Some("u1")).unwrap(), 105);
         assert_eq!(floor(&[&low], None, Some("u1")).unwrap(), 100, "it signed nothing in this term");

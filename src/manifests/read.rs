@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use mainstay_apiserver::without_nulls;
+use mainstay_resources::{Network, NodeHealthPolicy};
 use serde::{
     Deserialize, Deserializer,
     de::{self, MapAccess, SeqAccess, Visitor},
@@ -28,6 +30,28 @@ const MOST_DEPTH: usize = 64;
 /// The documents of a file, up to the first syntax error. The items of a `List` are documents of their own.
 pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
     documents_within(text, MOST_NODES)
+}
+
+/// The readable policies of a YAML text.
+pub fn policies(text: &str) -> Vec<NodeHealthPolicy> {
+    objects(text, "NodeHealthPolicy")
+}
+
+/// The readable networks of a YAML text, by name.
+pub fn networks(text: &str) -> BTreeMap<String, Network> {
+    objects::<Network>(text, "Network")
+        .into_iter()
+        .filter_map(|of| Some((of.metadata.name.clone()?, of)))
+        .collect()
+}
+
+/// The readable objects of one kind in a YAML text.
+pub fn objects<T: de::DeserializeOwned>(text: &str, kind: &str) -> Vec<T> {
+    let documents = documents(text).0.into_iter().map(|document| without_nulls(document.value));
+    documents
+        .filter(|value: &Value| value["kind"] == kind)
+        .filter_map(|value| serde_json::from_value(value).ok())
+        .collect()
 }
 
 fn documents_within(text: &str, most_nodes: usize) -> (Vec<Document>, Option<SyntaxError>) {
@@ -319,7 +343,7 @@ spec:
     #[test]
     fn check_of_an_empty_file_warns() {
         for text in ["", "\n", "# a comment\n", "---\n---\n"] {
-            let report = crate::cli::check::check(&[("-".into(), text.into())], None).to_string();
+            let report = crate::check::check(&[("-".into(), text.into())], None).to_string();
             assert!(report.starts_with("stdin: warning: it is empty: nothing was checked"), "{text:?}: {report}");
         }
     }

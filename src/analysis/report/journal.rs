@@ -1,0 +1,73 @@
+//! Exports of the journal, and what a journal cannot show.
+
+use std::{collections::BTreeMap, error::Error};
+
+use jiff::Timestamp;
+use mainstay_core::signal::text::excerpt;
+use mainstay_resources::{NodeRemediation, Phase};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::Period;
+use crate::incidents::{created, replicas};
+
+/// The remediations in the output of `kubectl get nrem`, as JSON or YAML.
+pub fn parse(text: &str) -> Result<Vec<NodeRemediation>, Box<dyn Error>> {
+    let documents: Vec<Value> = if text.trim_start().starts_with(['{', '[']) {
+        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<_, _>>()?
+    } else {
+        serde_yaml::Deserializer::from_str(text).map(Value::deserialize).collect::<Result<_, _>>()?
+    };
+    if documents.iter().all(Value::is_null) {
+        return Err("it is empty".into());
+    }
+    let objects = documents
+        .iter()
+        .flat_map(|of| of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(of), Vec::as_slice));
+    let read =
+        objects.filter(|object| !object.is_null()).map(NodeRemediation::deserialize).collect::<Result<_, _>>();
+    read.map_err(|error| excerpt(error.to_string().as_bytes()).into())
+}
+
+/// Of the copies in several exports, the most advanced one stays.
+pub fn deduplicate(mut entries: Vec<NodeRemediation>) -> Vec<NodeRemediation> {
+    entries.sort_by_key(|entry| entry.status.as_ref().map(|status| status.timeline.len()));
+    let unique: BTreeMap<_, _> = entries
+        .into_iter()
+        .map(|entry| ((entry.metadata.uid.clone(), entry.metadata.name.clone()), entry))
+        .collect();
+    unique.into_values().collect()
+}
+
+pub(super) fn gaps(journal: &[NodeRemediation], period: Period) -> Vec<String> {
+    let mut gaps = vec![
+        "The journal has only faults that led to a step. It lacks those that ended by themselves, that a guard \
+        blocked without an alert (such as a halt of the chain), or that occurred while Mainstay did not run."
+            .to_owned(),
+    ];
+    for entries in replicas(journal) {
+        // Attempts are numbered, so a deleted one shows.
+        let (mut number, mut since, mut missing) = (0_i64, Timestamp::MIN, 0);
+        for entry in entries.iter().filter(|entry| !entry.spec.by_hand()) {
+            if created(entry) >= period.from && since < period.to {
+                missing += (i64::from(entry.spec.attempt) - number - 1).max(0);
+            }
+            (number, since) = (entry.spec.attempt.into(), created(entry));
+        }
+        if missing > 0 {
+            gaps.push(format!(
+                "Steps on {} that are no longer in the journal, and may belong to this period: {missing}.",
+                entries[0].spec.target.slot
+            ));
+        }
+    }
+    let dry = journal
+        .iter()
+        .filter(|entry| entry.phase() == Phase::DryRun && (period.from..period.to).contains(&created(entry)))
+        .count();
+    gaps.extend(
+        (dry > 0)
+            .then(|| format!("Steps that the journal has only as dry runs, and that are not counted: {dry}.")),
+    );
+    gaps
+}

@@ -1,0 +1,74 @@
+//! A policy with every default filled in: in plain words, or as a manifest.
+
+pub mod defaults;
+mod words;
+
+use mainstay_core::policy::{self, ChainKind};
+use mainstay_resources::NodeHealthPolicy;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Output {
+    Text,
+    Yaml,
+}
+
+/// Explains one policy in which `check` found no error.
+pub fn explain(object: &NodeHealthPolicy, chain: ChainKind, output: Output) -> Result<String, serde_yaml::Error> {
+    match policy::validate(object, chain) {
+        Ok(policy) if output == Output::Text => Ok(words::explain(object, &policy, chain)),
+        Ok(policy) => serde_yaml::to_string(&defaults::object(object, &policy)),
+        Err(problem) => Ok(format!("{problem}\n")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_resources::Family;
+
+    use super::*;
+    use crate::{check, policies};
+
+    const SHORT: &str = include_str!("testdata/short.yaml");
+    const LONG: &str = include_str!("testdata/long.yaml");
+
+    fn explained(text: &str, output: Output) -> String {
+        let report = check::check(&[("policy.yaml".into(), text.into())], None);
+        assert_eq!(report.errors(), 0, "{report}");
+        explain(&policies(text)[0], Family::CometBFT.into(), output).unwrap()
+    }
+
+    #[test]
+    fn short_policy_shows_what_its_preset_adds() {
+        insta::assert_snapshot!(explained(SHORT, Output::Text));
+    }
+
+    #[test]
+    fn long_policy_shows_its_own_values() {
+        insta::assert_snapshot!(explained(LONG, Output::Text));
+    }
+
+    #[test]
+    fn yaml_output_has_every_default() {
+        insta::assert_snapshot!(explained(LONG, Output::Yaml));
+    }
+
+    #[test]
+    fn yaml_output_means_the_same_as_its_input() {
+        for text in [SHORT, LONG] {
+            let filled = explained(text, Output::Yaml);
+            let meaning = |text: &str| policy::validate(&policies(text)[0], Family::CometBFT).unwrap();
+            let (short, long) = (meaning(text), meaning(&filled));
+            let sorted = |mut policy: policy::Policy| {
+                policy.rules.sort_by(|a, b| a.name.cmp(&b.name));
+                policy
+            };
+            assert_eq!(sorted(short), sorted(long));
+            assert_eq!(explained(&filled, Output::Yaml), filled, "all defaults are present already");
+        }
+    }
+
+    #[test]
+    fn short_policy_fits_on_one_screen() {
+        assert!(explained(SHORT, Output::Text).lines().count() <= 50);
+    }
+}
