@@ -3,7 +3,7 @@
 use mainstay_resources::policy::Mode;
 
 use crate::{
-    plan::{APPROVAL_AT_MOST, Approval, Asked, Decision, Guard, Step, approval, testing::*},
+    plan::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, Decision, Guard, Step, approval, testing::*},
     signal::Server,
 };
 
@@ -17,7 +17,7 @@ fn said(given: &Given, step: Step, by: &[(&str, u64)]) -> Approval {
 }
 
 fn said_of(given: &Given, asked: &Asked<'_>, by: &[(&str, u64)]) -> Approval {
-    let word = |(who, ago): &(&str, u64)| super::super::Given {
+    let word = |(who, ago): &(&str, u64)| ApprovalRecord {
         approver: (*who).into(),
         at: Server(server_ago(*ago)),
         yes: !who.starts_with("not "),

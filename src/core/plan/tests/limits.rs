@@ -5,8 +5,7 @@ use mainstay_resources::policy::Role;
 use crate::{
     plan::{
         Decision, Guard, Hours, JoinedFacts, Step,
-        budget::stands_for,
-        ledger::{self, Ask},
+        ledger::{self, Ask, budget::stands_for},
         testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, ago, facts, remediation, server_ago},
     },
     policy::{BudgetLimit, StormLimit},
