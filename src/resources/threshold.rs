@@ -118,15 +118,28 @@ impl<'de> Deserialize<'de> for Threshold {
     }
 }
 
+/// CEL: whether the last character of the threshold `field` is one of `ends`.
+///
+/// Kubernetes 1.33 estimates the cost of a rule as if an int-or-string could be 3 MB long, whatever its `maxLength`, and then
+/// refuses a definition that has `string()` or `matches()` on one inside of a list. `format` and `endsWith` cost the same at
+/// any length.
+pub(crate) fn ends_with_one_of(field: &str, ends: &str) -> String {
+    let tests: Vec<_> = ends.chars().map(|end| format!("'%s'.format([{field}]).endsWith('{end}')")).collect();
+    format!("({})", tests.join(" || "))
+}
+
 inline_schema!(
     Threshold,
     json_schema!({
         "x-kubernetes-int-or-string": true,
         "anyOf": [{"type": "integer"}, {"type": "string"}],
         "maxLength": 20,
+        "minimum": -999_999_999_999_i64,
+        "maximum": 999_999_999_999_i64,
         "pattern": "^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$",
         "x-kubernetes-validations": [{
-            "rule": "string(self).matches('^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$')",
+            // `pattern` is exact; this rule adds the help for the usual mistakes.
+            "rule": ends_with_one_of("self", "0123456789smh"),
             "message": THRESHOLD_HELP,
         }],
     })

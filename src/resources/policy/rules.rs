@@ -9,11 +9,7 @@ use super::{
     Forecast, SignalName,
     signals::{known_rule, known_signal, time_signals, unknown_rule, unknown_signal},
 };
-use crate::{Duration, Threshold};
-
-/// Thresholds that are numbers, and those that are durations.
-const NUMBER: &str = "^-?[0-9]{1,12}([.][0-9]{1,6})?$";
-const TIME: &str = "^[1-9][0-9]{0,5}(ms|s|m|h)$";
+use crate::{Duration, Threshold, threshold::ends_with_one_of};
 
 /// One condition on one signal. (The name `Rule` would collide with kube's schema derive.)
 #[skip_serializing_none]
@@ -33,7 +29,7 @@ const TIME: &str = "^[1-9][0-9]{0,5}(ms|s|m|h)$";
 #[x_kube(validation = Rule::new("!has(self.clear) || ((!has(self.clear.below) || has(self.above)) && (!has(self.clear.above) || has(self.below)))").message("clear.below goes with above, and clear.above with below").field_path(".clear"))]
 #[x_kube(validation = Rule::new(hysteresis("above", "below", "<=")).message("inverted hysteresis: clear.below must be at most above, and written in the same unit").field_path(".clear"))]
 #[x_kube(validation = Rule::new(hysteresis("below", "above", ">=")).message("inverted hysteresis: clear.above must be at least below, and written in the same unit").field_path(".clear"))]
-#[x_kube(validation = Rule::new(format!("!has(self.signal) || self.signal in {} || self.signal.startsWith('custom/') || ((!has(self.above) || !string(self.above).matches('{TIME}')) && (!has(self.below) || !string(self.below).matches('{TIME}')))", time_signals())).message("this signal is not a time: write a plain number"))]
+#[x_kube(validation = Rule::new(format!("!has(self.signal) || self.signal in {} || self.signal.startsWith('custom/') || ((!has(self.above) || !{}) && (!has(self.below) || !{}))", time_signals(), is_duration("self.above"), is_duration("self.below"))).message("this signal is not a time: write a plain number"))]
 pub struct HealthRule {
     /// Name of the rule, unique in the policy. `preset/NAME` replaces that rule of the preset.
     #[schemars(length(min = 1, max = 63))]
@@ -129,12 +125,18 @@ pub enum Severity {
 
 /// CEL: `clear.INNER` is on the healthy side of `OUTER`, so that a rule does not fire and clear at the same value.
 fn hysteresis(outer: &str, inner: &str, relation: &str) -> String {
-    let (edge, back) = (format!("string(self.{outer})"), format!("string(self.clear.{inner})"));
+    let (edge, back) = (format!("self.{outer}"), format!("self.clear.{inner}"));
+    let (edge_is_duration, back_is_duration) = (is_duration(&edge), is_duration(&back));
     format!(
-        "!has(self.{outer}) || !has(self.clear) || !has(self.clear.{inner}) || \
-         ({edge}.matches('{NUMBER}') && {back}.matches('{NUMBER}') && double({back}) {relation} double({edge})) || \
-         ({edge}.matches('{TIME}') && {back}.matches('{TIME}') && duration({back}) {relation} duration({edge}))"
+        "!has({edge}) || !has(self.clear) || !has({back}) || ({edge_is_duration} \
+         ? {back_is_duration} && duration({back}) {relation} duration({edge}) \
+         : !{back_is_duration} && double({back}) {relation} double({edge}))"
     )
+}
+
+/// CEL: whether the threshold `field` has a unit of time.
+fn is_duration(field: &str) -> String {
+    ends_with_one_of(field, "smh")
 }
 
 // serde's `skip_serializing_if` passes a reference.

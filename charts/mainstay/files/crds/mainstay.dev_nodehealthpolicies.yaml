@@ -574,11 +574,13 @@ spec:
                       - type: string
                       description: The rule is breached while the signal is greater than this.
                       maxLength: 20
+                      maximum: 999999999999
+                      minimum: -999999999999
                       pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                        rule: string(self).matches('^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$')
+                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
                     absent:
                       description: The rule is breached while the signal is unknown.
                       type: object
@@ -588,11 +590,13 @@ spec:
                       - type: string
                       description: The rule is breached while the signal is less than this.
                       maxLength: 20
+                      maximum: 999999999999
+                      minimum: -999999999999
                       pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                        rule: string(self).matches('^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$')
+                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
                     breaching:
                       description: 'Instead of `for`: how many of the last samples must breach the rule.'
                       properties:
@@ -624,22 +628,26 @@ spec:
                           - type: string
                           description: 'For `below` rules: the signal must be at least this.'
                           maxLength: 20
+                          maximum: 999999999999
+                          minimum: -999999999999
                           pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                            rule: string(self).matches('^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$')
+                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
                         below:
                           anyOf:
                           - type: integer
                           - type: string
                           description: 'For `above` rules: the signal must be at most this.'
                           maxLength: 20
+                          maximum: 999999999999
+                          minimum: -999999999999
                           pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                            rule: string(self).matches('^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$')
+                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
                         for:
                           description: How long that must last without interruption.
                           maxLength: 10
@@ -746,12 +754,12 @@ spec:
                     rule: '!has(self.clear) || ((!has(self.clear.below) || has(self.above)) && (!has(self.clear.above) || has(self.below)))'
                   - fieldPath: .clear
                     message: 'inverted hysteresis: clear.below must be at most above, and written in the same unit'
-                    rule: '!has(self.above) || !has(self.clear) || !has(self.clear.below) || (string(self.above).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && string(self.clear.below).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && double(string(self.clear.below)) <= double(string(self.above))) || (string(self.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && string(self.clear.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && duration(string(self.clear.below)) <= duration(string(self.above)))'
+                    rule: '!has(self.above) || !has(self.clear) || !has(self.clear.below) || ((''%s''.format([self.above]).endsWith(''s'') || ''%s''.format([self.above]).endsWith(''m'') || ''%s''.format([self.above]).endsWith(''h'')) ? (''%s''.format([self.clear.below]).endsWith(''s'') || ''%s''.format([self.clear.below]).endsWith(''m'') || ''%s''.format([self.clear.below]).endsWith(''h'')) && duration(self.clear.below) <= duration(self.above) : !(''%s''.format([self.clear.below]).endsWith(''s'') || ''%s''.format([self.clear.below]).endsWith(''m'') || ''%s''.format([self.clear.below]).endsWith(''h'')) && double(self.clear.below) <= double(self.above))'
                   - fieldPath: .clear
                     message: 'inverted hysteresis: clear.above must be at least below, and written in the same unit'
-                    rule: '!has(self.below) || !has(self.clear) || !has(self.clear.above) || (string(self.below).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && string(self.clear.above).matches(''^-?[0-9]{1,12}([.][0-9]{1,6})?$'') && double(string(self.clear.above)) >= double(string(self.below))) || (string(self.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && string(self.clear.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'') && duration(string(self.clear.above)) >= duration(string(self.below)))'
+                    rule: '!has(self.below) || !has(self.clear) || !has(self.clear.above) || ((''%s''.format([self.below]).endsWith(''s'') || ''%s''.format([self.below]).endsWith(''m'') || ''%s''.format([self.below]).endsWith(''h'')) ? (''%s''.format([self.clear.above]).endsWith(''s'') || ''%s''.format([self.clear.above]).endsWith(''m'') || ''%s''.format([self.clear.above]).endsWith(''h'')) && duration(self.clear.above) >= duration(self.below) : !(''%s''.format([self.clear.above]).endsWith(''s'') || ''%s''.format([self.clear.above]).endsWith(''m'') || ''%s''.format([self.clear.above]).endsWith(''h'')) && double(self.clear.above) >= double(self.below))'
                   - message: 'this signal is not a time: write a plain number'
-                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age'', ''sync_remaining''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !string(self.above).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')) && (!has(self.below) || !string(self.below).matches(''^[1-9][0-9]{0,5}(ms|s|m|h)$'')))'
+                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age'', ''sync_remaining''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !(''%s''.format([self.above]).endsWith(''s'') || ''%s''.format([self.above]).endsWith(''m'') || ''%s''.format([self.above]).endsWith(''h''))) && (!has(self.below) || !(''%s''.format([self.below]).endsWith(''s'') || ''%s''.format([self.below]).endsWith(''m'') || ''%s''.format([self.below]).endsWith(''h''))))'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
