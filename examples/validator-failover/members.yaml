@@ -44,7 +44,7 @@ spec:
       # The signer accepts a key file only if no other user can read it, but the group of the volume can read files of a
       # Secret.
       - name: key
-        image: registry.example.org/mainstay:0.1.0
+        image: registry.example.org/mainstay:0.2.0
         args: [copy-key, /secret/priv_validator_key.json, /key/priv_validator_key.json]
         volumeMounts:
         - {name: secret, mountPath: /secret, readOnly: true}
@@ -69,7 +69,7 @@ spec:
         securityContext: *closed
       # The remote signer starts before the node and stops after it. Only it has the key.
       - name: signer
-        image: registry.example.org/mainstay:0.1.0
+        image: registry.example.org/mainstay:0.2.0
         restartPolicy: Always
         args:
         - signer
@@ -182,7 +182,7 @@ spec:
       # The signer accepts a key file only if no other user can read it, but the group of the volume can read files of a
       # Secret.
       - name: key
-        image: registry.example.org/mainstay:0.1.0
+        image: registry.example.org/mainstay:0.2.0
         args: [copy-key, /secret/priv_validator_key.json, /key/priv_validator_key.json]
         volumeMounts:
         - {name: secret, mountPath: /secret, readOnly: true}
@@ -207,7 +207,7 @@ spec:
         securityContext: *closed
       # The remote signer starts before the node and stops after it. Only it has the key.
       - name: signer
-        image: registry.example.org/mainstay:0.1.0
+        image: registry.example.org/mainstay:0.2.0
         restartPolicy: Always
         args:
         - signer

@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn replay_text_shows_every_guard() {
         let record = decision(KEPT, "x").unwrap();
-        insta::assert_snapshot!(text(&record, &record.replay()));
+        insta::assert_snapshot!(text(&record, &record.replay()).replace(env!("CARGO_PKG_VERSION"), "VERSION"));
     }
 
     #[test]
