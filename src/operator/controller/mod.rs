@@ -29,6 +29,7 @@ mod running;
 mod schema;
 mod witnesses_and_governance;
 
+pub use fleet_metrics::FLEET_GAUGES;
 pub use installation::Shards;
 pub use operator::{Operator, RunError};
 pub use options::Options;

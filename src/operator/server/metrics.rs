@@ -94,8 +94,14 @@ pub struct Metrics {
     inner: Arc<Inner>,
 }
 
-struct Inner {
+struct Registered {
     registry: Registry,
+    /// A registry does not show a family before its first sample.
+    names: Vec<String>,
+}
+
+struct Inner {
+    registered: Registered,
     refresh: Mutex<Vec<Refresh>>,
     fleet: OnceLock<Fleet>,
 }
@@ -113,8 +119,8 @@ impl EncodeLabelValue for Stage {
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut registry = Registry::with_prefix("mainstay");
-        let r = &mut registry;
+        let mut all = Registered { registry: Registry::with_prefix("mainstay"), names: Vec::new() };
+        let r = &mut all;
         Self {
             health_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
             refusals: counted(r, "refusals", "Remediation steps that a guard blocked"),
@@ -137,7 +143,7 @@ impl Default for Metrics {
                 "Seconds from the breach of a rule to each stage of the recovery",
                 Family::new_with_constructor(|| Histogram::new(HEAL_BUCKETS)),
             ),
-            inner: Arc::new(Inner { registry, refresh: Mutex::default(), fleet: OnceLock::new() }),
+            inner: Arc::new(Inner { registered: all, refresh: Mutex::default(), fleet: OnceLock::new() }),
         }
     }
 }
@@ -164,13 +170,18 @@ impl Metrics {
         self.heal.get_or_create(&StageLabel { stage }).observe(seconds);
     }
 
+    /// The names of the process's own metrics, with or without samples.
+    pub fn names(&self) -> &[String] {
+        &self.inner.registered.names
+    }
+
     /// All metrics as OpenMetrics text.
     pub fn encode(&self) -> Result<String, fmt::Error> {
         for refresh in self.inner.refresh.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             refresh(self);
         }
         let mut body = String::new();
-        text::encode_registry(&mut body, &self.inner.registry)?;
+        text::encode_registry(&mut body, &self.inner.registered.registry)?;
         if let Some(write) = self.inner.fleet.get() {
             let mut families = Families::new(&mut body);
             write(&mut families);
@@ -181,11 +192,12 @@ impl Metrics {
     }
 }
 
-fn counted<M: Metric + Clone + Default>(registry: &mut Registry, name: &str, help: &str) -> M {
-    registered(registry, name, help, M::default())
+fn counted<M: Metric + Clone + Default>(all: &mut Registered, name: &str, help: &str) -> M {
+    registered(all, name, help, M::default())
 }
 
-fn registered<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
-    registry.register(name, help, metric.clone());
+fn registered<M: Metric + Clone>(all: &mut Registered, name: &str, help: &str, metric: M) -> M {
+    all.registry.register(name, help, metric.clone());
+    all.names.push(format!("mainstay_{name}"));
     metric
 }
