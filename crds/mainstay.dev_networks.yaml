@@ -269,8 +269,8 @@ spec:
             properties:
               conditions:
                 description: |-
-                  `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`; those of forecasts,
-                  witnesses and governance exist only while they are true.
+                  `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
+                  those of forecasts, witnesses and governance exist only while they are true.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

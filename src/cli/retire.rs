@@ -12,6 +12,7 @@ use mainstay_core::{
     signal::Server,
 };
 use mainstay_operator::cluster::{self, journal, ledger as ledgers};
+use mainstay_resources::reported::RemediationReason;
 use mainstay_resources::{Network, NodeRemediation, Phase};
 
 use super::{
@@ -104,7 +105,7 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
                     Phase::Pending | Phase::AwaitingApproval => Phase::Withdrawn,
                     _ => Phase::Failed,
                 },
-                reason: "Uninstalled".into(),
+                reason: RemediationReason::Uninstalled.name().into(),
                 message: "Mainstay was uninstalled; the cluster completes requests that were already sent".into(),
                 deadline: None,
                 acted_at: None,

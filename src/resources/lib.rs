@@ -18,6 +18,7 @@ mod network;
 mod other_fields;
 pub mod policy;
 mod remediation;
+pub mod reported;
 mod schema;
 mod signing;
 mod threshold;

@@ -139,8 +139,8 @@ pub struct NetworkStatus {
     /// The last response of each reference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
-    /// `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`, `Conflict`; those of forecasts,
-    /// witnesses and governance exist only while they are true.
+    /// `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
+    /// those of forecasts, witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,

@@ -1,11 +1,12 @@
 //! Which pods sign with the key of a group. A pod outside of the group that has its key may sign at any height, and no
 //! record limits it: operators are alerted, and signing does not move meanwhile.
 
+use mainstay_resources::reported::ConditionReason;
+
 use super::{candidates::Candidate, split};
 
 /// The message names at most so many pods.
 const NAMED: usize = 4;
-const ELSEWHERE: &str = "Elsewhere";
 const ADVICE: &str = "stop what uses this key outside of its group, and delete its pod; until then no member takes over and \
      no failover is accepted, except by `mainstay failover --ignore-pod` if that pod does not really sign with it";
 
@@ -36,8 +37,7 @@ pub enum KeyUse {
     InGroup,
     /// By another pod as well, or a member uses another key.
     Wrong {
-        /// One word for conditions.
-        reason: &'static str,
+        reason: ConditionReason,
         /// A sentence for operators.
         why: String,
         /// The members that use another key: none of them can sign for the group.
@@ -56,7 +56,7 @@ impl KeyUse {
     /// Which pod outside of the group uses its key.
     pub fn elsewhere(&self) -> Option<&str> {
         match self {
-            Self::Wrong { reason, why, .. } if *reason == ELSEWHERE => Some(why),
+            Self::Wrong { reason: ConditionReason::Elsewhere, why, .. } => Some(why),
             Self::Wrong { .. } | Self::Unknown | Self::InGroup => None,
         }
     }
@@ -92,7 +92,7 @@ impl KeyUse {
             Some((member.to_owned(), why))
         });
         let (unfit, others): (Vec<String>, Vec<String>) = others.unzip();
-        let reason = if outside.is_empty() { "OtherKey" } else { ELSEWHERE };
+        let reason = if outside.is_empty() { ConditionReason::OtherKey } else { ConditionReason::Elsewhere };
         let advice = if outside.is_empty() { "correct that; until then it cannot take over" } else { ADVICE };
         let mut wrong = [outside, others].concat();
         if wrong.is_empty() {
@@ -127,7 +127,7 @@ mod tests {
         match KeyUse::of(&format!("{CHAIN}.{}", "0a".repeat(32)), behind_signer, users) {
             KeyUse::Unknown => ("unknown", String::new()),
             KeyUse::InGroup => ("in group", String::new()),
-            KeyUse::Wrong { reason, why, .. } => (reason, why),
+            KeyUse::Wrong { reason, why, .. } => (reason.name(), why),
         }
     }
 

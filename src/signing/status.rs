@@ -1,5 +1,7 @@
 //! What a failover group is doing or waiting for: a state for programs, and a sentence for operators.
 
+use mainstay_resources::reported::ConditionReason;
+
 use super::{HandOver, Height, Holder, Missing, Phase, Record, Shut};
 
 /// While something is in progress (milliseconds): a signer reads its record twice a second.
@@ -78,36 +80,40 @@ pub struct Status {
 
 impl State {
     /// The reason that conditions and alerts show.
-    pub const fn name(self) -> &'static str {
+    pub fn reason(self) -> ConditionReason {
         match self {
-            Self::OldSchema => "OldSchema",
-            Self::Invalid => "Invalid",
-            Self::IdentityUnreadable => "Unreadable",
-            Self::BrokenRecord => "BrokenRecord",
-            Self::LaterRecord => "LaterRecord",
-            Self::NotBegun => "NotBegun",
-            Self::RecordGone => "RecordGone",
-            Self::Disabled(why) => why.name(),
-            Self::Held => "Held",
-            Self::NotClaimed => "NotClaimed",
-            Self::NotUp => "NotUp",
-            Self::Sealed => "Sealed",
-            Self::Stopped => "Stopped",
-            Self::HeadUnknown => "HeadUnknown",
-            Self::Passed => "Passed",
-            Self::Ahead => "Ahead",
-            Self::HolderGone => "HolderGone",
-            Self::Activating => "Activating",
-            Self::NotActivated => "NotActivated",
-            Self::Sealing => "Sealing",
-            Self::Blocked(why) => why.name(),
-            Self::Leaving => "Leaving",
-            Self::DuplicateKey => "DuplicateKey",
-            Self::NoneFit => "NobodyFit",
-            Self::LastEpoch => "LastEpoch",
-            Self::Changing => "Changing",
-            Self::Left => "Left",
+            Self::OldSchema => ConditionReason::OldSchema,
+            Self::Invalid => ConditionReason::Invalid,
+            Self::IdentityUnreadable => ConditionReason::Unreadable,
+            Self::BrokenRecord => ConditionReason::BrokenRecord,
+            Self::LaterRecord => ConditionReason::LaterRecord,
+            Self::NotBegun => ConditionReason::NotBegun,
+            Self::RecordGone => ConditionReason::RecordGone,
+            Self::Disabled(why) => why.into(),
+            Self::Held => ConditionReason::Held,
+            Self::NotClaimed => ConditionReason::NotClaimed,
+            Self::NotUp => ConditionReason::NotUp,
+            Self::Sealed => ConditionReason::Sealed,
+            Self::Stopped => ConditionReason::Stopped,
+            Self::HeadUnknown => ConditionReason::HeadUnknown,
+            Self::Passed => ConditionReason::Passed,
+            Self::Ahead => ConditionReason::Ahead,
+            Self::HolderGone => ConditionReason::HolderGone,
+            Self::Activating => ConditionReason::Activating,
+            Self::NotActivated => ConditionReason::NotActivated,
+            Self::Sealing => ConditionReason::Sealing,
+            Self::Blocked(why) => why.into(),
+            Self::Leaving => ConditionReason::Leaving,
+            Self::DuplicateKey => ConditionReason::DuplicateKey,
+            Self::NoneFit => ConditionReason::NobodyFit,
+            Self::LastEpoch => ConditionReason::LastEpoch,
+            Self::Changing => ConditionReason::Changing,
+            Self::Left => ConditionReason::Left,
         }
+    }
+
+    pub fn name(self) -> &'static str {
+        self.reason().name()
     }
 
     /// When to look again (milliseconds).

@@ -6,6 +6,7 @@ use std::{cmp::Reverse, fmt::Write as _};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, api::ListParams};
 use mainstay_core::plan::{Guard, Step, guards_of};
+use mainstay_resources::reported::ConditionType;
 use mainstay_resources::{
     FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
     policy::{NodeHealthPolicyStatus, TargetStatus},
@@ -92,10 +93,11 @@ fn summary(page: &mut String, status: &NodeHealthPolicyStatus) {
         "  {} targets: {} healthy, {} suspect, {} unhealthy, {} unknown; {} being acted on",
         counts.targets, counts.healthy, counts.suspect, counts.unhealthy, counts.unknown, counts.acting
     );
-    // These conditions are normally true, all others normally false. The counts above replace `Healthy`.
-    let odd = status.conditions.iter().filter(|condition| {
-        (condition.status == "True") != matches!(condition.type_.as_str(), "Ready" | "Healthy" | "SinksReady")
-            && condition.type_ != "Healthy"
+    // Only those that are not as usual. The counts above replace `Healthy`.
+    let odd = status.conditions.iter().filter(|condition| match ConditionType::parse(&condition.type_) {
+        Some(ConditionType::Healthy) => false,
+        Some(ConditionType::Ready | ConditionType::SinksReady) => condition.status != "True",
+        _ => condition.status == "True",
     });
     for condition in odd {
         let _ = writeln!(page, "  {}: {} ({})", condition.type_, condition.message, condition.reason);

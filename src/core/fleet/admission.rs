@@ -3,6 +3,8 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
+use mainstay_resources::reported::ConditionReason;
+
 use super::{Fleet, Key, PodView, pod_index::PodIndex};
 use crate::policy::Policy;
 
@@ -46,10 +48,10 @@ pub enum Excluded {
 
 impl Excluded {
     /// The reason in a condition.
-    pub const fn name(&self) -> &'static str {
+    pub const fn reason(&self) -> ConditionReason {
         match self {
-            Self::NotAllowed { .. } => "NotAllowed",
-            Self::NoMemory { .. } => "MemoryShare",
+            Self::NotAllowed { .. } => ConditionReason::NotAllowed,
+            Self::NoMemory { .. } => ConditionReason::MemoryShare,
         }
     }
 }
@@ -232,10 +234,10 @@ mod tests {
         pods.push(testing::pod("small", "s", "x"));
         fleet.sync(vec![network], policies, &pods, NOW, NOW);
         let excluded = |namespace: &str, name: &str| {
-            fleet.excluded(&Key { namespace: namespace.into(), name: name.into() }).map(Excluded::name)
+            fleet.excluded(&Key { namespace: namespace.into(), name: name.into() }).map(Excluded::reason)
         };
         assert_eq!((excluded("small", "own"), excluded("big", "acts")), (None, None));
-        assert_eq!(excluded("big", "w49"), Some("MemoryShare"));
+        assert_eq!(excluded("big", "w49"), Some(ConditionReason::MemoryShare));
         assert!(fleet.evaluated().len() > 2);
     }
 

@@ -23,4 +23,4 @@ mod transitions;
 pub use executor::{Executor, LOOK_MAX_AGE};
 pub use order::Order;
 pub use state::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Outcome, State};
-pub use transitions::{LANDS_WITHIN, REJECTED};
+pub use transitions::LANDS_WITHIN;

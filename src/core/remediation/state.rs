@@ -1,6 +1,7 @@
 //! The states, events and effects of the state machine.
 
 use mainstay_resources::Phase;
+use mainstay_resources::reported::RemediationReason;
 
 use crate::plan::{Approval, Guard, PodFacts};
 
@@ -205,11 +206,28 @@ pub struct Entry {
     pub replacement: String,
 }
 
+/// What `status.reason` may be: a guard that blocked the step, or a [`RemediationReason`].
+pub(super) trait Reason: Copy {
+    fn name(self) -> &'static str;
+}
+
+impl Reason for Guard {
+    fn name(self) -> &'static str {
+        Self::name(self)
+    }
+}
+
+impl Reason for RemediationReason {
+    fn name(self) -> &'static str {
+        Self::name(self)
+    }
+}
+
 impl Entry {
-    pub(super) fn of(phase: Phase, reason: &str) -> Self {
+    pub(super) fn of(phase: Phase, reason: impl Reason) -> Self {
         Self {
             phase,
-            reason: reason.to_owned(),
+            reason: reason.name().to_owned(),
             message: String::new(),
             deadline: None,
             acted_at: None,
@@ -231,7 +249,7 @@ impl End {
                 Phase::Superseded | Phase::Withdrawn => false,
                 Phase::Pending | Phase::AwaitingApproval | Phase::Acting | Phase::Verifying => acted_at.is_some(),
             },
-            exhausted: reason == "Unverified",
+            exhausted: reason == RemediationReason::Unverified.name(),
         }
     }
 }

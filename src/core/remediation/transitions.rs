@@ -1,8 +1,9 @@
 //! The transitions of the state machine.
 
 use mainstay_resources::Phase;
+use mainstay_resources::reported::RemediationReason;
 
-use super::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, State};
+use super::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, State, state::Reason};
 use crate::plan::{APPROVAL_AT_MOST, Approval, Guard, Place, PodFacts, Step};
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.
@@ -19,8 +20,6 @@ const TURNED: &str = "the rotation of the pod is changed; waiting for the endpoi
 const REMOVED: &str = "the removal was accepted; waiting for a healthy replacement";
 const CREATED: &str = "the job is created; waiting for its end and for a healthy target";
 const ORDERED: &str = "a failover is ordered; waiting for the new active signer";
-/// The reason of a step that an approver rejected.
-pub const REJECTED: &str = "Rejected";
 /// Interval between two checks while approvals are missing or a guard blocks an interrupted restart (milliseconds).
 const ASK_AGAIN: u64 = 5_000;
 /// Delay before a failed effect is repeated (milliseconds).
@@ -48,7 +47,7 @@ pub fn step(order: &Order, state: &State, event: Event) -> (State, Effect) {
     match (state, event) {
         (State::Looking { .. }, Event::Looked { pod, refused: Some((guard, why)), .. }) => {
             let phase = if replaced(order, &pod) { Phase::Superseded } else { Phase::Withdrawn };
-            end(phase, guard.name(), why, false)
+            end(phase, guard, why, false)
         }
         (State::Looking { asked }, Event::Looked { refused: None, simulated, approval, now, .. }) => {
             let approval = if simulated { Approval::NotNeeded } else { approval };
@@ -56,17 +55,17 @@ pub fn step(order: &Order, state: &State, event: Event) -> (State, Effect) {
         }
         (State::Asking, Event::Written) => (State::Looking { asked: true }, Effect::Look),
         (State::Locking { .. }, Event::Locked(LockOutcome::Refused(guard, why))) => {
-            end(Phase::Withdrawn, guard.name(), why, false)
+            end(Phase::Withdrawn, guard, why, false)
         }
         (State::Locking { simulated: true }, Event::Locked(LockOutcome::Taken)) => {
             let message = "mode DryRun: the step would have been taken now".to_owned();
-            end(Phase::DryRun, "DryRun", message, true)
+            end(Phase::DryRun, RemediationReason::DryRun, message, true)
         }
         (State::Locking { simulated: false }, Event::Locked(LockOutcome::Taken)) => announce(Doubt::None),
         // Anyone may have written the entry; only the ledger proves that there is a lock.
         (State::Relocking { .. }, Event::Locked(LockOutcome::Taken)) => announce(Doubt::Announced),
         (State::Relocking { now }, Event::Locked(LockOutcome::Refused(guard, why))) => {
-            held_back(order, Doubt::Inherited, guard.name(), why, *now)
+            held_back(order, Doubt::Inherited, guard, why, *now)
         }
         (State::Announcing { doubt }, Event::Written) => {
             (State::Checking { moved: 0, doubt: *doubt }, Effect::Look)
@@ -108,18 +107,18 @@ fn approved(order: &Order, asked: bool, simulated: bool, approval: Approval, now
         (PENDING_AT_MOST, "the step could not begin in time")
     };
     if waited > at_most {
-        return end(Phase::Withdrawn, "Expired", why.into(), false);
+        return end(Phase::Withdrawn, RemediationReason::Expired, why.into(), false);
     }
     match approval {
         Approval::NotNeeded | Approval::Given => (State::Locking { simulated }, Effect::TakeLock { simulated }),
-        Approval::Void(why) => end(Phase::Withdrawn, Guard::Approval.name(), why, false),
-        Approval::Rejected(why) => end(Phase::Withdrawn, REJECTED, why, false),
+        Approval::Void(why) => end(Phase::Withdrawn, Guard::Approval, why, false),
+        Approval::Rejected(why) => end(Phase::Withdrawn, RemediationReason::Rejected, why, false),
         Approval::Wanted(_) if asked => (State::Looking { asked }, Effect::Later(ASK_AGAIN)),
         Approval::Wanted(so_far) => {
             let entry = Entry {
                 message: format!("waiting for approval: {so_far}"),
                 deadline: Some(order.created_at.saturating_add(milliseconds(APPROVAL_AT_MOST))),
-                ..Entry::of(Phase::AwaitingApproval, Guard::Approval.name())
+                ..Entry::of(Phase::AwaitingApproval, Guard::Approval)
             };
             (State::Asking, Effect::Write(entry))
         }
@@ -136,9 +135,11 @@ fn unapproved(approval: Approval) -> Option<(Guard, String)> {
 
 fn announce(doubt: Doubt) -> (State, Effect) {
     let (reason, message) = match doubt {
-        Doubt::None => ("Seated", "the concurrency lock is taken; a last check precedes the step"),
+        Doubt::None => {
+            (RemediationReason::Seated, "the concurrency lock is taken; a last check precedes the step")
+        }
         Doubt::Announced | Doubt::Inherited => {
-            ("Resumed", "taken over from a process that had announced the step")
+            (RemediationReason::Resumed, "taken over from a process that had announced the step")
         }
     };
     let entry = Entry { message: message.to_owned(), ..Entry::of(Phase::Acting, reason) };
@@ -170,7 +171,7 @@ fn checked(
         }
         (step, _) if doubt == Doubt::None || step.place().is_some() => {
             let why = "the pod was gone before this attempt changed anything".into();
-            return end(Phase::Superseded, Guard::Moved.name(), why, false);
+            return end(Phase::Superseded, Guard::Moved, why, false);
         }
         // The target is gone or terminating, as the journal announces: this process did it before it died, or another one
         // that works on the same entry. Either way the slot was disrupted and must be verified.
@@ -187,11 +188,17 @@ fn checked(
         if order.step == Step::Restart && doubt != Doubt::None && !expired && !is_set_by_users(guard) {
             return (State::Checking { moved, doubt }, Effect::Later(ASK_AGAIN));
         }
-        return held_back(order, doubt, guard.name(), why, now);
+        return held_back(order, doubt, guard, why, now);
     }
     if doubt == Doubt::Inherited && order.step != Step::Page {
         if expired {
-            return held_back(order, doubt, "Expired", "the step could not be taken in time".into(), now);
+            return held_back(
+                order,
+                doubt,
+                RemediationReason::Expired,
+                "the step could not be taken in time".into(),
+                now,
+            );
         }
         return (State::Relocking { now }, Effect::TakeLock { simulated: false });
     }
@@ -212,16 +219,18 @@ const fn is_set_by_users(guard: Guard) -> bool {
 
 fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> (State, Effect) {
     match (order.step, outcome) {
-        (Step::Page, Outcome::Done) => end(Phase::Succeeded, "Paged", "an alert was delivered".into(), true),
+        (Step::Page, Outcome::Done) => {
+            end(Phase::Succeeded, RemediationReason::Paged, "an alert was delivered".into(), true)
+        }
         (step, Outcome::Done) => accepted(order, now, said(step)),
         // The alert did not arrive, so that it must be repeated; withdrawn attempts are, in growing intervals.
-        (Step::Page, Outcome::Refused(why)) => end(Phase::Withdrawn, "NotDelivered", why, false),
+        (Step::Page, Outcome::Refused(why)) => end(Phase::Withdrawn, RemediationReason::NotDelivered, why, false),
         (_, Outcome::Moved(why)) if moved + 1 >= MOVES_AT_MOST => {
-            held_back(order, doubt, Guard::Moved.name(), format!("the pod kept changing: {why}"), now)
+            held_back(order, doubt, Guard::Moved, format!("the pod kept changing: {why}"), now)
         }
         (_, Outcome::Moved(_)) => (State::Checking { moved: moved + 1, doubt }, Effect::Look),
-        (_, Outcome::Blocked(why)) => held_back(order, doubt, Guard::DisruptionBudget.name(), why, now),
-        (_, Outcome::Refused(why)) => held_back(order, doubt, "Refused", why, now),
+        (_, Outcome::Blocked(why)) => held_back(order, doubt, Guard::DisruptionBudget, why, now),
+        (_, Outcome::Refused(why)) => held_back(order, doubt, RemediationReason::Refused, why, now),
         // The next check finds out whether it happened, but not in a busy loop.
         (_, Outcome::Unknown(_)) if moved + 1 >= MOVES_AT_MOST => {
             (State::Checking { moved: 0, doubt: Doubt::Announced }, Effect::Later(RETRY))
@@ -234,7 +243,7 @@ fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> 
 /// and would release lock and budget although a removal still arrives: the target is watched instead, as if the removal had
 /// been accepted. An alert has nothing to watch, and one too many does no harm; a late change of rotation is visible to the
 /// next decision, which is based on the pod itself.
-fn held_back(order: &Order, doubt: Doubt, reason: &str, why: String, now: i64) -> (State, Effect) {
+fn held_back(order: &Order, doubt: Doubt, reason: impl Reason, why: String, now: i64) -> (State, Effect) {
     match (order.step, doubt) {
         (Step::Page | Step::Reroute | Step::Rejoin, _) | (_, Doubt::None) => {
             end(Phase::Withdrawn, reason, why, false)
@@ -247,6 +256,7 @@ fn held_back(order: &Order, doubt: Doubt, reason: &str, why: String, now: i64) -
             };
             // The latest possible time, because a budget window that began now could end too early.
             let latest = now.saturating_add(LANDS_WITHIN);
+            let reason = reason.name();
             accepted(order, latest, &format!("outcome unknown: {what} may be in progress ({reason}: {why})"))
         }
     }
@@ -268,7 +278,7 @@ fn accepted(order: &Order, now: i64, message: &str) -> (State, Effect) {
         message: message.to_owned(),
         deadline: Some(deadline),
         acted_at: Some(now),
-        ..Entry::of(Phase::Verifying, "Accepted")
+        ..Entry::of(Phase::Verifying, RemediationReason::Accepted)
     };
     (State::Accepted { acted_at: now }, Effect::Write(entry))
 }
@@ -278,7 +288,9 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
     let settled = order.is_settled_by(&observation);
     match order.step {
         Step::Restart | Step::Job => {}
-        Step::Page => return end(Phase::Succeeded, "Paged", "an alert was delivered".into(), true),
+        Step::Page => {
+            return end(Phase::Succeeded, RemediationReason::Paged, "an alert was delivered".into(), true);
+        }
         Step::Reroute | Step::Rejoin => return turned(order, deadline, observation, over),
         Step::Failover => return handed_over(deadline, observation, over),
     }
@@ -286,7 +298,7 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
         Observation::Healthy { pod, .. } if settled => {
             let last = End {
                 phase: Phase::Succeeded,
-                reason: "Healthy".into(),
+                reason: RemediationReason::Healthy.name().into(),
                 message: format!("{pod} is healthy and its head rises"),
                 acted: true,
                 exhausted: false,
@@ -294,17 +306,20 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
             let entry = Entry {
                 message: last.message.clone(),
                 replacement: pod,
-                ..Entry::of(Phase::Succeeded, "Healthy")
+                ..Entry::of(Phase::Succeeded, RemediationReason::Healthy)
             };
             (State::Ending(last), Effect::Write(entry))
         }
-        Observation::Failed(why) => end(Phase::Failed, "JobFailed", why, true),
-        Observation::NotYet(why) if over => end(Phase::Failed, "StillUnhealthy", why, true),
+        Observation::Failed(why) => end(Phase::Failed, RemediationReason::JobFailed, why, true),
+        Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         // Healthy too late, or unknown: it is not proven that the step helped.
-        Observation::Healthy { .. } if over => {
-            end(Phase::Failed, "Unverified", "the target recovered too late to verify it".into(), true)
-        }
-        Observation::Unknown(why) if over => end(Phase::Failed, "Unverified", why, true),
+        Observation::Healthy { .. } if over => end(
+            Phase::Failed,
+            RemediationReason::Unverified,
+            "the target recovered too late to verify it".into(),
+            true,
+        ),
+        Observation::Unknown(why) if over => end(Phase::Failed, RemediationReason::Unverified, why, true),
         Observation::Healthy { .. } | Observation::NotYet(_) | Observation::Unknown(_) => {
             (State::Verifying { deadline }, Effect::Observe { deadline })
         }
@@ -316,14 +331,20 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
 fn turned(order: &Order, deadline: i64, observation: Observation, over: bool) -> (State, Effect) {
     let out = order.step.place() == Some(Place::Out);
     match observation {
-        Observation::Healthy { pod, .. } if out => {
-            end(Phase::Succeeded, "OutOfRotation", format!("no Service sends new connections to {pod}"), true)
-        }
-        Observation::Healthy { pod, .. } => {
-            end(Phase::Succeeded, "InRotation", format!("its Services send new connections to {pod}"), true)
-        }
+        Observation::Healthy { pod, .. } if out => end(
+            Phase::Succeeded,
+            RemediationReason::OutOfRotation,
+            format!("no Service sends new connections to {pod}"),
+            true,
+        ),
+        Observation::Healthy { pod, .. } => end(
+            Phase::Succeeded,
+            RemediationReason::InRotation,
+            format!("its Services send new connections to {pod}"),
+            true,
+        ),
         Observation::NotYet(why) | Observation::Unknown(why) | Observation::Failed(why) if over => {
-            end(Phase::Failed, "NotConfirmed", why, true)
+            end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
         }
         Observation::NotYet(_) | Observation::Unknown(_) | Observation::Failed(_) => {
             (State::Verifying { deadline }, Effect::Observe { deadline })
@@ -335,11 +356,11 @@ fn turned(order: &Order, deadline: i64, observation: Observation, over: bool) ->
 fn handed_over(deadline: i64, observation: Observation, over: bool) -> (State, Effect) {
     match observation {
         Observation::Healthy { pod, .. } => {
-            end(Phase::Succeeded, "HandedOver", format!("{pod} is the active signer"), true)
+            end(Phase::Succeeded, RemediationReason::HandedOver, format!("{pod} is the active signer"), true)
         }
-        Observation::Failed(why) => end(Phase::Failed, "OrderRefused", why, true),
-        Observation::NotYet(why) if over => end(Phase::Failed, "NotInTime", why, true),
-        Observation::Unknown(why) if over => end(Phase::Failed, "Unverified", why, true),
+        Observation::Failed(why) => end(Phase::Failed, RemediationReason::OrderRefused, why, true),
+        Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::NotInTime, why, true),
+        Observation::Unknown(why) if over => end(Phase::Failed, RemediationReason::Unverified, why, true),
         Observation::NotYet(_) | Observation::Unknown(_) => {
             (State::Verifying { deadline }, Effect::Observe { deadline })
         }
@@ -347,13 +368,13 @@ fn handed_over(deadline: i64, observation: Observation, over: bool) -> (State, E
 }
 
 /// Ends with one journal entry. After `Unverified` no attempt is left: an operator must check the target.
-fn end(phase: Phase, reason: &str, message: String, acted: bool) -> (State, Effect) {
+fn end(phase: Phase, reason: impl Reason, message: String, acted: bool) -> (State, Effect) {
     let last = End {
         phase,
-        reason: reason.to_owned(),
+        reason: reason.name().to_owned(),
         message: message.clone(),
         acted,
-        exhausted: reason == "Unverified",
+        exhausted: reason.name() == RemediationReason::Unverified.name(),
     };
     let entry = Entry { message, ..Entry::of(phase, reason) };
     (State::Ending(last), Effect::Write(entry))

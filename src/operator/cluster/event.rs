@@ -6,6 +6,7 @@ use kube::{
     runtime::events::{Event, EventType, Recorder, Reporter},
 };
 use mainstay_core::signal::text::{first_bytes, line};
+use mainstay_resources::reported::EventReason;
 
 use crate::cluster::clients::{DEADLINE, deadline};
 
@@ -24,8 +25,7 @@ pub struct Events {
 pub struct Note {
     /// Whether the Event is a warning.
     pub warning: bool,
-    /// One word for what happened, such as `RestartAccepted`.
-    pub reason: String,
+    pub reason: EventReason,
     /// What was done about it. Events with the same reason and action are counted as one, which keeps the *first* note. So
     /// the action must contain what distinguishes two incidents, such as the number of the attempt.
     pub action: String,
@@ -45,7 +45,7 @@ impl Events {
         let Note { warning, reason, action, note } = reported;
         let event = Event {
             type_: if warning { EventType::Warning } else { EventType::Normal },
-            reason: first_bytes(&reason, LONGEST_WORD).to_owned(),
+            reason: reason.name().to_owned(),
             action: first_bytes(&action, LONGEST_WORD).to_owned(),
             note: Some(first_bytes(&line(&note), LONGEST_NOTE).to_owned()),
             secondary: None,
@@ -78,7 +78,7 @@ mod tests {
 
     fn reported(action: &str) -> Note {
         let note = "ä".repeat(2_000);
-        Note { warning: true, reason: "Unhealthy".into(), action: action.into(), note }
+        Note { warning: true, reason: EventReason::Failed, action: action.into(), note }
     }
 
     #[tokio::test]
@@ -92,7 +92,7 @@ mod tests {
         let lines: Vec<_> = fake.requests().iter().map(|request| request.method.clone()).collect();
         assert_eq!(lines, ["POST", "POST", "PATCH"]);
         let body = &fake.requests()[0].body;
-        assert_eq!((&body["reason"], &body["action"]), (&json!("Unhealthy"), &json!("RestartAttempt1")));
+        assert_eq!((&body["reason"], &body["action"]), (&json!("Failed"), &json!("RestartAttempt1")));
         assert_eq!(body["note"].as_str().unwrap().len(), LONGEST_NOTE);
     }
 

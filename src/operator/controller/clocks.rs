@@ -19,7 +19,7 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
         if skew.reason() != reported {
             reported = skew.reason();
             if skew.is_any() {
-                tracing::warn!(reason = reported, "clocks differ: {}", skew.message());
+                tracing::warn!(reason = reported.name(), "clocks differ: {}", skew.message());
             } else {
                 tracing::info!("the clocks of the API servers and of this machine agree again");
             }

@@ -5,12 +5,10 @@ use std::{collections::BTreeSet, sync::Arc};
 use mainstay_core::{
     fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
     plan::{self, Blocked, Decision, Guard, Hours, Live, PeerView, PodFacts, Proposal, Refusal, Step, propose},
-    remediation::{
-        REJECTED,
-        entry::{About, entry},
-    },
+    remediation::entry::{About, entry},
     signal::{Mono, Now, Server},
 };
+use mainstay_resources::reported::RemediationReason;
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, policy::NodeHealthPolicyStatus};
 
 use super::{
@@ -260,7 +258,7 @@ fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: St
     }
     let doublings = u32::try_from(trail.len() - 1).unwrap_or(u32::MAX).min(16);
     let rest = (WITHDRAWN << doublings).min(WITHDRAWN_AT_MOST);
-    let rest = if status.reason == REJECTED { REST_AFTER_NO } else { rest };
+    let rest = if status.reason == RemediationReason::Rejected.name() { REST_AFTER_NO } else { rest };
     let left = at.plus(rest).since(now.server);
     if left == 0 {
         return None;
@@ -275,7 +273,7 @@ fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: St
 fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<String> {
     let last = withdrawn_of(journal, target, |step| !matches!(step, Step::Page | Step::Rejoin));
     let status = last.first()?.status.as_ref()?;
-    let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), "Refused"];
+    let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), RemediationReason::Refused.name()];
     by_cluster.contains(&status.reason.as_str()).then(|| format!("{}: {}", status.reason, status.message))
 }
 

@@ -9,6 +9,7 @@ use std::{
 };
 
 use mainstay_core::fleet::PodView;
+use mainstay_resources::reported::{EventAction, EventReason};
 
 use super::{context::Context, report};
 use crate::cluster::{self, Outcome, event::Note, observe::object_ref, watch::Key};
@@ -78,7 +79,12 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
              rotation.readinessGate grants the permission",
             pod.name
         );
-        let reported = Note { warning: true, reason: "GateNotOpened".into(), action: OPEN.into(), note };
+        let reported = Note {
+            warning: true,
+            reason: EventReason::GateNotOpened,
+            action: EventAction::OpenReadinessGate.name().into(),
+            note,
+        };
         ctx.events.report(&object_ref(&pod), reported).await;
     }
     again

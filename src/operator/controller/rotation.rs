@@ -8,6 +8,7 @@ use mainstay_core::{
     remediation::Observation,
 };
 use mainstay_resources::TargetIdentity;
+use mainstay_resources::reported::EventReason;
 
 use super::{context::Context, report};
 use crate::cluster::{self, RotationOrder, event::Note, observe::object_ref};
@@ -106,7 +107,7 @@ async fn bring_back(ctx: &Context, pod: &PodView, why: &str) {
     if outcome == cluster::Outcome::Done {
         let reported = Note {
             warning: false,
-            reason: "InRotation".into(),
+            reason: EventReason::InRotation,
             action: Step::Rejoin.name().into(),
             note: format!("{} is back in rotation: {why}", pod.name),
         };

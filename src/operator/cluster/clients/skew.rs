@@ -1,6 +1,7 @@
 //! PURE. Detects clock skew, and describes it in a condition. No decision depends on it.
 
 use mainstay_core::signal::{Mono, Now};
+use mainstay_resources::reported::ConditionReason;
 
 use super::estimate::APART;
 
@@ -33,12 +34,12 @@ impl Skew {
     }
 
     /// The condition's reason.
-    pub const fn reason(&self) -> &'static str {
+    pub const fn reason(&self) -> ConditionReason {
         match (self.servers, self.machine) {
-            (None, None) => "InStep",
-            (Some(_), None) => "ServersDiffer",
-            (None, Some(_)) => "MachineDiffers",
-            (Some(_), Some(_)) => "AllDiffer",
+            (None, None) => ConditionReason::InStep,
+            (Some(_), None) => ConditionReason::ServersDiffer,
+            (None, Some(_)) => ConditionReason::MachineDiffers,
+            (Some(_), Some(_)) => ConditionReason::AllDiffer,
         }
     }
 
@@ -113,11 +114,14 @@ mod tests {
 
     #[test]
     fn message_names_the_clock_and_the_remedy() {
-        assert_eq!((Skew::default().reason(), Skew::default().message()), ("InStep", String::new()));
+        assert_eq!(
+            (Skew::default().reason(), Skew::default().message()),
+            (ConditionReason::InStep, String::new())
+        );
         let both = Skew { servers: Some(180_400), machine: Some(-90_000) };
         let message = both.message();
         assert!(message.contains("at least one API server is 180 s ahead of the others"), "{message}");
         assert!(message.contains("the leading operator runs on is 90 s behind the API server's"), "{message}");
-        assert!(message.contains("synchronise") && both.reason() == "AllDiffer");
+        assert!(message.contains("synchronise") && both.reason() == ConditionReason::AllDiffer);
     }
 }

@@ -1,18 +1,20 @@
 //! Alerts about a failover group: what an operator has to know or do, for as long as it lasts.
 
-use std::collections::BTreeMap;
-
 use mainstay_core::signal::Now;
 use mainstay_resources::FailoverGroup;
+use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
 use mainstay_signing::{
     Phase, Record,
     status::{State, Status, needed},
 };
 
-use super::{key_use, memory::Watched, names::own_name, state::Controller};
+use super::{memory::Watched, names::own_name, state::Controller};
 use crate::{
     cluster::{Failed, watch::Key},
-    controller::{context::Context, report::timestamp},
+    controller::{
+        context::Context,
+        report::{alert_labels, timestamp},
+    },
     notify::{Alert, Notice, Severity},
 };
 
@@ -24,7 +26,7 @@ pub const NO_FINALIZER: &str = "the finalizer mainstay.dev/signer was removed fr
 
 /// Something that an operator has to know.
 struct FailoverAlert {
-    kind: &'static str,
+    kind: FailoverAlertKind,
     title: &'static str,
     text: String,
 }
@@ -43,14 +45,14 @@ fn matter(
         && let Some(text) = needed(&namespace, &name, record)
     {
         return Some(FailoverAlert {
-            kind: why.name(),
+            kind: why.into(),
             title: "failover is blocked: operator action required",
             text,
         });
     }
     if let Some(why) = record.and_then(|record| record.shut) {
         let title = "its key is disabled: operator action required";
-        return Some(FailoverAlert { kind: why.name(), title, text: why.because().into() });
+        return Some(FailoverAlert { kind: why.into(), title, text: why.because().into() });
     }
     if silent >= SILENT {
         let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
@@ -59,10 +61,10 @@ fn matter(
             Ok(status) => format!("{}: {}", status.state.name(), status.message),
             Err(error) => error.to_string(),
         };
-        return Some(FailoverAlert { kind: "Silent", title, text });
+        return Some(FailoverAlert { kind: FailoverAlertKind::Silent, title, text });
     }
     let title = "the pod of its active signer has lost its finalizer";
-    no_finalizer.then(|| FailoverAlert { kind: "Unlatched", title, text: NO_FINALIZER.into() })
+    no_finalizer.then(|| FailoverAlert { kind: FailoverAlertKind::Unlatched, title, text: NO_FINALIZER.into() })
 }
 
 /// The owner of the alerts about a group.
@@ -124,7 +126,7 @@ fn firing(
     let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), timestamp(now.wall));
     let key = memory.key.problem().map(|why| {
         let title = "its key is used by another pod, or a member uses another key";
-        FailoverAlert { kind: key_use::KIND, title, text: why.to_owned() }
+        FailoverAlert { kind: FailoverAlertKind::DuplicateKey, title, text: why.to_owned() }
     });
     let matters = matter(group, record, status, silent, memory.finalizer_removed).into_iter().chain(key);
     Some(matters.map(|matter| notice(group, epoch, &matter, at)).collect())
@@ -132,11 +134,14 @@ fn firing(
 
 fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at: jiff::Timestamp) -> Notice {
     let (namespace, name) = own_name(group);
-    let labels = [("network", &group.spec.network), ("namespace", &namespace), ("group", &name)];
-    let labels: BTreeMap<_, _> = labels.into_iter().map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    let labels = alert_labels([
+        (AlertLabel::Network, group.spec.network.clone()),
+        (AlertLabel::Namespace, namespace.clone()),
+        (AlertLabel::Group, name.clone()),
+    ]);
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
     Notice {
-        dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind),
+        dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind.name()),
         severity: Severity::Page,
         title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
         text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
@@ -149,6 +154,7 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
 mod tests {
     use std::sync::Arc;
 
+    use mainstay_resources::reported::ConditionReason;
     use serde_json::json;
 
     use super::*;
@@ -178,7 +184,7 @@ mod tests {
         let (group, record) = (group(), Record::adopted(Epoch(1), Activation(2), Height(3)));
         let found = |state, silent, no_finalizer| {
             let matter = matter(&group, Some(&record), &Ok(Status::new(state, "")), silent, no_finalizer)?;
-            Some((matter.kind, matter.text))
+            Some((matter.kind.name(), matter.text))
         };
         for state in [State::NoneFit, State::NotUp, State::Ahead, State::RecordGone] {
             assert!(!state.is_calm(), "{state:?} is an alert after a minute");
@@ -218,7 +224,11 @@ mod tests {
         let (group, (active, blocked)) = (group(), blocked());
         let mut memory = Watched::default();
         memory.note(&blocked, Mono(0));
-        memory.key = KeyUse::Wrong { reason: "Elsewhere", why: "the pod old-0 has it".into(), unfit: Vec::new() };
+        memory.key = KeyUse::Wrong {
+            reason: ConditionReason::Elsewhere,
+            why: "the pod old-0 has it".into(),
+            unfit: Vec::new(),
+        };
         let now = Now { mono: Mono(1), wall: Wall(1), server: Server(1) };
         let [one, other] = ["ChainNeedsUs", "DuplicateKey"].map(|kind| format!("failover/hub-1.k/2/{kind}"));
         let waits = Ok(Status::new(State::Blocked(Missing::ChainNeedsUs), ""));

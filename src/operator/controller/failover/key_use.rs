@@ -10,10 +10,10 @@ use futures::future::join_all;
 use kube::Resource;
 use mainstay_core::{encoding::to_hex, fleet::PodView, signal::Mono};
 use mainstay_resources::FailoverGroup;
+use mainstay_resources::reported::{ConditionType, EventAction, EventReason};
 use mainstay_signing::{
     finalizer::LABEL,
     key_use::{KeyUse, User},
-    status::State,
 };
 use mainstay_telemetry::cometbft::{SigningKey, signing_key};
 
@@ -25,8 +25,6 @@ use crate::{cluster::event, controller::context::Context};
 
 /// The time between two requests to a signer (milliseconds).
 const EVERY: u64 = 15_000;
-/// The type of the condition.
-pub const KIND: &str = State::DuplicateKey.name();
 
 /// What every signer has reported last, by the uids of pods.
 #[derive(Clone, Default)]
@@ -64,11 +62,16 @@ pub async fn ask(ctx: &Arc<Context>, keys: &Reported, group: &FailoverGroup, mem
 
 /// Emits an Event when the key of a group is found to be used wrongly, unless a process before this one has.
 pub async fn warn(ctx: &Context, group: &FailoverGroup, before: &KeyUse, now: &KeyUse) {
-    let known = group.status.iter().flat_map(|status| &status.conditions);
-    let is_shown = known.into_iter().any(|known| known.type_ == KIND && known.status == "True");
+    let is_shown =
+        group.status.iter().any(|known| ConditionType::DuplicateKey.find_true(&known.conditions).is_some());
     if let (None, Some(why), false) = (before.problem(), now.problem(), is_shown) {
         let note = why.to_owned();
-        let reported = event::Note { warning: true, reason: KIND.into(), action: "NoFailover".into(), note };
+        let reported = event::Note {
+            warning: true,
+            reason: EventReason::DuplicateKey,
+            action: EventAction::NoFailover.name().into(),
+            note,
+        };
         ctx.events.report(&group.object_ref(&()), reported).await;
     }
 }

@@ -1,6 +1,7 @@
 //! The status of a failover group.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_resources::reported::{ConditionReason, ConditionType, GroupPhase};
 use mainstay_resources::{FailoverGroup, FailoverGroupStatus, MemberStatus, Way};
 use mainstay_signing::{
     HandOver, Phase, Record,
@@ -12,7 +13,6 @@ use mainstay_signing::{
 
 use super::{
     alerts::NO_FINALIZER,
-    key_use,
     memory::Watched,
     names::{own_name, pod_of},
     observe::{Observation, window},
@@ -50,9 +50,9 @@ pub async fn show(
         reported.push(wide_window(seen.and_then(|seen| window(seen.identity.as_ref())), memory.misses));
     }
     reported.extend(group.spec.handover.needs_latch().then(|| NewCondition {
-        kind: "Unlatched",
+        kind: ConditionType::Unlatched,
         holds: Some(memory.finalizer_removed),
-        reason: if memory.finalizer_removed { "FinalizerGone" } else { "Latched" },
+        reason: if memory.finalizer_removed { ConditionReason::FinalizerGone } else { ConditionReason::Latched },
         message: if memory.finalizer_removed { NO_FINALIZER.to_owned() } else { String::new() },
     }));
     reported.extend(unlabelled(group, &without_label(&of.ctx, group)));
@@ -78,7 +78,7 @@ pub async fn show(
         // Also between two signing terms: a later operator finds here who signs next by default.
         holder: memory.former.clone().or_else(|| known.holder.clone()),
         identity: if record.is_some() { Some(group.spec.identity.clone()) } else { known.identity.clone() },
-        phase: record.map(|record| phase(record).to_owned()).or(known.phase.filter(|_| unknown)),
+        phase: record.map(|record| phase(record).name().to_owned()).or(known.phase.filter(|_| unknown)),
         epoch: record.map(|record| number(record.term.epoch.0)).or(known.epoch.filter(|_| unknown)),
         members,
     };
@@ -95,24 +95,28 @@ fn of_group(
         Ok(status) => status,
         // Everything else stays as it was: an error says nothing about it.
         Err(error) => {
-            let unknown = |kind, message| NewCondition { kind, holds: None, reason: "Unreadable", message };
-            return vec![unknown("Ready", error.to_string()), unknown("Signing", String::new())];
+            let unknown =
+                |kind, message| NewCondition { kind, holds: None, reason: ConditionReason::Unreadable, message };
+            return vec![
+                unknown(ConditionType::Ready, error.to_string()),
+                unknown(ConditionType::Signing, String::new()),
+            ];
         }
     };
     let wrong = match state {
-        State::Invalid => Some("Mismatch"),
-        _ => state.is_invalid().then(|| state.name()),
+        State::Invalid => Some(ConditionReason::Mismatch),
+        _ => state.is_invalid().then(|| state.reason()),
     };
     let (ready, reason, why) = match (state, key.problem()) {
-        (State::Held, Some(why)) => (Some(false), key_use::KIND, why),
-        (State::HeadUnknown, _) => (None, state.name(), message.as_str()),
-        (State::IdentityUnreadable, _) => (Some(false), State::Invalid.name(), message.as_str()),
-        _ => (Some(*state == State::Held), state.name(), message.as_str()),
+        (State::Held, Some(why)) => (Some(false), ConditionReason::DuplicateKey, why),
+        (State::HeadUnknown, _) => (None, state.reason(), message.as_str()),
+        (State::IdentityUnreadable, _) => (Some(false), ConditionReason::Invalid, message.as_str()),
+        _ => (Some(*state == State::Held), state.reason(), message.as_str()),
     };
     let (signs, how) = match record {
-        _ if wrong.is_some() => (None, "Unreadable"),
+        _ if wrong.is_some() => (None, ConditionReason::Unreadable),
         Some(record) => signing(record, *state),
-        None => (Some(false), State::NotBegun.name()),
+        None => (Some(false), ConditionReason::NotBegun),
     };
     let blocked = record.and_then(|record| match record.phase {
         Phase::Revoking { blocked, .. } => blocked,
@@ -120,18 +124,18 @@ fn of_group(
     });
     let (namespace, name) = own_name(group);
     vec![
-        NewCondition { kind: "Ready", holds: ready, reason, message: why.to_owned() },
-        NewCondition { kind: "Signing", holds: signs, reason: how, message: String::new() },
+        NewCondition { kind: ConditionType::Ready, holds: ready, reason, message: why.to_owned() },
+        NewCondition { kind: ConditionType::Signing, holds: signs, reason: how, message: String::new() },
         NewCondition {
-            kind: "Blocked",
+            kind: ConditionType::Blocked,
             holds: Some(blocked.is_some()),
-            reason: blocked.map_or("Nothing", |why| why.name()),
+            reason: blocked.map_or(ConditionReason::Nothing, Into::into),
             message: record.and_then(|record| needed(&namespace, &name, record)).unwrap_or_default(),
         },
         NewCondition {
-            kind: "Invalid",
+            kind: ConditionType::Invalid,
             holds: Some(wrong.is_some()),
-            reason: wrong.unwrap_or("Valid"),
+            reason: wrong.unwrap_or(ConditionReason::Valid),
             message: wrong.map_or_else(String::new, |_| message.clone()),
         },
     ]
@@ -139,46 +143,46 @@ fn of_group(
 
 /// Whether a member signs, as far as the record shows: a remote signer reserves heights only when its node requests
 /// signatures.
-fn signing(record: &Record, state: State) -> (Option<bool>, &'static str) {
-    let reason = state.name();
+fn signing(record: &Record, state: State) -> (Option<bool>, ConditionReason) {
+    let reason = state.reason();
     match &record.phase {
         _ if record.shut.is_some() => (Some(false), reason),
         Phase::Active(_) if matches!(state, State::HolderGone | State::HeadUnknown) => (None, reason),
         Phase::Active(_) if state != State::Held => (Some(false), reason),
         // A launcher sees no signatures.
         Phase::Active(_) if record.hand_over != HandOver::Gate => (None, reason),
-        Phase::Active(_) if record.ceiling == record.floor => (Some(false), "NotAsked"),
+        Phase::Active(_) if record.ceiling == record.floor => (Some(false), ConditionReason::NotAsked),
         Phase::Active(_) => (Some(true), reason),
-        Phase::Revoking { .. } if record.is_tight() => (Some(false), State::Changing.name()),
-        Phase::Revoking { .. } => (None, "Frozen"),
-        Phase::Fenced(_) => (Some(false), State::Changing.name()),
+        Phase::Revoking { .. } if record.is_tight() => (Some(false), ConditionReason::Changing),
+        Phase::Revoking { .. } => (None, ConditionReason::Frozen),
+        Phase::Fenced(_) => (Some(false), ConditionReason::Changing),
     }
 }
 
 fn of_key(key: &KeyUse) -> NewCondition {
     let (holds, reason, message) = match key {
-        KeyUse::Unknown => (None, "NotTold", String::new()),
-        KeyUse::InGroup => (Some(false), "OnlyHere", String::new()),
+        KeyUse::Unknown => (None, ConditionReason::NotTold, String::new()),
+        KeyUse::InGroup => (Some(false), ConditionReason::OnlyHere, String::new()),
         KeyUse::Wrong { reason, why, .. } => (Some(true), *reason, why.clone()),
     };
-    NewCondition { kind: key_use::KIND, holds, reason, message }
+    NewCondition { kind: ConditionType::DuplicateKey, holds, reason, message }
 }
 
 /// Whether a signer that vanishes may miss too many of the blocks that jail a validator. Safety does not depend on it.
 fn wide_window(window: Option<i64>, misses: Option<u64>) -> NewCondition {
-    let kind = "WideWindow";
+    let kind = ConditionType::WideWindow;
     let (Some(window), Some(misses)) = (window, misses) else {
-        return NewCondition { kind, holds: None, reason: "NotTold", message: String::new() };
+        return NewCondition { kind, holds: None, reason: ConditionReason::NotTold, message: String::new() };
     };
     let most = misses / PART;
     if u64::try_from(window).is_ok_and(|window| window <= most) {
-        return NewCondition { kind, holds: Some(false), reason: "Fits", message: String::new() };
+        return NewCondition { kind, holds: Some(false), reason: ConditionReason::Fits, message: String::new() };
     }
     let message = format!(
         "the chain jails after {misses} missed blocks, and a signer that vanishes may miss {window}: set spec.window of the \
          SigningIdentity to {most} at most, and no less than 4"
     );
-    NewCondition { kind, holds: Some(true), reason: "NearJail", message }
+    NewCondition { kind, holds: Some(true), reason: ConditionReason::NearJail, message }
 }
 
 /// The pods of members without the label of signers, by which admission control knows their workloads.
@@ -203,9 +207,9 @@ fn unlabelled(group: &FailoverGroup, without: &str) -> Option<NewCondition> {
          label to the pod template"
     );
     Some(NewCondition {
-        kind: "Unlabelled",
+        kind: ConditionType::Unlabelled,
         holds: Some(is_any),
-        reason: if is_any { "NoLabel" } else { "Labelled" },
+        reason: if is_any { ConditionReason::NoLabel } else { ConditionReason::Labelled },
         message: if is_any { message } else { String::new() },
     })
 }
@@ -225,11 +229,11 @@ fn of_member(name: &str, candidates: &[Candidate]) -> MemberStatus {
     }
 }
 
-const fn phase(record: &Record) -> &'static str {
+const fn phase(record: &Record) -> GroupPhase {
     match record.phase {
-        Phase::Active(_) => "Active",
-        Phase::Revoking { .. } => "Revoking",
-        Phase::Fenced(_) => "Fenced",
+        Phase::Active(_) => GroupPhase::Active,
+        Phase::Revoking { .. } => GroupPhase::Revoking,
+        Phase::Fenced(_) => GroupPhase::Fenced,
     }
 }
 
@@ -244,7 +248,9 @@ mod tests {
 
     /// `Ready`, `Signing`, `Blocked` and `Invalid`, each with its reason.
     fn shows(record: Option<&Record>, state: State, key: &KeyUse) -> String {
-        let one = |reported: NewCondition| format!("{}={:?} {}", reported.kind, reported.holds, reported.reason);
+        let one = |reported: NewCondition| {
+            format!("{}={:?} {}", reported.kind.name(), reported.holds, reported.reason.name())
+        };
         let (group, status) = (group(&json!({"gate": {}})), Ok(Status::new(state, "why")));
         let reported = of_group(&group, record, &status, key).into_iter().map(one);
         reported.collect::<Vec<_>>().join("; ").replace("Some(", "").replace(')', "")
@@ -271,7 +277,8 @@ mod tests {
         ] {
             assert_eq!(of(&record, state), format!("{expected}; {valid}"));
         }
-        let elsewhere = KeyUse::Wrong { reason: "Elsewhere", why: "b has it".into(), unfit: Vec::new() };
+        let elsewhere =
+            KeyUse::Wrong { reason: ConditionReason::Elsewhere, why: "b has it".into(), unfit: Vec::new() };
         let shown = shows(Some(&record), State::Held, &elsewhere);
         assert_eq!(shown, format!("Ready=false DuplicateKey; Signing=true Held; {valid}"));
         let blocked = Missing::ChainNeedsUs;
@@ -300,7 +307,8 @@ mod tests {
     fn error_leaves_other_conditions_as_they_were() {
         let error = Err(Failed { doing: "read", outcome: Outcome::Unknown(String::new()) });
         let reported = of_group(&group(&json!({"gate": {}})), None, &error, &KeyUse::Unknown);
-        let reported: Vec<_> = reported.iter().map(|one| (one.kind, one.holds, one.reason)).collect();
+        let reported: Vec<_> =
+            reported.iter().map(|one| (one.kind.name(), one.holds, one.reason.name())).collect();
         assert_eq!(reported, [("Ready", None, "Unreadable"), ("Signing", None, "Unreadable")]);
     }
 

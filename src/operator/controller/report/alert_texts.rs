@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use mainstay_core::plan::record::Account;
+use mainstay_resources::reported::ConditionType;
 use mainstay_resources::{NodeRemediation, PageAction};
 
 use super::{
@@ -10,37 +11,37 @@ use super::{
 };
 use crate::notify::{Alert, Notice, Severity};
 
-/// The condition of a policy that is not evaluated because memory is exhausted.
-pub(super) const NO_MEMORY: &str = "MemoryExhausted";
-
 /// Conditions that have an alert.
 pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
-    warning(super::forecasts::RUNNING_OUT, "has a target that reaches a limit soon"),
-    warning(super::forecasts::ANOMALOUS, "has a target with unusual values"),
-    lasting(NO_MEMORY, "is not evaluated: its namespace needs too much memory"),
-    lasting("TelemetryLost", "cannot see its targets"),
-    ConditionAlert { after: 300_000, ..lasting("Conflict", "does not act: another policy acts on the same pods") },
+    warning(ConditionType::RunningOut, "has a target that reaches a limit soon"),
+    warning(ConditionType::Anomalous, "has a target with unusual values"),
+    lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),
+    lasting(ConditionType::TelemetryLost, "cannot see its targets"),
+    ConditionAlert {
+        after: 300_000,
+        ..lasting(ConditionType::Conflict, "does not act: another policy acts on the same pods")
+    },
 ];
 
 /// Conditions of the chain that have an alert.
 pub(super) const NETWORK: [ConditionAlert<'static>; 8] = [
-    lasting("WitnessedOutage", "has an outage according to its witnesses"),
-    warning("WitnessContradiction", "has a witness that contradicts itself"),
-    warning("VoteMissing", "has a proposal that ends soon without our vote"),
-    warning("UpgradeUnprepared", "has nodes that are not prepared for its upgrade"),
-    warning("SlashingChanged", "has new slashing parameters"),
-    ConditionAlert { key: "Stalled", ..lasting("ChainStalled", "has stalled") },
-    lasting("Diverged", "has nodes that disagree about a block"),
-    lasting("Upgrading", "is about to be upgraded"),
+    lasting(ConditionType::WitnessedOutage, "has an outage according to its witnesses"),
+    warning(ConditionType::WitnessContradiction, "has a witness that contradicts itself"),
+    warning(ConditionType::VoteMissing, "has a proposal that ends soon without our vote"),
+    warning(ConditionType::UpgradeUnprepared, "has nodes that are not prepared for its upgrade"),
+    warning(ConditionType::SlashingChanged, "has new slashing parameters"),
+    ConditionAlert { key: ConditionType::Stalled, ..lasting(ConditionType::ChainStalled, "has stalled") },
+    lasting(ConditionType::Diverged, "has nodes that disagree about a block"),
+    lasting(ConditionType::Upgrading, "is about to be upgraded"),
 ];
 
 /// An alert for as long as a condition is true.
-const fn lasting(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
+const fn lasting(kind: ConditionType, title: &'static str) -> ConditionAlert<'static> {
     ConditionAlert { kind, key: kind, after: 0, title, severity: Severity::Page }
 }
 
 /// The same for what can wait for working hours.
-const fn warning(kind: &'static str, title: &'static str) -> ConditionAlert<'static> {
+const fn warning(kind: ConditionType, title: &'static str) -> ConditionAlert<'static> {
     ConditionAlert { severity: Severity::Notify, ..lasting(kind, title) }
 }
 

@@ -14,6 +14,7 @@ use mainstay_core::{
     health::HealthState,
     signal::{Now, Wall},
 };
+use mainstay_resources::reported::{AlertLabel, ConditionType, RemediationReason};
 use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase};
 
 use super::{alert_texts, timestamp};
@@ -30,10 +31,9 @@ const MISSING_FOR: Duration = Duration::from_secs(600);
 
 /// A condition that has an alert while it is true.
 pub(super) struct ConditionAlert<'a> {
-    /// The condition's type.
-    pub(super) kind: &'static str,
+    pub(super) kind: ConditionType,
     /// The last part of the alert's key, which stays the same when a condition is renamed.
-    pub(super) key: &'static str,
+    pub(super) key: ConditionType,
     /// How long the condition must last before the alert (milliseconds).
     pub(super) after: i64,
     pub(super) title: &'a str,
@@ -60,7 +60,7 @@ impl Subject {
         let (mut firing, mut over) = (Vec::new(), Vec::new());
         for matter in matters {
             let stands = |conditions: &[Condition]| {
-                let found = conditions.iter().find(|of| of.type_ == matter.kind && of.status == "True")?;
+                let found = matter.kind.find_true(conditions)?;
                 let since = found.last_transition_time.0;
                 (now.wall.0 - since.as_millisecond() >= matter.after)
                     .then(|| self.alert(matter, found.message.clone(), since))
@@ -76,7 +76,7 @@ impl Subject {
 
     fn alert(&self, matter: &ConditionAlert<'_>, text: String, starts_at: Timestamp) -> Alert {
         let notice = Notice {
-            dedupe_key: format!("{}/{}", self.uid, matter.key),
+            dedupe_key: format!("{}/{}", self.uid, matter.key.name()),
             severity: matter.severity,
             title: format!("{} {}", self.name, matter.title),
             text,
@@ -147,7 +147,9 @@ fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wal
         // A manual request names its own sinks; otherwise the policy's current ones apply.
         (Phase::Succeeded, true) if object.spec.by_hand() => alert_texts::page(object),
         (Phase::Succeeded, true) => Alert { sinks: sinks.to_vec(), ..alert_texts::page(object) },
-        (Phase::Failed, false) if status.reason == "Unverified" => alert_texts::unverified(object, sinks),
+        (Phase::Failed, false) if status.reason == RemediationReason::Unverified.name() => {
+            alert_texts::unverified(object, sinks)
+        }
         (phase, true) if !phase.is_final() => {
             return Entry::Undecided(alert_texts::page(object).notice.dedupe_key);
         }
@@ -226,16 +228,24 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let notice = Notice {
-        dedupe_key: format!("{}/ClockSkew", ctx.installation.shards.qualified(&ctx.installation.name)),
+        dedupe_key: format!(
+            "{}/{}",
+            ctx.installation.shards.qualified(&ctx.installation.name),
+            ConditionType::ClockSkew.name()
+        ),
         severity: Severity::Page,
         title: "clocks of the cluster differ".into(),
         text: skew.message(),
-        labels: BTreeMap::from([("installation".into(), ctx.installation.name.clone())]),
+        labels: alert_labels([(AlertLabel::Installation, ctx.installation.name.clone())]),
         starts_at: timestamp(now.wall),
     };
     let alert = Alert { sinks: sinks.into_iter().collect(), notice };
     let firing = skew.is_any().then_some(alert).into_iter().collect();
     ctx.notifier.sync("clocks", firing, Vec::new(), |_, _| false, timestamp(now.wall));
+}
+
+pub fn alert_labels<const N: usize>(labels: [(AlertLabel, String); N]) -> BTreeMap<String, String> {
+    labels.into_iter().map(|(label, value)| (label.name().to_owned(), value)).collect()
 }
 
 /// The owner key of a policy's alerts.
@@ -346,8 +356,8 @@ mod tests {
         let subject =
             Subject { uid: "p".into(), name: "policy a/b".into(), labels: BTreeMap::new(), sinks: Vec::new() };
         let matters = [ConditionAlert {
-            kind: "Conflict",
-            key: "Conflict",
+            kind: ConditionType::Conflict,
+            key: ConditionType::Conflict,
             after: 5 * MINUTE,
             title: "does not act",
             severity: Severity::Page,

@@ -3,14 +3,15 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use mainstay_core::signal::Wall;
+use mainstay_resources::reported::{ConditionReason, ConditionType};
 
 /// The new state of a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewCondition {
-    pub kind: &'static str,
+    pub kind: ConditionType,
     /// Its status; `None` means `Unknown`.
     pub holds: Option<bool>,
-    pub reason: &'static str,
+    pub reason: ConditionReason,
     /// A sentence without numbers that change every minute.
     pub message: String,
 }
@@ -22,11 +23,11 @@ pub fn condition(known: &[Condition], condition: NewCondition, generation: Optio
         Some(false) => "False",
         None => "Unknown",
     };
-    let before = known.iter().find(|known| known.type_ == condition.kind && known.status == status);
+    let before = condition.kind.find(known).filter(|known| known.status == status);
     Condition {
-        type_: condition.kind.to_owned(),
+        type_: condition.kind.name().to_owned(),
         status: status.to_owned(),
-        reason: condition.reason.to_owned(),
+        reason: condition.reason.name().to_owned(),
         message: condition.message,
         observed_generation: generation,
         last_transition_time: before.map_or_else(|| time(now), |before| before.last_transition_time.clone()),
@@ -35,7 +36,7 @@ pub fn condition(known: &[Condition], condition: NewCondition, generation: Optio
 
 /// The conditions that exist only while they are true: type, reason, and the message if it is.
 pub(super) fn present<const N: usize>(
-    all: [(&'static str, &'static str, Option<String>); N],
+    all: [(ConditionType, ConditionReason, Option<String>); N],
 ) -> Vec<NewCondition> {
     all.into_iter()
         .filter_map(|(kind, reason, message)| {
@@ -44,8 +45,8 @@ pub(super) fn present<const N: usize>(
         .collect()
 }
 
-pub(super) fn message_of<'a>(known: &'a [Condition], kind: &str) -> Option<&'a str> {
-    known.iter().find(|of| of.type_ == kind).map(|of| of.message.as_str())
+pub(super) fn message_of(known: &[Condition], kind: ConditionType) -> Option<&str> {
+    kind.find(known).map(|of| of.message.as_str())
 }
 
 /// Items in one message.
@@ -70,7 +71,12 @@ mod tests {
 
     #[test]
     fn transition_time_changes_only_with_the_status() {
-        let new = |holds| NewCondition { kind: "Ready", holds: Some(holds), reason: "Any", message: "any".into() };
+        let new = |holds| NewCondition {
+            kind: ConditionType::Ready,
+            holds: Some(holds),
+            reason: ConditionReason::Watching,
+            message: "any".into(),
+        };
         let first = condition(&[], new(true), Some(1), Wall(5_000));
         let same = condition(std::slice::from_ref(&first), new(true), Some(2), Wall(9_000));
         assert_eq!(same.last_transition_time, first.last_transition_time);

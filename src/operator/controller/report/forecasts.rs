@@ -3,15 +3,13 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::foresight::{Findings, Forecast};
 use mainstay_core::signal::Wall;
+use mainstay_resources::reported::{ConditionReason, ConditionType};
 
 use super::{
     conditions::{MOST, NewCondition, listed, message_of},
     timestamp,
 };
 
-pub(super) const RUNNING_OUT: &str = "RunningOut";
-pub(super) const ANOMALOUS: &str = "Anomalous";
-const FORECAST: &str = "Forecast";
 /// Begins the last part of a message with forecasts.
 const AS_OF: &str = "; as of ";
 /// The times in a message are renewed at this interval (milliseconds), so that they do not cause a write at every sample.
@@ -19,17 +17,26 @@ const RENEWED: i64 = 600_000;
 
 /// `findings`: `None` before the first sample, when the conditions of the former leader stay.
 pub(super) fn conditions(findings: Option<&Findings>, known: &[Condition], now: Wall) -> Vec<NewCondition> {
-    let kinds = [(RUNNING_OUT, "LimitNear"), (FORECAST, "LimitForecast"), (ANOMALOUS, "UnusualValues")];
+    let kinds = [
+        (ConditionType::RunningOut, ConditionReason::LimitNear),
+        (ConditionType::Forecast, ConditionReason::LimitForecast),
+        (ConditionType::Anomalous, ConditionReason::UnusualValues),
+    ];
     let conditions = kinds.into_iter().filter_map(|(kind, reason)| {
         let before = message_of(known, kind);
         let message = match findings {
             None => before?.to_owned(),
-            Some(findings) if kind == ANOMALOUS => listed(findings.anomalies.iter().rev().map(|of| {
-                format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
-            }))?,
+            Some(findings) if kind == ConditionType::Anomalous => {
+                listed(findings.anomalies.iter().rev().map(|of| {
+                    format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
+                }))?
+            }
             Some(findings) => {
-                let chosen: Vec<_> =
-                    findings.forecasts.iter().filter(|of| of.urgent == (kind == RUNNING_OUT)).collect();
+                let chosen: Vec<_> = findings
+                    .forecasts
+                    .iter()
+                    .filter(|of| of.urgent == (kind == ConditionType::RunningOut))
+                    .collect();
                 forecasts(&chosen, before, now)?
             }
         };

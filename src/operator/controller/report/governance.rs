@@ -10,6 +10,7 @@ use mainstay_core::{
     policy::Trigger,
     signal::Now,
 };
+use mainstay_resources::reported::{ConditionReason, ConditionType};
 use mainstay_resources::{
     Governance,
     policy::{Role, Severity},
@@ -38,16 +39,17 @@ pub(super) fn conditions(
                 .then(|| proposal(of, left, network.plan.block_time))
         }))
     };
-    let slashing = read.slashing.map(|slashing| meaning(slashing, ctx, network)).or_else(|| kept("Slashing"));
+    let slashing =
+        read.slashing.map(|slashing| meaning(slashing, ctx, network)).or_else(|| kept(ConditionType::Slashing));
     // The status is the only memory that outlasts a leader.
-    let before =
-        message_of(known, "Slashing").and_then(|message| message.split_once(':')?.0.parse::<Slashing>().ok());
+    let before = message_of(known, ConditionType::Slashing)
+        .and_then(|message| message.split_once(':')?.0.parse::<Slashing>().ok());
     let former = match (before, read.slashing) {
         (Some(before), Some(current)) if before != current => Some(format!("from {before}")),
         _ => {
             let recent =
                 |of: &&Condition| now.wall.0.abs_diff(of.last_transition_time.0.as_millisecond()) < NOTICE;
-            let reported = known.iter().filter(recent).find(|of| of.type_ == "SlashingChanged");
+            let reported = ConditionType::SlashingChanged.find(known).filter(recent);
             reported.and_then(|of| Some(of.message.split_once(" to ")?.0.to_owned()))
         }
     };
@@ -56,13 +58,13 @@ pub(super) fn conditions(
     let [planned, unprepared] =
         [false, true].map(|late| upgrade.clone().filter(|(_, of)| *of == late).map(|(message, _)| message));
     present([
-        ("Proposals", "VotingPeriod", proposals("Proposals", false)),
-        ("VoteMissing", "DeadlineNear", proposals("VoteMissing", true)),
-        ("UpgradePlanned", "ChainPlan", planned),
-        ("UpgradeUnprepared", "ImageMissing", unprepared),
-        ("Slashing", "ParametersRead", slashing),
-        ("SlashingChanged", "NewParameters", changed),
-        ("GovernanceUnknown", "ReadFailed", listed(read.errors.iter().cloned())),
+        (ConditionType::Proposals, ConditionReason::VotingPeriod, proposals(ConditionType::Proposals, false)),
+        (ConditionType::VoteMissing, ConditionReason::DeadlineNear, proposals(ConditionType::VoteMissing, true)),
+        (ConditionType::UpgradePlanned, ConditionReason::ChainPlan, planned),
+        (ConditionType::UpgradeUnprepared, ConditionReason::ImageMissing, unprepared),
+        (ConditionType::Slashing, ConditionReason::ParametersRead, slashing),
+        (ConditionType::SlashingChanged, ConditionReason::NewParameters, changed),
+        (ConditionType::GovernanceUnknown, ConditionReason::ReadFailed, listed(read.errors.iter().cloned())),
     ])
 }
 

@@ -18,7 +18,7 @@ use super::context::Context;
 use crate::cluster::status::{StatusRef, apply};
 
 pub use alert_texts::page;
-pub use alerts::{clocks, owner};
+pub use alerts::{alert_labels, clocks, owner};
 pub use conditions::{NewCondition, condition};
 pub use counters::{effect, reconcile_error, refusal};
 pub use network::{invalid_network, network, network_owner};

@@ -1,6 +1,6 @@
 //! The status of a network and its alerts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::foresight::Findings;
@@ -9,11 +9,12 @@ use mainstay_core::{
     fleet::NetworkSnapshot,
     signal::{Now, Upgrade},
 };
+use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus, UpgradeStatus};
 
 use super::{
     alert_texts,
-    alerts::{Subject, update},
+    alerts::{Subject, alert_labels, update},
     conditions::{NewCondition, condition, time},
     forecasts, governance, show, witnesses,
 };
@@ -25,26 +26,21 @@ const REFRESH: i64 = 60_000;
 /// Writes the status of a network if a condition changed or a minute has passed, and updates its alerts.
 pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot, now: Now) {
     let known = object.status.clone().unwrap_or_default();
-    let stalled = snapshot.stalled_since.is_some();
     let reported = [
-        NewCondition { kind: "Ready", holds: Some(true), reason: "Watching", message: String::new() },
         NewCondition {
-            kind: "HeadKnown",
-            holds: Some(snapshot.head.is_some()),
-            reason: if snapshot.head.is_some() { "Quorum" } else { "NoQuorum" },
+            kind: ConditionType::Ready,
+            holds: Some(true),
+            reason: ConditionReason::Watching,
             message: String::new(),
         },
-        // Not `Stalled`: with that condition, Flux and Helm take the object itself for failed (kstatus).
         NewCondition {
-            kind: "ChainStalled",
-            holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
-            reason: if stalled { "HeadRests" } else { "HeadRises" },
-            message: if stalled {
-                "no new block for longer than stalledAfter: no node is restarted".into()
-            } else {
-                String::new()
-            },
+            kind: ConditionType::HeadKnown,
+            holds: Some(snapshot.head.is_some()),
+            reason: if snapshot.head.is_some() { ConditionReason::Quorum } else { ConditionReason::NoQuorum },
+            message: String::new(),
         },
+        chain_stalled(ConditionType::ChainStalled, snapshot),
+        chain_stalled(ConditionType::Stalled, snapshot),
         diverged(snapshot.split.as_ref()),
         upgrading(snapshot.upgrade.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
@@ -112,10 +108,24 @@ fn external(
 
 /// Keeps the first message while the status and reason stay the same, so that rising heights do not cause writes.
 fn frozen(reported: NewCondition, known: &[Condition]) -> NewCondition {
-    let before = known.iter().find(|known| known.type_ == reported.kind && known.status == "True");
-    match before.filter(|before| reported.holds == Some(true) && before.reason == reported.reason) {
+    let before = reported.kind.find_true(known);
+    match before.filter(|before| reported.holds == Some(true) && before.reason == reported.reason.name()) {
         Some(before) => NewCondition { message: before.message.clone(), ..reported },
         None => reported,
+    }
+}
+
+fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewCondition {
+    let stalled = snapshot.stalled_since.is_some();
+    NewCondition {
+        kind,
+        holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
+        reason: if stalled { ConditionReason::HeadRests } else { ConditionReason::HeadRises },
+        message: if stalled {
+            "no new block for longer than stalledAfter: no node is restarted".into()
+        } else {
+            String::new()
+        },
     }
 }
 
@@ -128,12 +138,12 @@ fn diverged(split: Option<&Split>) -> NewCondition {
         format!("{} by {shown}{more}", hash.short())
     };
     NewCondition {
-        kind: "Diverged",
+        kind: ConditionType::Diverged,
         holds: Some(split.is_some()),
         reason: match split {
-            None => "OneChain",
-            Some(split) if split.decided => "MinorityLeft",
-            Some(_) => "Undecided",
+            None => ConditionReason::OneChain,
+            Some(split) if split.decided => ConditionReason::MinorityLeft,
+            Some(_) => ConditionReason::Undecided,
         },
         message: split.map_or_else(String::new, |split| {
             let sides: Vec<_> = split.sides.iter().take(3).map(side).collect();
@@ -147,9 +157,9 @@ fn diverged(split: Option<&Split>) -> NewCondition {
 fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
     let near = upgrade.filter(|(_, near)| *near).map(|(upgrade, _)| upgrade);
     NewCondition {
-        kind: "Upgrading",
+        kind: ConditionType::Upgrading,
         holds: Some(near.is_some()),
-        reason: if near.is_some() { "HeightNear" } else { "None" },
+        reason: if near.is_some() { ConditionReason::HeightNear } else { ConditionReason::None },
         message: near.map_or_else(String::new, |upgrade| {
             format!(
                 "{} at height {}: nodes halt there until they run it, and none is restarted",
@@ -161,7 +171,12 @@ fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
 
 /// Which clocks differ. This blocks nothing.
 fn clock_skew(skew: Skew) -> NewCondition {
-    NewCondition { kind: "ClockSkew", holds: Some(skew.is_any()), reason: skew.reason(), message: skew.message() }
+    NewCondition {
+        kind: ConditionType::ClockSkew,
+        holds: Some(skew.is_any()),
+        reason: skew.reason(),
+        message: skew.message(),
+    }
 }
 
 /// The owner key of a network's alerts.
@@ -178,7 +193,7 @@ fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &
     let subject = Subject {
         uid: snapshot.plan.uid.clone(),
         name: format!("network {name}"),
-        labels: BTreeMap::from([("network".into(), name.clone())]),
+        labels: alert_labels([(AlertLabel::Network, name.clone())]),
         sinks: sinks.into_iter().collect(),
     };
     let alerts = subject.alerts(&alert_texts::NETWORK, next, known, now);
@@ -189,8 +204,12 @@ fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &
 pub async fn invalid_network(ctx: &Context, object: &Network, now: Now) {
     let Err(problem) = mainstay_core::policy::validate_network(object) else { return };
     let known = object.status.clone().unwrap_or_default();
-    let reported =
-        NewCondition { kind: "Ready", holds: Some(false), reason: "Invalid", message: problem.to_string() };
+    let reported = NewCondition {
+        kind: ConditionType::Ready,
+        holds: Some(false),
+        reason: ConditionReason::Invalid,
+        message: problem.to_string(),
+    };
     let next = NetworkStatus {
         observed_generation: object.metadata.generation,
         conditions: vec![condition(&known.conditions, reported, object.metadata.generation, now.wall)],

@@ -1,6 +1,6 @@
 //! The status of a policy and its alerts.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use mainstay_core::{
     fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
@@ -9,14 +9,15 @@ use mainstay_core::{
     policy::Policy,
     signal::Now,
 };
+use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
     policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, TargetStatus},
 };
 
 use super::{
-    alert_texts::{self, NO_MEMORY},
-    alerts::{self, Subject},
+    alert_texts,
+    alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, time},
     forecasts, show,
 };
@@ -118,10 +119,10 @@ impl Subject {
         Self {
             uid: meta.uid.clone().unwrap_or_default(),
             name: format!("policy {namespace}/{name}"),
-            labels: BTreeMap::from([
-                ("namespace".into(), namespace),
-                ("network".into(), spec.network.clone()),
-                ("policy".into(), name),
+            labels: alert_labels([
+                (AlertLabel::Namespace, namespace),
+                (AlertLabel::Network, spec.network.clone()),
+                (AlertLabel::Policy, name),
             ]),
             sinks: spec.notify.clone(),
         }
@@ -154,53 +155,62 @@ pub async fn policy(
     let lost_sight = lost.is_some() || blind;
     let reported = [
         NewCondition {
-            kind: "Ready",
+            kind: ConditionType::Ready,
             holds: Some(conflict.is_none()),
-            reason: if conflict.is_none() { "Watching" } else { "Conflict" },
+            reason: if conflict.is_none() { ConditionReason::Watching } else { ConditionReason::Conflict },
             message: format!("watching the pods with {}", policy.selector.notation()),
         },
         NewCondition {
-            kind: "Healthy",
+            kind: ConditionType::Healthy,
             holds: match (counts.unhealthy + counts.suspect, counts.unknown) {
                 (0, 0) => Some(true),
                 (0, _) => None,
                 _ => Some(false),
             },
-            reason: if counts.healthy == counts.targets { "AllHealthy" } else { "NotAllHealthy" },
+            reason: if counts.healthy == counts.targets {
+                ConditionReason::AllHealthy
+            } else {
+                ConditionReason::NotAllHealthy
+            },
             message: format!("{} of {} targets are healthy", counts.healthy, counts.targets),
         },
         NewCondition {
-            kind: "Acting",
+            kind: ConditionType::Acting,
             holds: Some(counts.acting > 0),
-            reason: if counts.acting > 0 { "Remediating" } else { "Idle" },
+            reason: if counts.acting > 0 { ConditionReason::Remediating } else { ConditionReason::Idle },
             message: format!("{} remediations under way", counts.acting),
         },
         NewCondition {
-            kind: "TelemetryLost",
+            kind: ConditionType::TelemetryLost,
             holds: Some(lost_sight),
-            reason: if lost_sight { "Suspected" } else { "Seeing" },
+            reason: if lost_sight { ConditionReason::Suspected } else { ConditionReason::Seeing },
             message: lost.unwrap_or_else(|| if blind { BLIND.into() } else { String::new() }),
         },
         NewCondition {
-            kind: "Paused",
+            kind: ConditionType::Paused,
             holds: Some(!pause.is_empty()),
-            reason: if pause.is_empty() { "NotPaused" } else { "Asked" },
+            reason: if pause.is_empty() { ConditionReason::NotPaused } else { ConditionReason::Asked },
             message: pause.join("; "),
         },
         NewCondition {
-            kind: "Conflict",
+            kind: ConditionType::Conflict,
             holds: Some(conflict.is_some()),
-            reason: if conflict.is_some() { "Contested" } else { "None" },
+            reason: if conflict.is_some() { ConditionReason::Contested } else { ConditionReason::None },
             message: conflict.unwrap_or_default(),
         },
         NewCondition {
-            kind: "StormActive",
+            kind: ConditionType::StormActive,
             holds: Some(storm.is_some()),
-            reason: if storm.is_some() { "Storm" } else { "Calm" },
+            reason: if storm.is_some() { ConditionReason::Storm } else { ConditionReason::Calm },
             message: storm.unwrap_or_default(),
         },
         sinks_ready(ctx, policy),
-        NewCondition { kind: "Invalid", holds: Some(false), reason: "Valid", message: String::new() },
+        NewCondition {
+            kind: ConditionType::Invalid,
+            holds: Some(false),
+            reason: ConditionReason::Valid,
+            message: String::new(),
+        },
     ];
     let key = Key::of(policy);
     let ahead = forecasts::conditions(ctx.foresight().findings(&key), &known.conditions, now.wall);
@@ -208,7 +218,7 @@ pub async fn policy(
     let conditions: Vec<_> = reported.into_iter().chain(ahead).map(shown).collect();
     let wanted = alert_texts::POLICY
         .into_iter()
-        .filter(|of| of.kind != forecasts::ANOMALOUS || policy.anomalies == Anomalies::Notify);
+        .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
     let standing =
         Subject::of_policy(object).alerts(&wanted.collect::<Vec<_>>(), &conditions, &known.conditions, now);
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
@@ -231,12 +241,14 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
     let unknown = ctx.notifier.unknown(namespace, &policy.sinks);
     let configured = ctx.notifier.names(namespace).collect::<Vec<_>>().join(", ");
     let (reason, message) = match (policy.sinks.is_empty(), unknown.is_empty()) {
-        (true, _) => ("NoSink", "notify names no sink: alerts of this policy are not sent".to_owned()),
-        (false, true) => ("Configured", String::new()),
+        (true, _) => {
+            (ConditionReason::NoSink, "notify names no sink: alerts of this policy are not sent".to_owned())
+        }
+        (false, true) => (ConditionReason::Configured, String::new()),
         (false, false) => {
             let unknown = unknown.join(", ");
             (
-                "UnknownSink",
+                ConditionReason::UnknownSink,
                 format!(
                     "notify names `{unknown}`, which is not a configured sink for namespace {namespace}; configured: \
                      [{configured}]"
@@ -244,7 +256,12 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
             )
         }
     };
-    NewCondition { kind: "SinksReady", holds: Some(reason == "Configured"), reason, message }
+    NewCondition {
+        kind: ConditionType::SinksReady,
+        holds: Some(reason == ConditionReason::Configured),
+        reason,
+        message,
+    }
 }
 
 /// Keeps the first message while the same reason blocks the same target, so that changing numbers do not cause writes.
@@ -284,30 +301,40 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         let message = why.to_string();
         let no_memory = matches!(why, Excluded::NoMemory { .. });
         conditions.push(NewCondition {
-            kind: "Ready",
+            kind: ConditionType::Ready,
             holds: Some(false),
-            reason: why.name(),
+            reason: why.reason(),
             message: message.clone(),
         });
         conditions.push(NewCondition {
-            kind: "Invalid",
+            kind: ConditionType::Invalid,
             holds: Some(false),
-            reason: "Valid",
+            reason: ConditionReason::Valid,
             message: String::new(),
         });
         if no_memory {
-            conditions.push(NewCondition { kind: NO_MEMORY, holds: Some(true), reason: why.name(), message });
+            conditions.push(NewCondition {
+                kind: ConditionType::MemoryExhausted,
+                holds: Some(true),
+                reason: why.reason(),
+                message,
+            });
         }
     } else {
         let network = networks.into_iter().find(|network| network.name == object.spec.network);
         let Some(why) = problem(object, network.map(|network| network.family)) else { return };
         conditions.push(NewCondition {
-            kind: "Ready",
+            kind: ConditionType::Ready,
             holds: Some(false),
-            reason: "Invalid",
+            reason: ConditionReason::Invalid,
             message: why.clone(),
         });
-        conditions.push(NewCondition { kind: "Invalid", holds: Some(true), reason: "Refused", message: why });
+        conditions.push(NewCondition {
+            kind: ConditionType::Invalid,
+            holds: Some(true),
+            reason: ConditionReason::Refused,
+            message: why,
+        });
     }
     let conditions: Vec<_> = conditions.into_iter().map(shown).collect();
     if let Some(why) = excluded {

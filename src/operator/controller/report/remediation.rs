@@ -10,8 +10,10 @@ use mainstay_core::{
     remediation::Entry,
     signal::{Now, Server, text::line},
 };
+use mainstay_resources::reported::{AlertLabel, RemediationReason};
 use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};
 
+use super::alert_labels;
 use crate::{
     cluster::event::Note,
     controller::context::Context,
@@ -79,7 +81,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
     }
     let reported = Note {
         warning: matches!(entry.phase, Phase::Failed | Phase::Withdrawn),
-        reason: format!("{:?}", entry.phase),
+        reason: entry.phase.into(),
         action: format!("{action}-{}", object.spec.attempt),
         note: format!("{}: {} ({})", object.spec.target.pod, entry.message, entry.reason),
     };
@@ -104,7 +106,7 @@ pub(super) fn uid(object: &NodeRemediation) -> String {
 fn tell_sinks(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
     let spec = &object.spec;
     let sinks = sinks(ctx, object);
-    if sinks.is_empty() || spec.action.page.is_some() || entry.reason == "Unverified" {
+    if sinks.is_empty() || spec.action.page.is_some() || entry.reason == RemediationReason::Unverified.name() {
         return;
     }
     let notice = Notice {
@@ -134,12 +136,12 @@ pub fn proposed(_ctx: &Context, object: &NodeRemediation, step: Step) {
 /// The labels of notices about a remediation.
 pub fn labels(object: &NodeRemediation) -> BTreeMap<String, String> {
     let spec = &object.spec;
-    BTreeMap::from([
-        ("namespace".into(), object.metadata.namespace.clone().unwrap_or_default()),
-        ("network".into(), spec.network.clone()),
-        ("policy".into(), spec.policy.name.clone()),
-        ("pod".into(), spec.target.pod.clone()),
-        ("slot".into(), spec.target.slot.clone()),
+    alert_labels([
+        (AlertLabel::Namespace, object.metadata.namespace.clone().unwrap_or_default()),
+        (AlertLabel::Network, spec.network.clone()),
+        (AlertLabel::Policy, spec.policy.name.clone()),
+        (AlertLabel::Pod, spec.target.pod.clone()),
+        (AlertLabel::Slot, spec.target.slot.clone()),
     ])
 }
 

@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta};
 use mainstay_core::signal::Now;
+use mainstay_resources::reported::{ConditionReason, ConditionType};
 use mainstay_resources::{
     FailoverGroup, FailoverGroupStatus, Network, NetworkStatus, NodeHealthPolicy, policy::NodeHealthPolicyStatus,
 };
@@ -60,8 +61,18 @@ async fn unreadable<K, S>(
 fn conditions(invalid: &Invalid, now: Now) -> Vec<Condition> {
     let why: String = invalid.why.chars().take(MOST_TEXT).collect();
     let reported = [
-        NewCondition { kind: "Ready", holds: Some(false), reason: "Invalid", message: why.clone() },
-        NewCondition { kind: "Invalid", holds: Some(true), reason: "Unreadable", message: why },
+        NewCondition {
+            kind: ConditionType::Ready,
+            holds: Some(false),
+            reason: ConditionReason::Invalid,
+            message: why.clone(),
+        },
+        NewCondition {
+            kind: ConditionType::Invalid,
+            holds: Some(true),
+            reason: ConditionReason::Unreadable,
+            message: why,
+        },
     ];
     reported.map(|reported| condition(&invalid.conditions, reported, Some(invalid.generation), now.wall)).into()
 }

@@ -1,0 +1,329 @@
+//! The words that Mainstay reports, and that scripts, dashboards and alert routes match.
+//!
+//! The schemas have them as strings, so that an older operator can read a word that it does not know. A variant may be added,
+//! but never renamed or removed.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+
+use crate::{Phase, SigningBlock, SigningShut};
+
+/// Defines enums whose variants are reported by their names, or by the word after `=`.
+macro_rules! words {
+    (@word $variant:ident) => { stringify!($variant) };
+    (@word $variant:ident $word:literal) => { $word };
+    ($($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident $(= $word:literal)?,)+ })+) => {$(
+        $(#[$about])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub enum $name {
+            $($(#[$doc])* $variant,)+
+        }
+
+        impl $name {
+            pub const ALL: &[Self] = &[$(Self::$variant),+];
+
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => words!(@word $variant $($word)?),)+
+                }
+            }
+
+            /// `None` for a word of a later version.
+            pub fn parse(word: &str) -> Option<Self> {
+                Self::ALL.iter().copied().find(|known| known.name() == word)
+            }
+        }
+    )+};
+}
+
+words! {
+    /// The `type` of a condition.
+    ConditionType {
+        // Every kind.
+        Ready,
+        Invalid,
+        // Networks.
+        HeadKnown,
+        ChainStalled,
+        /// The former name of `ChainStalled`; both are written.
+        Stalled,
+        Diverged,
+        Upgrading,
+        ClockSkew,
+        // Witnesses and governance of a network.
+        Witnessed,
+        WitnessedOutage,
+        WitnessContradiction,
+        Proposals,
+        VoteMissing,
+        UpgradePlanned,
+        UpgradeUnprepared,
+        Slashing,
+        SlashingChanged,
+        GovernanceUnknown,
+        // Policies.
+        Healthy,
+        Acting,
+        TelemetryLost,
+        Paused,
+        Conflict,
+        StormActive,
+        SinksReady,
+        MemoryExhausted,
+        // Forecasts and anomalies, of policies and networks.
+        RunningOut,
+        Forecast,
+        Anomalous,
+        // Failover groups.
+        Signing,
+        Blocked,
+        DuplicateKey,
+        WideWindow,
+        Unlatched,
+        Unlabelled,
+    }
+
+    /// The `reason` of a condition.
+    ConditionReason {
+        // Several kinds.
+        Watching,
+        Valid,
+        Invalid,
+        Unreadable,
+        None,
+        // Networks.
+        Quorum,
+        NoQuorum,
+        HeadRests,
+        HeadRises,
+        OneChain,
+        MinorityLeft,
+        Undecided,
+        HeightNear,
+        InStep,
+        ServersDiffer,
+        MachineDiffers,
+        AllDiffer,
+        // Witnesses and governance of a network.
+        StatementsRead,
+        TwoStatements,
+        VotingPeriod,
+        DeadlineNear,
+        ChainPlan,
+        ImageMissing,
+        ParametersRead,
+        NewParameters,
+        ReadFailed,
+        // Policies.
+        Conflict,
+        AllHealthy,
+        NotAllHealthy,
+        Remediating,
+        Idle,
+        Suspected,
+        Seeing,
+        NotPaused,
+        Asked,
+        Contested,
+        Storm,
+        Calm,
+        NoSink,
+        Configured,
+        UnknownSink,
+        Refused,
+        NotAllowed,
+        MemoryShare,
+        // Forecasts and anomalies.
+        LimitNear,
+        LimitForecast,
+        UnusualValues,
+        // The states of a failover group.
+        OldSchema,
+        BrokenRecord,
+        LaterRecord,
+        NotBegun,
+        RecordGone,
+        Foreign,
+        Punished,
+        Held,
+        NotClaimed,
+        NotUp,
+        Sealed,
+        Stopped,
+        HeadUnknown,
+        Passed,
+        Ahead,
+        HolderGone,
+        Activating,
+        NotActivated,
+        Sealing,
+        Proof,
+        ChainNeedsUs,
+        Leaving,
+        DuplicateKey,
+        NobodyFit,
+        LastEpoch,
+        Changing,
+        Left,
+        // Other conditions of a failover group.
+        Mismatch,
+        Nothing,
+        NotAsked,
+        Frozen,
+        NotTold,
+        OnlyHere,
+        Elsewhere,
+        OtherKey,
+        Fits,
+        NearJail,
+        FinalizerGone,
+        Latched,
+        NoLabel,
+        Labelled,
+    }
+
+    /// `status.reason` of a remediation, unless that is the name of a guard.
+    RemediationReason {
+        // In progress.
+        Seated,
+        Resumed,
+        Accepted,
+        // Succeeded.
+        Healthy,
+        Paged,
+        OutOfRotation,
+        InRotation,
+        HandedOver,
+        DryRun,
+        // Failed.
+        StillUnhealthy,
+        Unverified,
+        JobFailed,
+        NotConfirmed,
+        OrderRefused,
+        NotInTime,
+        // Withdrawn.
+        Expired,
+        Rejected,
+        Refused,
+        NotDelivered,
+        Uninstalled,
+    }
+
+    /// `status.phase` of a failover group.
+    GroupPhase {
+        Active,
+        Revoking,
+        Fenced,
+    }
+
+    /// The `reason` of an Event.
+    EventReason {
+        // A remediation has entered this phase.
+        Pending,
+        AwaitingApproval,
+        Acting,
+        Verifying,
+        Succeeded,
+        Failed,
+        Superseded,
+        Withdrawn,
+        DryRun,
+        // Pods.
+        InRotation,
+        GateNotOpened,
+        // Failover groups.
+        DuplicateKey,
+    }
+
+    /// The `action` of an Event, unless that is the name of a step.
+    EventAction {
+        NoFailover,
+        OpenReadinessGate = "open",
+    }
+
+    /// The last part of the key of an alert about a failover group.
+    FailoverAlertKind {
+        Proof,
+        ChainNeedsUs,
+        Foreign,
+        Punished,
+        Silent,
+        Unlatched,
+        DuplicateKey,
+    }
+
+    /// The name of a label of alerts and messages.
+    AlertLabel {
+        Installation = "installation",
+        Network = "network",
+        Namespace = "namespace",
+        Policy = "policy",
+        Group = "group",
+        Pod = "pod",
+        Slot = "slot",
+    }
+}
+
+impl ConditionType {
+    /// The condition of this type, whatever its status.
+    pub fn find(self, conditions: &[Condition]) -> Option<&Condition> {
+        conditions.iter().find(|condition| condition.type_ == self.name())
+    }
+
+    /// The condition of this type, if it is true.
+    pub fn find_true(self, conditions: &[Condition]) -> Option<&Condition> {
+        self.find(conditions).filter(|condition| condition.status == "True")
+    }
+}
+
+impl From<Phase> for EventReason {
+    fn from(phase: Phase) -> Self {
+        match phase {
+            Phase::Pending => Self::Pending,
+            Phase::AwaitingApproval => Self::AwaitingApproval,
+            Phase::Acting => Self::Acting,
+            Phase::Verifying => Self::Verifying,
+            Phase::Succeeded => Self::Succeeded,
+            Phase::Failed => Self::Failed,
+            Phase::Superseded => Self::Superseded,
+            Phase::Withdrawn => Self::Withdrawn,
+            Phase::DryRun => Self::DryRun,
+        }
+    }
+}
+
+impl From<SigningBlock> for ConditionReason {
+    fn from(why: SigningBlock) -> Self {
+        match why {
+            SigningBlock::Proof => Self::Proof,
+            SigningBlock::ChainNeedsUs => Self::ChainNeedsUs,
+        }
+    }
+}
+
+impl From<SigningShut> for ConditionReason {
+    fn from(why: SigningShut) -> Self {
+        match why {
+            SigningShut::Foreign => Self::Foreign,
+            SigningShut::Punished => Self::Punished,
+        }
+    }
+}
+
+impl From<SigningBlock> for FailoverAlertKind {
+    fn from(why: SigningBlock) -> Self {
+        match why {
+            SigningBlock::Proof => Self::Proof,
+            SigningBlock::ChainNeedsUs => Self::ChainNeedsUs,
+        }
+    }
+}
+
+impl From<SigningShut> for FailoverAlertKind {
+    fn from(why: SigningShut) -> Self {
+        match why {
+            SigningShut::Foreign => Self::Foreign,
+            SigningShut::Punished => Self::Punished,
+        }
+    }
+}
