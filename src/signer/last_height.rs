@@ -176,10 +176,10 @@ mod tests {
         }
     }
 
-    /// `tests/kept` has the files that released versions wrote.
+    /// The files that releases wrote are read by the tests of compatibility.
     #[test]
-    fn state_folder_of_every_release_is_read() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/kept/0.1.0/signer");
+    fn state_folder_of_the_first_format_is_read() {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/kept/unreleased/signer");
         assert_eq!(read(&folder).unwrap(), Past::Gate(5000));
         assert_eq!(read(&folder.join("slots")).unwrap(), Past::Gate(5000));
         assert_eq!(read(&folder.join("signatures.log")).unwrap(), Past::Gate(4999));

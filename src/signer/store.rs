@@ -317,10 +317,10 @@ mod tests {
         }
     }
 
-    /// `tests/kept` has the files that released versions wrote.
+    /// The files that releases wrote are read by the tests of compatibility.
     #[test]
-    fn state_of_every_release_is_read() {
-        let kept = include_bytes!("../../tests/kept/0.1.0/signer/slots");
+    fn locked_out_state_of_the_first_format_is_read() {
+        let kept = include_bytes!("../../tests/kept/unreleased/signer/slots");
         let (number, kept) = newest(kept).unwrap().unwrap();
         let Disk { last, silent, known, locked_out } = kept.disk;
         let last = last.unwrap();

@@ -13,6 +13,8 @@ use mainstay_core::{
 use mainstay_resources::crds;
 use serde_json::Value;
 
+use crate::compatibility::metrics;
+
 fn page(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)
 }
@@ -31,17 +33,15 @@ fn every_guard_is_documented() {
 
 #[test]
 fn every_metric_is_documented() {
-    let source = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/operator/server/metrics.rs"))
-        .expect("the metrics");
-    let (_, made) = source.split_once("fn default() -> Self").expect("the start of their names");
-    let (made, _) = made.split_once("impl fmt::Debug").expect("the end of their names");
-    // Every second part is a string; help texts contain spaces, and names do not.
-    let names = made.split('"').skip(1).step_by(2).filter(|text| !text.contains(' ') && *text != "mainstay");
-    let names: Vec<_> = names.collect();
-    assert!(names.len() > 10, "{names:?}");
-    let page = read("operations.md");
-    for name in names {
-        assert!(page.contains(&format!("| `mainstay_{name}")), "docs/operations.md does not explain {name}");
+    for (exposed, document) in
+        [(metrics::of_operator(), "operations.md"), (metrics::of_signer(), "failover/signer.md")]
+    {
+        let (names, page) = (metrics::names(&exposed), read(document));
+        assert!(names.len() > 10, "{names:?}");
+        for name in names {
+            let is_explained = ["`", "{", "_total"].iter().any(|end| page.contains(&format!("`{name}{end}")));
+            assert!(is_explained, "docs/{document} does not explain {name}");
+        }
     }
 }
 
@@ -81,23 +81,26 @@ fn definitions_and_approval_policy_have_this_schema() {
     }
 }
 
-/// `UPDATE_DOCS=1 cargo test --test docs` updates the page.
+/// `UPDATE_DOCS=1 cargo test --test integration docs::` updates the page.
 #[test]
 fn reference_is_current() {
     let fresh = reference();
     if env::var_os("UPDATE_DOCS").is_some() {
         fs::write(page("reference.md"), &fresh).expect("a page");
     }
-    assert!(read("reference.md") == fresh, "docs/reference.md is stale: UPDATE_DOCS=1 cargo test --test docs");
+    assert!(
+        read("reference.md") == fresh,
+        "docs/reference.md is stale: UPDATE_DOCS=1 cargo test --test integration docs::"
+    );
 }
 
 #[test]
 fn catalogues_of_signals_and_metrics_are_current() {
-    for (name, fresh) in [("signals/catalogue.md", catalogue()), ("signals/metrics.md", metrics())] {
+    for (name, fresh) in [("signals/catalogue.md", catalogue()), ("signals/metrics.md", known_metrics())] {
         if env::var_os("UPDATE_DOCS").is_some() {
             fs::write(page(name), &fresh).expect("a page");
         }
-        assert!(read(name) == fresh, "docs/{name} is stale: UPDATE_DOCS=1 cargo test --test docs");
+        assert!(read(name) == fresh, "docs/{name} is stale: UPDATE_DOCS=1 cargo test --test integration docs::");
     }
 }
 
@@ -106,21 +109,14 @@ fn every_source_has_an_example() {
     let folder = page("signals");
     let pages = fs::read_dir(folder).expect("the pages").flatten();
     let text: String = pages.map(|file| fs::read_to_string(file.path()).expect("a page")).collect();
-    for kind in [
-        "cometbft",
-        "execution",
-        "consensus",
-        "substrate",
-        "solana",
-        "web3signer",
-        "hermes",
-        "chainlink",
-        "feed",
-        "wallet",
-        "scrape",
-        "httpJson",
-        "prometheus",
-    ] {
+    let crd =
+        crds::all().into_iter().find(|crd| crd["spec"]["names"]["kind"] == "NodeHealthPolicy").expect("a kind");
+    let fields = &crds::schema(&crd)["properties"]["spec"]["properties"]["telemetry"]["items"]["properties"];
+    // The other fields of a source are texts and lists.
+    let kinds: Vec<_> =
+        fields.as_object().expect("fields").iter().filter(|(_, of)| of["type"] == "object").collect();
+    assert!(kinds.len() > 10, "{kinds:?}");
+    for (kind, _) in kinds {
         assert!(text.contains(&format!("{kind}: {{")), "docs/signals does not explain {kind}");
     }
 }
@@ -144,7 +140,7 @@ fn catalogue() -> String {
     text
 }
 
-fn metrics() -> String {
+fn known_metrics() -> String {
     let mut text =
         "# Known metrics\n\nGenerated from the code. `scrape: {reads: …}` reads these metrics as standard \
                     signals. If several lines have the same\nsignal, the first metric that exists counts. \

@@ -174,7 +174,7 @@ fn nothing_is_learned_from_an_unhealthy_target() {
 #[test]
 fn state_of_this_and_former_builds_survives_a_restart() {
     let saved = Rig::warm().foresight.save(&key()).unwrap();
-    for saved in [saved, std::fs::read("tests/kept/learned-1.bin").unwrap()] {
+    for saved in [saved, include_bytes!("../../../tests/kept/unreleased/learned-1.bin").to_vec()] {
         let mut rig = Rig { minute: 1_100, ..Rig::new() };
         assert!(!rig.foresight.restore(key(), &saved[..saved.len() / 2]));
         assert!(rig.foresight.restore(key(), &saved));

@@ -1,43 +1,64 @@
-//! Names that alert routes, dashboards and scripts match: guards, conditions, reasons, Events, and the labels of alerts.
+//! Names that alert routes, dashboards and scripts match: guards, steps, conditions, reasons, Events, and the labels of alerts.
 
-use std::{collections::BTreeSet, fs, path::Path};
+use std::collections::BTreeSet;
 
-use mainstay_core::plan::Guard;
+use mainstay_core::{
+    health::HealthState,
+    plan::{Guard, Step},
+};
+use mainstay_resources::reported::{
+    AlertLabel, ConditionReason, ConditionType, EventAction, EventReason, FailoverAlertKind, GroupPhase,
+    RemediationReason,
+};
 
-use crate::compatibility::pinned::pinned;
+use super::{
+    RELEASES,
+    pinned::pinned_except,
+    stored::{custom_resources, kept},
+};
 
-const SOURCES: [&str; 11] = [
-    "controller/failover/alerts.rs",
-    "controller/failover/key_use.rs",
-    "controller/failover/status.rs",
-    "controller/report/alert_texts.rs",
-    "controller/report/alerts.rs",
-    "controller/report/network.rs",
-    "controller/report/policy.rs",
-    "controller/report/remediation.rs",
-    "controller/report/unreadable.rs",
-    "core/failover/status.rs",
-    "core/remediation/transitions.rs",
-];
+/// Pinned lines that name nothing: other texts of the source, which were taken for names.
+const NO_NAMES: [&str; 3] = ["alert label failover", "alert label none", "reported True"];
 
 #[test]
 fn reported_names_stay() {
-    let mut lines: BTreeSet<String> = Guard::ALL.iter().map(|guard| format!("guard {}", guard.name())).collect();
-    for source in SOURCES {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(source);
-        let text = fs::read_to_string(path).expect("a source file");
-        let text = text.split("#[cfg(test)]").next().unwrap_or_default();
-        // Every second piece is the content of a string.
-        let pieces: Vec<&str> = text.split('"').collect();
-        for three in pieces.windows(3).step_by(2) {
-            let (name, after) = (three[1], three[2]);
-            let is_word = name.len() > 2 && name.bytes().all(|byte| byte.is_ascii_alphanumeric());
-            if is_word && name.starts_with(|first: char| first.is_ascii_uppercase()) {
-                lines.insert(format!("reported {name}"));
-            } else if is_word && (after.starts_with(".into(), ") || after.starts_with(", &")) {
-                lines.insert(format!("alert label {name}"));
+    let mut names = Vec::new();
+    names.extend(Guard::ALL.iter().map(|of| ("guard", of.name())));
+    names.extend(Step::ALL.iter().map(|of| ("step", of.name())));
+    names.extend(HealthState::ALL.iter().map(|of| ("health", of.name())));
+    names.extend(ConditionType::ALL.iter().map(|of| ("condition", of.name())));
+    names.extend(ConditionReason::ALL.iter().map(|of| ("condition reason", of.name())));
+    names.extend(RemediationReason::ALL.iter().map(|of| ("remediation reason", of.name())));
+    names.extend(GroupPhase::ALL.iter().map(|of| ("group phase", of.name())));
+    names.extend(EventReason::ALL.iter().map(|of| ("event", of.name())));
+    names.extend(EventAction::ALL.iter().map(|of| ("event action", of.name())));
+    names.extend(FailoverAlertKind::ALL.iter().map(|of| ("failover alert", of.name())));
+    names.extend(AlertLabel::ALL.iter().map(|of| ("alert label", of.name())));
+    let lines: BTreeSet<_> = names.iter().map(|(sort, name)| format!("{sort} {name}")).collect();
+    // A line `reported NAME` does not say of which sort the name is.
+    let is_of_any_sort = |pinned: &str| names.iter().any(|(_, name)| *name == pinned);
+    pinned_except("reported", &lines, |line| {
+        line.strip_prefix("reported ").is_some_and(is_of_any_sort) || NO_NAMES.contains(&line)
+    });
+}
+
+#[test]
+fn conditions_and_reasons_that_releases_wrote_are_known() {
+    for release in RELEASES {
+        let objects = custom_resources(release);
+        let conditions: Vec<_> =
+            objects.iter().filter_map(|of| of["status"]["conditions"].as_array()).flatten().collect();
+        assert!(!conditions.is_empty(), "{release}");
+        for condition in conditions {
+            assert!(condition["type"].as_str().and_then(ConditionType::parse).is_some(), "{condition}");
+            assert!(condition["reason"].as_str().and_then(ConditionReason::parse).is_some(), "{condition}");
+        }
+        for remediation in kept(release, "noderemediations") {
+            for transition in remediation["status"]["timeline"].as_array().expect("a timeline") {
+                let reason = transition["reason"].as_str().expect("a reason");
+                let is_guard = Guard::ALL.iter().any(|guard| guard.name() == reason);
+                assert!(is_guard || RemediationReason::parse(reason).is_some(), "{transition}");
             }
         }
     }
-    pinned("reported", &lines);
 }

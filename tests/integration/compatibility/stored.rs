@@ -1,49 +1,105 @@
-//! `tests/kept/VERSION/objects` contains objects that this version stored in a cluster.
+//! Reads everything that releases stored, from `tests/kept`.
 
-use std::{convert::Infallible, fmt::Debug, fs, future, path::Path, sync::Arc};
+use std::{collections::BTreeSet, convert::Infallible, fs, future, path::PathBuf, sync::Arc};
 
-use kube::{Client, client::Body};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::{Client, client::Body, core::cel::apply_defaults};
+use mainstay_analysis::foresight::Foresight;
 use mainstay_apiserver::Definition;
-use mainstay_core::plan::Stop;
+use mainstay_core::{fleet::Key, plan::Stop};
 use mainstay_operator::{
     cluster::{StopRef, read_stop},
     leader::{Timing, campaign},
 };
-use mainstay_resources::crds;
-use mainstay_resources::{
-    Duration, FailoverGroup, Network, NetworkLedger, NodeHealthPolicy, NodeRemediation, RemediationApproval,
-    SigningIdentity, SigningIdentityStatus, SigningOrder,
+use mainstay_resources::{Duration, MAINSTAY, Network, NetworkLedger, SigningIdentityStatus, crds};
+use mainstay_signer::{
+    last_height::{self, Past},
+    signature_log::Line,
+    store,
 };
 use mainstay_signing::Record;
+use mainstay_telemetry::witness::{Board, Claim, Signed, Statement, Tally};
+use mainstay_test_support::repository;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::{sync::mpsc, time};
 
-const VERSIONS: [&str; 1] = ["0.1.0"];
+use super::{RELEASES, mainstay};
 
-fn kept(version: &str, plural: &str) -> Vec<Value> {
-    let path = format!("tests/kept/{version}/objects/{plural}.json");
-    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("objects");
-    let objects: Vec<Value> = serde_json::from_str(&text).expect("JSON");
+/// The releases with a learned state, witnesses and recorded signatures.
+const SINCE_SECOND: &[&str] = RELEASES.split_at(1).1;
+
+/// The folders with objects.
+pub fn versions() -> impl Iterator<Item = &'static str> {
+    RELEASES.into_iter().chain(["unreleased"])
+}
+
+fn file(version: &str, name: &str) -> PathBuf {
+    repository(&format!("tests/kept/{version}/{name}"))
+}
+
+fn text(version: &str, name: &str) -> String {
+    fs::read_to_string(file(version, name)).unwrap_or_else(|error| panic!("{version}/{name}: {error}"))
+}
+
+pub fn kept(version: &str, plural: &str) -> Vec<Value> {
+    let objects: Vec<Value> =
+        serde_json::from_str(&text(version, &format!("objects/{plural}.json"))).expect("JSON");
     assert!(!objects.is_empty(), "{version} {plural}");
     objects
 }
 
-/// Objects are valid, and reading and writing them loses no field.
-fn opens_whole<K: DeserializeOwned + Serialize + Debug>(plural: &str) {
-    let definition = crds::all().into_iter().find(|crd| crd["spec"]["names"]["plural"] == plural).expect("a kind");
-    let definition = Definition::new(&definition["spec"]["versions"][0]);
-    for version in VERSIONS {
-        for object in kept(version, plural) {
-            assert_eq!(definition.problems(&object, None), [], "{version} {plural}: {object}");
-            let read: K =
-                serde_json::from_value(object.clone()).unwrap_or_else(|error| panic!("{error}: {object}"));
-            let written = serde_json::to_value(&read).expect("JSON");
-            let mut lost = Vec::new();
-            missing("", &object, &written, &mut lost);
-            assert!(lost.is_empty(), "{version} {plural} loses {lost:?}");
+/// The objects of every kind that `version` stored.
+pub fn custom_resources(version: &str) -> Vec<Value> {
+    let plural = |crd: &Value| crd["spec"]["names"]["plural"].as_str().expect("a plural").to_owned();
+    let stored = |plural: &String| file(version, &format!("objects/{plural}.json")).exists();
+    crds::all().iter().map(plural).filter(stored).flat_map(|plural| kept(version, &plural)).collect()
+}
+
+/// An object after a round trip through the type `K`.
+pub fn rewritten<K: DeserializeOwned + Serialize>(object: &Value) -> Value {
+    let read: K = serde_json::from_value(object.clone()).unwrap_or_else(|error| panic!("{error}: {object}"));
+    serde_json::to_value(&read).expect("JSON")
+}
+
+/// The same through the type of its kind, of the crate or module `$types`.
+macro_rules! rewritten_by {
+    ($types:path, $object:expr) => {{
+        use $crate::compatibility::stored::rewritten;
+        use $types as types;
+        match $object["kind"].as_str().expect("a kind") {
+            "Network" => rewritten::<types::Network>($object),
+            "NodeHealthPolicy" => rewritten::<types::NodeHealthPolicy>($object),
+            "FailoverGroup" => rewritten::<types::FailoverGroup>($object),
+            "NodeRemediation" => rewritten::<types::NodeRemediation>($object),
+            "NetworkLedger" => rewritten::<types::NetworkLedger>($object),
+            "SigningIdentity" => rewritten::<types::SigningIdentity>($object),
+            "SigningOrder" => rewritten::<types::SigningOrder>($object),
+            "RemediationApproval" => rewritten::<types::RemediationApproval>($object),
+            other => panic!("add the kind {other} here"),
+        }
+    }};
+}
+pub(super) use rewritten_by;
+
+/// The objects are valid by today's definitions, and the operator loses no field when it reads and writes them.
+pub fn assert_valid_and_read_completely(objects: &[Value]) {
+    for crd in crds::all() {
+        let definition = Definition::new(&crd["spec"]["versions"][0]);
+        for object in objects.iter().filter(|object| object["kind"] == crd["spec"]["names"]["kind"]) {
+            let stored = apply_defaults(crds::schema(&crd), object);
+            assert_eq!(definition.problems(&stored, None), [], "{object}");
         }
     }
+    for object in objects {
+        assert_nothing_lost(object, &rewritten_by!(mainstay_resources, object));
+    }
+}
+
+pub fn assert_nothing_lost(before: &Value, after: &Value) {
+    let mut lost = Vec::new();
+    missing("", before, after, &mut lost);
+    assert!(lost.is_empty(), "{lost:?} is lost of {before}");
 }
 
 fn missing(path: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
@@ -65,6 +121,7 @@ fn missing(path: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
             }
         }
         (Value::String(before), Value::String(after)) if is_same_time(before, after) => {}
+        (Value::String(before), Value::Number(after)) if *before == after.to_string() => {}
         _ if before != after => lost.push(format!("{path}: {before} is {after}")),
         _ => {}
     }
@@ -91,20 +148,27 @@ fn is_default(value: &Value) -> bool {
 
 #[test]
 fn objects_of_every_release_are_read_completely() {
-    opens_whole::<Network>("networks");
-    opens_whole::<NodeHealthPolicy>("nodehealthpolicies");
-    opens_whole::<FailoverGroup>("failovergroups");
-    opens_whole::<NodeRemediation>("noderemediations");
-    opens_whole::<NetworkLedger>("networkledgers");
-    opens_whole::<SigningIdentity>("signingidentities");
-    opens_whole::<SigningOrder>("signingorders");
-    opens_whole::<RemediationApproval>("remediationapprovals");
+    for version in versions() {
+        let objects = custom_resources(version);
+        let kinds: BTreeSet<_> = objects.iter().map(|object| object["kind"].as_str()).collect();
+        assert!(kinds.len() >= 8, "{version} has only {kinds:?}");
+        assert_valid_and_read_completely(&objects);
+    }
+}
+
+/// An unknown field in a ledger stops all actions on its network.
+#[test]
+fn ledgers_of_every_release_have_no_unknown_field() {
+    for object in versions().flat_map(|version| kept(version, "networkledgers")) {
+        let ledger: NetworkLedger = serde_json::from_value(object).expect("a ledger");
+        assert_eq!(ledger.spec.later_field(), None);
+    }
 }
 
 /// A record that is only partly understood could lead to double signing.
 #[test]
 fn signing_records_of_every_release_are_read_completely() {
-    for version in VERSIONS {
+    for version in versions() {
         for object in kept(version, "signingidentities") {
             let stored = object["status"].clone();
             let status: SigningIdentityStatus = serde_json::from_value(stored.clone()).expect("a status");
@@ -114,18 +178,101 @@ fn signing_records_of_every_release_are_read_completely() {
     }
 }
 
-/// Recorded decisions can be replayed offline.
+/// `mainstay replay` succeeds only if it decides the same.
 #[test]
 fn decisions_of_every_release_are_replayed() {
-    for version in VERSIONS {
-        for object in kept(version, "noderemediations") {
-            let folder = tempfile::tempdir().expect("a folder");
-            let file = folder.path().join("remediation.json");
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("remediation.json");
+    for version in versions() {
+        let mut decided = kept(version, "noderemediations");
+        // A person's request records no decision.
+        decided.retain(|object| object["spec"]["requestedBy"] == MAINSTAY);
+        assert!(!decided.is_empty(), "{version}");
+        for object in decided {
             fs::write(&file, object.to_string()).expect("a file");
-            let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mainstay"));
-            let output = command.arg("replay").arg(&file).output().expect("it runs");
-            assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
+            assert!(mainstay(["replay".as_ref(), file.as_os_str()]).contains("same decision"));
         }
+    }
+}
+
+/// A last height that is read too low allows a double signature.
+#[test]
+fn signer_state_and_signature_log_of_every_release_are_read_completely() {
+    for (release, signer) in
+        RELEASES.into_iter().flat_map(|release| [(release, "signer-a"), (release, "signer-b")])
+    {
+        let log = text(release, &format!("{signer}/signatures.log"));
+        let lines = log.lines().map(|written| {
+            let line: Line = serde_json::from_str(written).expect("a line of the log");
+            assert_nothing_lost(&serde_json::from_str(written).expect("JSON"), &json!(line));
+            line
+        });
+        let logged = lines.collect::<Vec<_>>().pop().expect("a signature");
+
+        let folder = file(release, signer);
+        let slots = fs::read(folder.join("slots")).expect("the state");
+        let (_, state) = store::newest(&slots).expect("a known format").expect("an intact slot");
+        let last = state.disk.last.expect("a last signature");
+        assert_eq!(
+            (last.at.height.0, last.at.round, last.key.term.epoch.0, last.content.when),
+            (logged.height, logged.round, logged.epoch, logged.timestamp),
+            "{release} {signer}"
+        );
+        assert!(state.sign_bytes.ends_with(b"demo-1"), "{release} {signer}");
+        for path in [folder.join("slots"), folder.join("signatures.log"), folder] {
+            assert_eq!(last_height::read(&path).expect("a height"), Past::Gate(logged.height));
+        }
+    }
+}
+
+#[test]
+fn learned_state_of_every_release_is_restored_completely() {
+    for object in SINCE_SECOND.iter().flat_map(|release| kept(release, "learned")) {
+        let map: ConfigMap = serde_json::from_value(object).expect("a ConfigMap");
+        for (entry, saved) in map.binary_data.expect("entries") {
+            let (namespace, name) = entry.split_once('_').expect("a policy");
+            let (policy, mut foresight) =
+                (Key { namespace: namespace.into(), name: name.into() }, Foresight::default());
+            assert!(foresight.restore(policy.clone(), &saved.0), "{entry}");
+            assert_eq!(foresight.save(&policy), Some(saved.0), "{entry}");
+        }
+    }
+}
+
+#[test]
+fn witness_statements_of_every_release_are_verified_and_counted() {
+    for release in SINCE_SECOND {
+        let networks = kept(release, "networks").into_iter();
+        let mut networks =
+            networks.map(|object| serde_json::from_value::<Network>(object).expect("a network").spec);
+        let network = networks.find(|spec| spec.witnesses.is_some()).expect("a network with witnesses");
+        let published = text(release, "witness.jsonl");
+        let times = published.lines().map(|line| {
+            let signed: Signed = serde_json::from_str(line).expect("a line");
+            serde_json::from_str::<Statement>(&signed.statement).expect("a statement").time
+        });
+        let now = times.max().expect("statements");
+
+        let mut board = Board::new(&network.chain_id, &network.witnesses.expect("witnesses"));
+        board.read(&published, now);
+        assert_eq!(board.file(now), published);
+        let claims: Vec<_> = board.tallies(now).iter().map(Tally::majority).collect();
+        assert_eq!(claims, [Some(Claim::Up), Some(Claim::Up), Some(Claim::Down)], "the chain and two endpoints");
+    }
+}
+
+#[test]
+fn recorded_signatures_of_every_release_are_replayed() {
+    for release in SINCE_SECOND {
+        let path = format!("tests/kept/{release}/signatures.csv");
+        let printed = mainstay(["simulate", &path, "--slashing", "window=40,min-signed=0.5", "-o", "json"]);
+        let replayed: Value = serde_json::from_str(&printed).expect("JSON");
+        let recorded = text(release, "signatures.csv");
+        assert_eq!(replayed["blocks"], recorded.lines().count() - 1);
+        assert_eq!(replayed["validators"], recorded.lines().next().expect("a header").matches(',').count());
+        // One validator never signs, and one misses 30 blocks in a row.
+        let jailed = replayed["jailed"].as_array().expect("a list").iter().map(|of| of["validator"].as_str());
+        assert_eq!(jailed.collect::<BTreeSet<_>>().len(), 2, "{printed}");
     }
 }
 
@@ -148,10 +295,11 @@ fn serving(object: &Value) -> (Client, mpsc::UnboundedReceiver<Value>) {
 #[tokio::test]
 async fn emergency_stop_of_every_release_is_read() {
     let stop = StopRef { namespace: "mainstay-system".into(), name: "mainstay-stop".into() };
-    for mut object in VERSIONS.into_iter().flat_map(|version| kept(version, "configmaps")) {
-        assert_eq!(read_stop(&serving(&object).0, &stop).await, Ok(Stop::Go));
-        object["metadata"]["annotations"] = json!({"mainstay.dev/stop": "audit"});
-        assert_eq!(read_stop(&serving(&object).0, &stop).await, Ok(Stop::Stopped("audit".into())));
+    for release in RELEASES {
+        let [before, after] = &kept(release, "configmaps")[..] else { panic!("{release} has not two states") };
+        assert_eq!(read_stop(&serving(before).0, &stop).await, Ok(Stop::Go));
+        let read = read_stop(&serving(after).0, &stop).await;
+        assert!(matches!(&read, Ok(Stop::Stopped(why)) if why.starts_with("audit")), "{release}: {read:?}");
     }
 }
 
@@ -159,7 +307,7 @@ async fn emergency_stop_of_every_release_is_read() {
 #[allow(clippy::disallowed_methods)]
 #[tokio::test(start_paused = true)]
 async fn lease_of_every_release_is_taken_over_only_after_its_duration() {
-    for lease in VERSIONS.into_iter().flat_map(|version| kept(version, "leases")) {
+    for lease in versions().flat_map(|version| kept(version, "leases")) {
         let ((client, mut writes), begun) = (serving(&lease), time::Instant::now());
         let clock = Arc::new(mainstay_net::VirtualClock::start(mainstay_core::signal::Wall(0)));
         let environment = mainstay_net::Environment::new(clock, mainstay_net::Transport::Sockets, 1);
