@@ -6,6 +6,7 @@ pub mod metrics;
 mod pinned;
 mod presets;
 mod reported;
+mod running;
 mod rust_api;
 mod server;
 mod stored;
