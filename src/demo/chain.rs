@@ -29,6 +29,8 @@ pub enum Condition {
     Stuck(u64),
     /// It catches up, from this height at that time.
     CatchesUp(u64, u64),
+    /// It reports that it catches up, and its head stays at this height.
+    Syncing(u64),
     /// It uses up its disk or its allowed misses since this time.
     RunsOut(u64),
 }
@@ -97,6 +99,7 @@ impl Condition {
         match self {
             Self::Well | Self::Hung | Self::RunsOut(_) => (height, false),
             Self::Stuck(at) => (at, false),
+            Self::Syncing(at) => (at, true),
             Self::CatchesUp(from, since) => {
                 let head = from + now.saturating_sub(since) * CATCHES_UP / chain.block_time_of(software);
                 (head.min(height), head < height)

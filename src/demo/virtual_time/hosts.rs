@@ -12,7 +12,7 @@ use axum::{
     body::{Body, Bytes},
 };
 use futures::future::BoxFuture;
-use http::{Method, Request, Response, Uri};
+use http::{Method, Request, Response, StatusCode, Uri};
 use mainstay_apiserver::{ApiServer, Faults};
 use mainstay_net::{Environment, Servers};
 use serde_json::Value;
@@ -47,6 +47,8 @@ pub struct ApiRequest {
     pub method: Method,
     pub uri: Uri,
     pub body: Bytes,
+    /// Of the answer, if there was one.
+    pub status: Option<StatusCode>,
 }
 
 /// What happens to a request of a replica.
@@ -58,6 +60,8 @@ pub enum Interference {
     Drop,
     /// Its connection is refused.
     Refuse,
+    /// It arrives with this part of its path replaced.
+    Redirect { from: &'static str, to: &'static str },
     /// The replica is killed, and the request never arrives.
     KillBefore,
     /// The request is processed, and the replica is killed before it gets the answer.
@@ -162,7 +166,7 @@ impl Link {
         lock(&self.0.api_requests).clone()
     }
 
-    async fn send(self, request: Request<Bytes>) -> io::Result<Response<Body>> {
+    async fn send(self, mut request: Request<Bytes>) -> io::Result<Response<Body>> {
         if self.0.killed.is_cancelled() {
             return std::future::pending().await;
         }
@@ -176,6 +180,11 @@ impl Link {
                     self.deliver(request).await
                 };
                 return tokio::spawn(late).await?;
+            }
+            Some(Interference::Redirect { from, to }) => {
+                let uri = request.uri().to_string().replacen(from, to, 1);
+                *request.uri_mut() = uri.parse().map_err(io::Error::other)?;
+                return self.deliver(request).await;
             }
             Some(Interference::Drop) => {}
             Some(Interference::KillBefore) => self.0.killed.cancel(),
@@ -195,8 +204,14 @@ impl Link {
         }
         sleep(Duration::from_millis(1 + hosts.environment.random() % API_LATENCY)).await;
         let (method, uri, body) = (request.method().clone(), request.uri().clone(), request.body().clone());
-        lock(&self.0.api_requests).push(ApiRequest { at: hosts.elapsed(), method, uri, body });
-        hosts.api.answer(request.map(Body::from), &self.0.faults).await
+        let index = {
+            let mut requests = lock(&self.0.api_requests);
+            requests.push(ApiRequest { at: hosts.elapsed(), method, uri, body, status: None });
+            requests.len() - 1
+        };
+        let answer = hosts.api.answer(request.map(Body::from), &self.0.faults).await?;
+        lock(&self.0.api_requests)[index].status = Some(answer.status());
+        Ok(answer)
     }
 }
 
