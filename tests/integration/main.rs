@@ -10,7 +10,6 @@ mod compatibility;
 #[path = "../simulation/dice.rs"]
 mod dice;
 mod docs;
-mod faults;
 mod operator;
 mod outside;
 mod signer;

@@ -1,20 +1,9 @@
 //! An upgrade and an uninstall of Mainstay during a remediation.
 
 use mainstay_test_support::cluster::{
-    rig::{install, kubectl, remediations, uninstall, wait_for},
+    rig::{install, kubectl, remediations, uninstall},
     stage::Stage,
 };
-
-/// Waits until a pod was removed and its replacement is being verified.
-pub fn under_way(stage: &Stage, pod: &str) {
-    wait_for(&format!("the verification of {pod}"), || {
-        let all = remediations(&stage.namespace);
-        let mine = |found: &&serde_json::Value| {
-            found["spec"]["target"]["pod"] == pod && found["status"]["phase"] == "Verifying"
-        };
-        all.iter().find(mine).map(drop)
-    });
-}
 
 #[test]
 #[ignore = "needs the local cluster"]
@@ -24,7 +13,7 @@ fn chart_upgrade_and_uninstall_during_a_remediation_leave_nothing_stuck() {
     stage.full_nodes(guard);
 
     stage.hang("full-1");
-    under_way(&stage, "full-1");
+    stage.wait_for_phase("full-1", "Verifying");
     let upgrade = ["--set-json", r#"podAnnotations={"example.org/upgraded":"yes"}"#];
     install(&stage.system, &[&stage.namespace], false, &upgrade).expect("an upgrade");
     stage.healed("full-1");
@@ -33,7 +22,7 @@ fn chart_upgrade_and_uninstall_during_a_remediation_leave_nothing_stuck() {
 
     stage.healthy("full-nodes", 3);
     stage.hang("full-2");
-    under_way(&stage, "full-2");
+    stage.wait_for_phase("full-2", "Verifying");
     // Checked before the uninstall, which revokes permissions while the process still runs.
     assert_eq!(stage.forbidden(), Vec::<String>::new());
     uninstall(&stage.system).expect("an uninstall");

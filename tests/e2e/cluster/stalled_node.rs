@@ -16,7 +16,7 @@ use mainstay_test_support::cluster::{
 };
 use serde_json::{Value, json};
 
-use crate::cluster::{people::journal, sink::Sink};
+use crate::cluster::sink::Sink;
 
 const SIGNER: &str = "f39Fd6e51aad88F6F4ce6aB8827279cffFb92266";
 const KEY: &str = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80";
@@ -179,7 +179,7 @@ fn rules(stage: &Stage, miner: SocketAddr) {
 
 /// The actions on the follower, in order.
 fn steps(stage: &Stage) -> Vec<String> {
-    let actions = journal(stage, "follower-0").into_iter().map(|of| of["spec"]["action"].clone());
+    let actions = stage.journal("follower-0").into_iter().map(|of| of["spec"]["action"].clone());
     let names = actions.filter_map(|action| Some(action.as_object()?.keys().next()?.clone()));
     names.collect()
 }
@@ -229,7 +229,7 @@ fn node_that_stalls_after_every_restart_ends_in_a_page() {
     // The cooldown begins when the operator process has seen the removal.
     assert!(cooldown >= COOLDOWN - 2_000, "{cooldown} ms");
     let pods: BTreeSet<_> =
-        journal(&stage, "follower-0").iter().map(|of| of["spec"]["target"]["uid"].to_string()).collect();
+        stage.journal("follower-0").iter().map(|of| of["spec"]["target"]["uid"].to_string()).collect();
     assert_eq!(pods.len(), 3, "it stalled in each of its pods: {pods:?}");
 
     // The escalation ends there: no further restart, and no second page.

@@ -111,11 +111,6 @@ pub fn block_to(namespace: &str, pod: &str, port: &str, blocked: bool) -> Result
     filter(namespace, pod, "OUTPUT", blocked, &["--dport", port])
 }
 
-/// The same for packets from one address to this port. A recreated pod does not have the rule.
-pub fn block_from(namespace: &str, pod: &str, source: &str, port: &str, blocked: bool) -> Result<(), String> {
-    filter(namespace, pod, "INPUT", blocked, &["--dport", port, "-s", source])
-}
-
 fn filter(namespace: &str, pod: &str, chain: &str, blocked: bool, what: &[&str]) -> Result<(), String> {
     let pid = pid(namespace, pod)?.to_string();
     let action = if blocked { "-A" } else { "-D" };
@@ -133,8 +128,6 @@ pub fn signal(pid: u32, name: &str) -> Result<(), String> {
 pub fn wait_for<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
     wait_at_most(what, PATIENCE, ask).unwrap()
 }
-
-pub use wait_at_most as wait;
 
 /// The same with another limit, and with an error that names what was waited for.
 pub fn wait_at_most<T>(what: &str, most: Duration, mut ask: impl FnMut() -> Option<T>) -> Result<T, String> {

@@ -13,9 +13,6 @@ use crate::cluster::rig::{
     uninstall, wait_for,
 };
 
-pub const SOON: Duration = crate::wait::PATIENCE;
-pub const LATER: Duration = crate::wait::PATIENCE;
-
 /// The environment of a scenario.
 pub struct Stage {
     pub namespace: String,
@@ -134,6 +131,21 @@ spec:
         })
     }
 
+    /// The remediations of a replica, oldest first.
+    pub fn journal(&self, slot: &str) -> Vec<Value> {
+        let mut all = remediations(&self.namespace);
+        all.retain(|of| of["spec"]["target"]["slot"] == slot);
+        all.sort_by_key(|of| of["spec"]["attempt"].as_i64());
+        all
+    }
+
+    /// Waits until a remediation of a replica is in this phase, and returns it.
+    pub fn wait_for_phase(&self, slot: &str, phase: &str) -> Value {
+        wait_for(&format!("a remediation of {slot} in the phase {phase}"), || {
+            self.journal(slot).into_iter().find(|of| of["status"]["phase"] == phase)
+        })
+    }
+
     /// Waits until a replica was repaired.
     pub fn healed(&self, slot: &str) {
         wait_for(&format!("the repair of {slot}"), || {
@@ -192,11 +204,6 @@ spec:
 
 /// The rule of most scenarios: a node that does not answer.
 pub const SILENT: &str = "{name: preset/silent, signal: reachable, below: 1, for: 10s, clear: {for: 5s}}";
-
-/// The metrics of one replica.
-pub fn metrics(address: (&str, u16)) -> io::Result<String> {
-    ask(address, "/metrics")
-}
 
 /// Fetches the body of a page over HTTP.
 pub fn ask(address: (&str, u16), path: &str) -> io::Result<String> {
