@@ -59,6 +59,8 @@ async fn two_hung_nodes_of_five_are_restarted_one_after_the_other() {
 #[tokio::test(start_paused = true)]
 async fn min_healthy_blocks_two_of_three_and_the_emergency_stop_blocks_without_it() {
     let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    scenario.add_observed_validators();
+    scenario.wait_until_healthy(5).await;
     let hung = ["full-nodes-0", "full-nodes-2"];
     for pod in hung {
         scenario.hang(pod);

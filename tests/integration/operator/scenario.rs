@@ -135,6 +135,12 @@ impl Scenario {
         self.fleet.create(policy_with(FULL_NODES, "FullNode", fields));
     }
 
+    /// Two observed validators, which report the head of the chain while most full nodes hang.
+    pub fn add_observed_validators(&self) {
+        self.fleet.create(stateful_set("validators", 2));
+        self.fleet.create(policy_with("validators", "Validator", &json!({"mode": "Observe"})));
+    }
+
     /// Starts one in the pod `mainstay-N`, where N is its index in `operators`.
     pub fn start_operator(&mut self) -> &Replica {
         let index = self.operators.len();

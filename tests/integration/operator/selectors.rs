@@ -1,6 +1,5 @@
 //! Two policies for the same pods, and a selector that matches too much.
 
-use mainstay_test_support::fleet::stateful_set;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -49,9 +48,7 @@ async fn widened_selector_causes_no_restart_of_the_new_targets() {
     let fields = json!({"selector": {"matchLabels": {"app": FULL_NODES, POD_NAME: "full-nodes-0"}},
         "guard": {"minHealthy": 0}});
     scenario.add_full_nodes(5, &fields);
-    // They report the head of the chain while the full nodes hang.
-    scenario.fleet.create(stateful_set("validators", 2));
-    scenario.fleet.create(policy_with("validators", "Validator", &json!({"mode": "Observe"})));
+    scenario.add_observed_validators();
     scenario.start_operator();
     scenario.wait_until_healthy(3).await;
     let original = "full-nodes-0";

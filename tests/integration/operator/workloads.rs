@@ -31,7 +31,7 @@ async fn replacement_of_a_deployments_pod_is_verified_under_its_new_name() {
     };
     let first = deployed().remove(0);
     scenario.hang(&first);
-    let restart = scenario.wait_until_restarted(&first).await;
+    let restart = scenario.wait_for_phase(&first, "restart", "Succeeded").await;
     assert_ne!(restart["spec"]["target"]["slot"], first.as_str());
     scenario.wait_until("one other pod", || matches!(&deployed()[..], [second] if *second != first)).await;
     scenario.assert_removed(&[&first]);

@@ -1,6 +1,6 @@
 //! A standby that is behind, and a signing record that is restored from a backup.
 
-use mainstay_test_support::cluster::rig::{get, kubectl, now, run_with, wait_for};
+use mainstay_test_support::cluster::rig::{get, now, run_with, wait_for};
 use serde_json::Value;
 
 use super::{conformance::operator, frozen::Frozen, group::Group};
