@@ -6,7 +6,9 @@ use mainstay_operator::config::Config;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::scenario::{FULL_NODES, PODS, SECOND, SEVERAL_EVALUATIONS, Scenario, WARM_UP, redirect_lease, text};
+use super::scenario::{
+    FULL_NODES, PODS, SECOND, SEVERAL_EVALUATIONS, Scenario, WARM_UP, delay_status, redirect_lease, text,
+};
 
 const HOUR: i64 = 3_600_000;
 /// Two of five, which the preset's `minHealthy` allows.
@@ -108,7 +110,8 @@ async fn leader_that_is_killed_every_five_seconds_exceeds_no_limit() {
 
 async fn start_two_leaders() -> Scenario {
     let mut scenario = Scenario::of_full_nodes(5, &json!({})).await;
-    scenario.start_second_leader(|_| None);
+    scenario.operators[0].intercept(delay_status);
+    scenario.start_second_leader(delay_status);
     scenario.wait_for_leaders(2).await;
     scenario
 }
@@ -138,7 +141,7 @@ async fn stale_caches_of_two_leaders_cause_no_action() {
             if request.uri().path() == ALL_PODS && !is_watch && !api.faults().are_over() {
                 api.faults().inject(fault("GET", 1, Effect::Stale(api.version() - frozen)));
             }
-            redirect_lease(request.uri()).filter(|_| index == 1)
+            redirect_lease(request.uri()).filter(|_| index == 1).or_else(|| delay_status(request))
         });
     }
     // The open watches end within this time.

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, fs, time::Duration};
 
+use axum::body::Bytes;
 use http::{Method, Request, Uri};
 use mainstay_apiserver::{ApiServer, Object};
 use mainstay_demo::{
@@ -104,6 +105,13 @@ pub fn redirect_lease(uri: &Uri) -> Option<Interference> {
     uri.path().contains(from).then_some(Interference::Redirect { from, to })
 }
 
+/// Two leaders overwrite each other's status of policies and networks as fast as the API server answers. This delay keeps
+/// that cheap, and leaves the writes of the journal and the ledger as they are.
+pub fn delay_status(request: &Request<Bytes>) -> Option<Interference> {
+    let is_status = request.method() == Method::PATCH && request.uri().path().ends_with("/status");
+    is_status.then_some(Interference::Delay(2 * SECOND))
+}
+
 /// Sends a JSON merge patch as the administrator.
 pub async fn patch(client: kube::Client, path: &str, change: &Value) {
     let request = Request::patch(path).header("content-type", "application/merge-patch+json");
@@ -152,7 +160,7 @@ impl Scenario {
     /// `interceptor` decides about its other requests.
     pub fn start_second_leader(
         &mut self,
-        mut interceptor: impl FnMut(&Request<axum::body::Bytes>) -> Option<Interference> + Send + 'static,
+        mut interceptor: impl FnMut(&Request<Bytes>) -> Option<Interference> + Send + 'static,
     ) {
         self.start_operator()
             .intercept(move |request| redirect_lease(request.uri()).or_else(|| interceptor(request)));
