@@ -229,7 +229,28 @@ fn reap(command: Pid, says: &Sender<Heard>) {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::ExitStatusExt;
+
     use super::*;
+
+    /// The time is an argument, so that the deadlines are checked to the millisecond. This kills every child of the process:
+    /// no other test of this crate may start one.
+    #[test]
+    fn command_gets_sigterm_a_grace_before_its_time_ends_and_sigkill_at_the_end() {
+        let (_says, heard) = mpsc::channel();
+        let watch = |terminated_at, due: u64| {
+            let mut child = Command::new("sleep").arg("300").process_group(0).spawn().unwrap();
+            let command = Pid::from_child(&child);
+            let mut kept = Kept { command, grace: 1_000, until: 10_000, terminated_at, code: None, heard: &heard };
+            assert_eq!(kept.look(due - 1), 1, "it wakes up when the signal is due");
+            assert_eq!((kept.terminated_at, child.try_wait().unwrap()), (terminated_at, None));
+            kept.look(due);
+            child.wait().unwrap().signal()
+        };
+        assert_eq!(watch(None, 9_000), Some(Signal::TERM.as_raw()));
+        assert_eq!(watch(Some(2_000), 3_000), Some(Signal::KILL.as_raw()), "at the end of the grace");
+        assert_eq!(watch(Some(9_500), 10_000), Some(Signal::KILL.as_raw()), "a late SIGTERM gains no time");
+    }
 
     #[test]
     fn message_is_parsed_and_an_unknown_one_ends_the_command() {
