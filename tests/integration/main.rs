@@ -7,8 +7,6 @@ mod api_faults;
 mod api_server;
 mod architecture;
 mod compatibility;
-#[path = "../simulation/dice.rs"]
-mod dice;
 mod docs;
 mod operator;
 mod outside;

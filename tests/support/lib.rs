@@ -6,6 +6,7 @@
 pub mod chart;
 pub mod cluster;
 pub mod fleet;
+pub mod own_process;
 pub mod ports;
 pub mod signing_records;
 pub mod wait;

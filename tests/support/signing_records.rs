@@ -1,74 +1,126 @@
-//! An API server in memory, for launchers and signing backends.
+//! A signing record in memory, with compare-and-swap. It needs neither a socket nor a runtime, so it also serves tests in
+//! virtual time and those that take a signer through single steps.
 
-use std::sync::{
-    Arc, Mutex,
-    atomic::{AtomicBool, Ordering},
-};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use mainstay_resources::SigningIdentitySpec;
-use mainstay_signer::registry::{self, Registry, Seen};
+use mainstay_signer::registry::{Registry, RegistryError, Seen};
 use mainstay_signing::{Activation, Epoch, Event, HandOver, Height, LaunchedSigner, Pod, Record, Timing, step};
 
-const TIMING: Timing = Timing { hold: 3_000, drift: 0, margin: 0 };
+use crate::wait::until;
 
-/// The record with its version, whether the API server is unreachable, and the handover.
-pub struct Records(Mutex<(u64, Record)>, pub AtomicBool, LaunchedSigner);
+/// A hold that no test outlasts, however slow its machine is (milliseconds).
+pub const LONG_HOLD: u64 = 3_600_000;
+
+/// All clones share one record.
+#[derive(Clone)]
+pub struct Records(Arc<Mutex<State>>);
+
+struct State {
+    version: u64,
+    record: Record,
+    hand_over: HandOver,
+    reachable: bool,
+    reads: u64,
+}
 
 impl Records {
-    pub fn offered_to(held: LaunchedSigner, uid: &str) -> Self {
-        let adopted = Record::adopted(Epoch(0), Activation(0), Height(10));
-        let this = Self(Mutex::new((1, adopted)), AtomicBool::new(false), held);
-        this.offer(uid);
-        this
+    /// For remote signers, none of which is active yet.
+    pub fn adopted(floor: u64) -> Self {
+        let record = Record::adopted(Epoch(0), Activation(1), Height(floor));
+        Self(Arc::new(Mutex::new(State {
+            version: 1,
+            record,
+            hand_over: HandOver::Gate,
+            reachable: true,
+            reads: 0,
+        })))
     }
 
-    pub fn offer(&self, uid: &str) {
-        self.offer_to("a", uid);
+    /// For signing backends, with a signing term for this pod of member `a`.
+    pub fn offered_to(signer: LaunchedSigner, uid: &str) -> Self {
+        Self::offered_with_hold(signer, uid, LONG_HOLD)
+    }
+
+    pub fn offered_with_hold(signer: LaunchedSigner, uid: &str, hold: u64) -> Self {
+        let records = Self::adopted(10);
+        records.state().hand_over = HandOver::Launcher(signer, Timing { hold, drift: 0, margin: 0 });
+        records.offer_to("a", uid);
+        records
+    }
+
+    /// Offers the next signing term to the pod `uid-MEMBER`.
+    pub fn offer(&self, member: &str) {
+        self.offer_to(member, &format!("uid-{member}"));
     }
 
     pub fn offer_to(&self, member: &str, uid: &str) {
-        let pod = Arc::new(Pod { member: member.into(), uid: uid.into(), node: "n".into() });
-        let hand_over = HandOver::Launcher(self.2, TIMING);
-        self.step(Event::Offered { pod, activation: Activation(1), hand_over });
-    }
-
-    pub fn step(&self, event: Event) {
-        let mut kept = self.0.lock().unwrap();
-        *kept = (kept.0 + 1, step(&kept.1, event));
-    }
-
-    pub fn record(&self) -> Record {
-        self.0.lock().unwrap().1.clone()
+        let pod = Arc::new(Pod { member: member.into(), uid: uid.into(), node: "n1".into() });
+        let activation = Activation(u128::from(self.record().term.epoch.0) + 100);
+        let hand_over = self.state().hand_over;
+        self.step(Event::Offered { pod, activation, hand_over });
     }
 
     pub fn revoke(&self) {
-        let epoch = self.record().term.epoch;
-        self.step(Event::Wanted { epoch });
+        self.step(Event::Wanted { epoch: self.record().term.epoch });
     }
 
-    fn seen(&self) -> Seen {
-        let (version, record) = self.0.lock().unwrap().clone();
+    /// Applies an event, as the operator does.
+    pub fn step(&self, event: Event) {
+        let mut state = self.state();
+        (state.version, state.record) = (state.version + 1, step(&state.record, event));
+    }
+
+    /// Replaces the record, as the restore of a backup does.
+    pub fn put(&self, record: Record) {
+        let mut state = self.state();
+        (state.version, state.record) = (state.version + 1, record);
+    }
+
+    pub fn record(&self) -> Record {
+        self.state().record.clone()
+    }
+
+    pub fn set_reachable(&self, reachable: bool) {
+        self.state().reachable = reachable;
+    }
+
+    /// Waits until signers have read the record so many more times. A signer acts after each read, so unlike a sleep this
+    /// proves that it had the chance to do what a test says that it must not.
+    pub async fn wait_for_reads(&self, more: u64) {
+        let reads = self.state().reads + more;
+        until("the signer reads its record", || self.state().reads >= reads).await;
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+}
+
+impl State {
+    fn answer(&self) -> Result<Seen, RegistryError> {
+        if !self.reachable {
+            return Err(RegistryError::Failed("no answer".into()));
+        }
         let spec =
-            SigningIdentitySpec { network: "n".into(), namespace: "s".into(), group: "g".into(), window: 20 };
-        Seen { version: version.to_string(), spec, record: Some(record) }
+            SigningIdentitySpec { network: "n".into(), namespace: "ns".into(), group: "g".into(), window: 20 };
+        Ok(Seen { version: self.version.to_string(), spec, record: Some(self.record.clone()) })
     }
 }
 
 impl Registry for Records {
-    async fn read(&self) -> Result<Seen, registry::RegistryError> {
-        if self.1.load(Ordering::Relaxed) {
-            return Err(registry::RegistryError::Failed("no answer".into()));
-        }
-        Ok(self.seen())
+    async fn read(&self) -> Result<Seen, RegistryError> {
+        let mut state = self.state();
+        state.reads += 1;
+        state.answer()
     }
 
-    async fn write(&self, seen: &Seen, record: &Record) -> Result<Seen, registry::RegistryError> {
-        let mut kept = self.0.lock().unwrap();
-        if kept.0.to_string() != seen.version {
-            return Err(registry::RegistryError::Conflict);
+    async fn write(&self, seen: &Seen, record: &Record) -> Result<Seen, RegistryError> {
+        let mut state = self.state();
+        if state.version.to_string() != seen.version {
+            return Err(RegistryError::Conflict);
         }
-        *kept = (kept.0 + 1, record.clone());
-        drop(kept);
-        Ok(self.seen())
+        (state.version, state.record) = (state.version + 1, record.clone());
+        state.answer()
     }
 }

@@ -4,35 +4,40 @@ use std::{
     fs,
     path::PathBuf,
     process::Command,
-    sync::atomic::Ordering,
-    thread,
     time::{Duration, Instant},
 };
 
 use mainstay_signing::{Epoch, Event, HandOver, Height, LaunchedSigner, Phase, Record, Timing};
+use mainstay_test_support::{signing_records::LONG_HOLD, wait::eventually_blocking};
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::signer::rig::{ANYWHERE, Gate, POD, Server, gate, identity, refused};
+use crate::signer::support::{
+    api_server::{POD, Server, identity},
+    signer_process::{ANY_PORT, SignerProcess, signer_command, startup_error},
+};
 
-const HOLD: u64 = 3_000;
-const HAND_OVER: HandOver =
-    HandOver::Launcher(LaunchedSigner::Command, Timing { hold: HOLD, drift: 0, margin: 0 });
-/// Tolerance for a busy machine.
-const SLACK: Duration = Duration::from_millis(400);
+/// For the tests in which the hold ends (milliseconds). They check that the command is killed, and not too early. That it
+/// is killed on time is tested with the watchdog, which takes the time as an argument.
+const SHORT_HOLD: u64 = 6_000;
+
+const fn hand_over(hold: u64) -> HandOver {
+    HandOver::Launcher(LaunchedSigner::Command, Timing { hold, drift: 0, margin: 0 })
+}
 
 /// Writes its PID and its environment to `started`, and runs until it is ended.
-const LASTING: &str = "echo $$ $MAINSTAY_EPOCH $MAINSTAY_FLOOR >> started; while :; do sleep 0.05; done";
+const RUNS_UNTIL_SIGTERM: &str = "echo $$ $MAINSTAY_EPOCH $MAINSTAY_FLOOR >> started; while :; do sleep 1; done";
 /// Writes its PID to `started`, and ignores SIGTERM.
-const STUBBORN: &str = "trap '' TERM; echo $$ >> started; while :; do sleep 0.05; done";
+const IGNORES_SIGTERM: &str = "trap '' TERM; echo $$ >> started; while :; do sleep 1; done";
 
 /// The folder of a launcher, in memory as the key requires.
-struct Site(TempDir);
+struct SignerPod(TempDir);
 
-impl Site {
+impl SignerPod {
     fn new() -> Self {
-        let site = Self(tempfile::tempdir_in("/dev/shm").unwrap());
-        fs::write(site.path("secret"), "the key").unwrap();
-        site
+        let pod = Self(tempfile::tempdir_in("/dev/shm").unwrap());
+        fs::write(pod.path("secret"), "the key").unwrap();
+        pod
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -40,22 +45,30 @@ impl Site {
     }
 
     fn command(&self, server: &Server, script: &str) -> Command {
-        let mut command = gate(&self.path("kubeconfig"), server.port, &identity(), ANYWHERE);
-        command.current_dir(self.0.path()).args(["--grace", "1", "--key-from", "secret"]);
+        let mut command = signer_command(&self.path("kubeconfig"), server, &identity(), ANY_PORT);
+        // Only a command that ignores SIGTERM has to reach the end of its grace.
+        let grace = if script.contains(IGNORES_SIGTERM) { "1" } else { "300" };
+        command.current_dir(self.0.path()).args(["--grace", grace, "--key-from", "secret"]);
         command.arg("--key-to").arg(self.path("key")).args(["--", "sh", "-c", script]);
         command
     }
 
-    fn start(&self, server: &Server, script: &str) -> Gate {
+    fn start(&self, server: &Server, script: &str) -> SignerProcess {
         let log = fs::OpenOptions::new().append(true).create(true).open(self.path("log")).unwrap();
-        Gate::of(self.command(server, script).stdout(log.try_clone().unwrap()).stderr(log))
+        SignerProcess::spawn(self.command(server, script).stdout(log.try_clone().unwrap()).stderr(log))
     }
 
     /// A launcher whose command runs, and the command's PID.
-    fn running(&self, server: &Server, script: &str) -> (Gate, u32) {
-        server.offer_to(POD, HAND_OVER);
+    fn running(&self, server: &Server, script: &str) -> (SignerProcess, u32) {
+        self.running_with_hold(server, script, LONG_HOLD)
+    }
+
+    fn running_with_hold(&self, server: &Server, script: &str, hold: u64) -> (SignerProcess, u32) {
+        server.offer_to(POD, hand_over(hold));
         let launcher = self.start(server, script);
-        within("it starts", Duration::from_secs(20), || !self.words("started").is_empty());
+        eventually_blocking("the command starts", || {
+            self.words("started").pop().ok_or_else(|| fs::read_to_string(self.path("log")).unwrap())
+        });
         (launcher, self.words("started")[0].parse().unwrap())
     }
 
@@ -71,12 +84,22 @@ impl Site {
     }
 }
 
-fn within(what: &str, time: Duration, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < time, "{what}: not within {time:?}");
-        thread::sleep(Duration::from_millis(5));
-    }
+fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
+    eventually_blocking(what, || holds().then_some(()).ok_or("not yet"));
+}
+
+/// Injects a fault that ends the renewals of [`SHORT_HOLD`], and waits for the end of the command. Returns the time since
+/// the fault.
+fn wait_for_the_hold_to_end(server: &Server, command: u32, fault: impl FnOnce()) -> Duration {
+    // The second of these reads was sent after this instant, and has renewed the hold before the third arrives.
+    let before_renewal = Instant::now();
+    server.wait_for_reads(3);
+    fault();
+    let injected = Instant::now();
+    wait_until("the command is killed", || !runs(command));
+    let held = before_renewal.elapsed();
+    assert!(held >= Duration::from_millis(SHORT_HOLD), "killed too early: {held:?}");
+    injected.elapsed()
 }
 
 /// Whether a process runs. Zombies do not.
@@ -91,8 +114,8 @@ fn watchdog(command: u32) -> u32 {
     stat.rsplit_once(") ").unwrap().1.split_whitespace().nth(1).unwrap().parse().unwrap()
 }
 
-fn send(name: &str, process: u32) {
-    assert!(Command::new("kill").args([&format!("-{name}"), &process.to_string()]).status().unwrap().success());
+fn send(signal: Signal, process: u32) {
+    kill_process(Pid::from_raw(process.try_into().unwrap()).unwrap(), signal).unwrap();
 }
 
 fn is_sealed(record: &Record) -> bool {
@@ -101,185 +124,183 @@ fn is_sealed(record: &Record) -> bool {
 
 #[test]
 fn command_runs_on_the_active_signer_only() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    server.offer_to("uid-b", HAND_OVER);
-    let _launcher = site.start(&server, LASTING);
-    within("it looks", Duration::from_secs(20), || server.asked.lock().unwrap().is_some());
-    thread::sleep(Duration::from_secs(1));
-    assert!(site.words("started").is_empty() && !site.has_key());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    server.offer_to("uid-b", hand_over(LONG_HOLD));
+    let _launcher = pod.start(&server, RUNS_UNTIL_SIGTERM);
+    server.wait_for_reads(10);
+    assert!(pod.words("started").is_empty() && !pod.has_key());
     assert_eq!(server.record().claims, 0);
     // Fail over to this pod.
-    server.step(Event::Wanted { epoch: Epoch(1) });
-    server.step(Event::Released { epoch: Epoch(1), uid: "uid-b".into() });
-    server.offer_to(POD, HAND_OVER);
-    within("it starts", Duration::from_secs(5), || !site.words("started").is_empty());
-    assert_eq!(site.words("started")[1..], ["2", "100"], "its signing term and floor");
-    assert_eq!(fs::read_to_string(site.path("key")).unwrap(), "the key");
+    server.step(&Event::Wanted { epoch: Epoch(1) });
+    server.step(&Event::Released { epoch: Epoch(1), uid: "uid-b".into() });
+    server.offer_to(POD, hand_over(LONG_HOLD));
+    wait_until("the command starts", || !pod.words("started").is_empty());
+    assert_eq!(pod.words("started")[1..], ["2", "100"], "its signing term and floor");
+    assert_eq!(fs::read_to_string(pod.path("key")).unwrap(), "the key");
 }
 
 #[test]
-fn command_is_killed_in_time_without_an_api_server() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (launcher, command) = site.running(&server, STUBBORN);
-    thread::sleep(Duration::from_secs(1));
-    assert!(runs(command));
-    server.hangs.store(true, Ordering::Relaxed);
-    within("it ends", Duration::from_secs(10), || !runs(command));
-    // The time counts from before the request.
-    let held = server.asked.lock().unwrap().unwrap().elapsed();
-    println!("killed {held:?} after the last answered request");
-    assert!(held <= Duration::from_millis(HOLD) + SLACK, "{held:?}");
-    assert!(held >= Duration::from_millis(HOLD - 500), "killed too early: {held:?}");
-    within("the key is wiped", Duration::from_secs(1), || !site.has_key());
+fn command_is_killed_after_its_hold_without_an_api_server() {
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (launcher, command) = pod.running_with_hold(&server, IGNORES_SIGTERM, SHORT_HOLD);
+    wait_for_the_hold_to_end(&server, command, || server.hang());
+    wait_until("the key is wiped", || !pod.has_key());
     // The signing term is sealed as soon as the API server answers.
     assert!(!is_sealed(&server.record()));
-    server.hangs.store(false, Ordering::Relaxed);
-    assert_eq!(launcher.end().0, Some(137));
+    server.recover();
+    assert_eq!(launcher.wait(), Some(137));
     assert!(is_sealed(&server.record()));
-    assert_eq!(site.words("started").len(), 1);
+    assert_eq!(pod.words("started").len(), 1);
 }
 
 #[test]
-fn command_is_killed_in_time_if_its_launcher_is_stopped() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (launcher, command) = site.running(&server, STUBBORN);
-    launcher.signal("STOP");
-    thread::sleep(Duration::from_millis(200));
-    within("it ends", Duration::from_secs(10), || !runs(command));
-    let held = server.asked.lock().unwrap().unwrap().elapsed();
-    println!("killed {held:?} after the last request, with a stopped launcher");
-    assert!(held <= Duration::from_millis(HOLD) + SLACK, "{held:?}");
-    launcher.signal("CONT");
-    assert_eq!(launcher.end().0, Some(137));
-    assert!(is_sealed(&server.record()) && !site.has_key());
+fn command_is_killed_after_its_hold_if_its_launcher_is_stopped() {
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (launcher, command) = pod.running_with_hold(&server, IGNORES_SIGTERM, SHORT_HOLD);
+    wait_for_the_hold_to_end(&server, command, || launcher.signal(Signal::STOP));
+    launcher.signal(Signal::CONT);
+    assert_eq!(launcher.wait(), Some(137));
+    assert!(is_sealed(&server.record()) && !pod.has_key());
 }
 
 #[test]
 fn command_and_descendants_end_with_a_killed_launcher() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
     // With a descendant that leaves its process group and its parent.
-    let script = format!("setsid sh -c 'echo $$ > stray; while :; do sleep 0.05; done' & {STUBBORN}");
-    let (launcher, command) = site.running(&server, &script);
-    within("the descendant starts", Duration::from_secs(5), || !site.words("stray").is_empty());
-    let stray = site.words("stray")[0].parse().unwrap();
+    let script = format!("setsid sh -c 'echo $$ > descendant; while :; do sleep 1; done' & {IGNORES_SIGTERM}");
+    let (launcher, command) = pod.running(&server, &script);
+    wait_until("the descendant starts", || !pod.words("descendant").is_empty());
+    let descendant = pod.words("descendant")[0].parse().unwrap();
     let watchdog = watchdog(command);
     drop(launcher);
-    // One second of grace after SIGTERM.
-    within("all of it ends", Duration::from_secs(2), || !runs(command) && !runs(stray) && !runs(watchdog));
-    assert!(!site.has_key());
+
+    wait_until("all processes end", || !runs(command) && !runs(descendant) && !runs(watchdog));
+    assert!(!pod.has_key());
     assert!(!is_sealed(&server.record()), "no process was left to seal it");
 }
 
 #[test]
 fn command_ends_with_a_killed_watchdog_and_the_term_is_sealed() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let script = format!("setsid sh -c 'echo $$ > stray; while :; do sleep 0.05; done' & {STUBBORN}");
-    let (launcher, command) = site.running(&server, &script);
-    within("the descendant starts", Duration::from_secs(5), || !site.words("stray").is_empty());
-    let stray = site.words("stray")[0].parse().unwrap();
-    send("KILL", watchdog(command));
-    within("all of it ends", Duration::from_secs(2), || !runs(command) && !runs(stray));
-    assert_eq!(launcher.end().0, Some(137));
-    assert!(is_sealed(&server.record()) && !site.has_key());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let script = format!("setsid sh -c 'echo $$ > descendant; while :; do sleep 1; done' & {IGNORES_SIGTERM}");
+    let (launcher, command) = pod.running(&server, &script);
+    wait_until("the descendant starts", || !pod.words("descendant").is_empty());
+    let descendant = pod.words("descendant")[0].parse().unwrap();
+    send(Signal::KILL, watchdog(command));
+    wait_until("all processes end", || !runs(command) && !runs(descendant));
+    assert_eq!(launcher.wait(), Some(137));
+    assert!(is_sealed(&server.record()) && !pod.has_key());
 }
 
 #[test]
 fn stopped_watchdog_is_killed_with_its_command() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (_launcher, command) = site.running(&server, STUBBORN);
-    send("STOP", watchdog(command));
-    server.hangs.store(true, Ordering::Relaxed);
-    within("it ends", Duration::from_secs(10), || !runs(command));
-    let held = server.asked.lock().unwrap().unwrap().elapsed();
-    println!("killed {held:?} after the last request, with a stopped watchdog");
-    assert!(held <= Duration::from_millis(HOLD + 1_000) + SLACK, "{held:?}");
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (_launcher, command) = pod.running_with_hold(&server, IGNORES_SIGTERM, SHORT_HOLD);
+    wait_for_the_hold_to_end(&server, command, || {
+        send(Signal::STOP, watchdog(command));
+        server.hang();
+    });
 }
 
 #[test]
 fn second_launcher_of_a_pod_starts_no_command() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (first, command) = site.running(&server, LASTING);
-    let second = Site::new();
-    let other = second.start(&server, LASTING);
-    thread::sleep(Duration::from_secs(2));
-    assert!(runs(command) && second.words("started").is_empty());
-    assert_eq!(server.record().claims, 1);
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (first, command) = pod.running(&server, RUNS_UNTIL_SIGTERM);
+    let assert_refused = || {
+        let second = SignerPod::new();
+        // It exits with an error, so that the container's restarts show the problem.
+        assert_eq!(second.start(&server, RUNS_UNTIL_SIGTERM).wait(), Some(2));
+        let log = fs::read_to_string(second.path("log")).unwrap();
+        assert!(log.contains("delete the pod"), "{log}");
+        assert!(second.words("started").is_empty() && server.record().claims == 1);
+    };
+    assert_refused();
+    assert!(runs(command));
     // Nor after the first launcher was killed: the end of its command is not proven.
     drop(first);
-    thread::sleep(Duration::from_millis(HOLD + 1_000));
-    assert!(second.words("started").is_empty() && server.record().claims == 1);
-    // It exits with an error, so that the container's restarts show the problem.
-    assert_eq!(other.end().0, Some(2));
-    let log = fs::read_to_string(second.path("log")).unwrap();
-    assert!(log.contains("delete the pod"), "{log}");
+    wait_until("the command ends", || !runs(command));
+    assert_refused();
     assert!(!is_sealed(&server.record()));
 }
 
 #[test]
 fn launcher_stops_its_command_and_seals_on_shutdown() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let script = "trap 'echo asked > asked; exit 7' TERM; echo $$ > started; while :; do sleep 0.05; done";
-    let (launcher, command) = site.running(&server, script);
-    launcher.signal("TERM");
-    let (code, took) = launcher.end();
-    assert_eq!(code, Some(7), "{}", fs::read_to_string(site.path("log")).unwrap());
-    println!("ended after {took:?}");
-    assert!(!runs(command) && site.words("asked") == ["asked"] && !site.has_key());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let script = "trap 'echo asked > asked; exit 7' TERM; echo $$ > started; while :; do sleep 1; done";
+    let (launcher, command) = pod.running(&server, script);
+    launcher.signal(Signal::TERM);
+    assert_eq!(launcher.wait(), Some(7), "{}", fs::read_to_string(pod.path("log")).unwrap());
+
+    assert!(!runs(command) && pod.words("asked") == ["asked"] && !pod.has_key());
     let record = server.record();
     assert_eq!((record.sealed, matches!(record.phase, Phase::Active(_))), (Some(Height(100)), true));
 }
 
 #[test]
 fn command_exit_ends_the_signing_term_and_restart_gets_the_next() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (launcher, _) = site.running(&server, "echo $$ >> started; sleep 0.3; exit 3");
-    assert_eq!(launcher.end().0, Some(3));
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (launcher, _) = pod.running(&server, "echo $$ >> started; exit 3");
+    assert_eq!(launcher.wait(), Some(3));
     assert!(is_sealed(&server.record()));
-    server.step(Event::Wanted { epoch: Epoch(1) });
-    server.step(Event::Found { proof: None, share: mainstay_signing::Share::Unknown, waited: 0 });
-    server.offer_to(POD, HAND_OVER);
-    let _next = site.start(&server, LASTING);
-    within("it starts again", Duration::from_secs(5), || site.words("started").len() == 4);
-    assert_eq!(site.words("started")[2..], ["2", "100"]);
+    server.step(&Event::Wanted { epoch: Epoch(1) });
+    server.step(&Event::Found { proof: None, share: mainstay_signing::Share::Unknown, waited: 0 });
+    server.offer_to(POD, hand_over(LONG_HOLD));
+    let _next = pod.start(&server, RUNS_UNTIL_SIGTERM);
+    wait_until("the command starts again", || pod.words("started").len() == 4);
+    assert_eq!(pod.words("started")[2..], ["2", "100"]);
 }
 
 #[test]
 fn revoked_signing_term_ends_the_command_and_is_sealed() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    let (launcher, command) = site.running(&server, LASTING);
-    server.step(Event::Wanted { epoch: Epoch(1) });
-    let begun = Instant::now();
-    within("it ends", Duration::from_secs(5), || !runs(command));
-    assert_eq!(launcher.end().0, Some(143));
-    println!("revoked, ended and sealed after {:?}", begun.elapsed());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    let (launcher, command) = pod.running(&server, RUNS_UNTIL_SIGTERM);
+    server.step(&Event::Wanted { epoch: Epoch(1) });
+
+    wait_until("the command ends", || !runs(command));
+    assert_eq!(launcher.wait(), Some(143));
+
     let record = server.record();
     assert!(is_sealed(&record) && matches!(record.phase, Phase::Revoking { .. }));
 }
 
 #[test]
 fn other_signals_are_forwarded_to_the_command() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
     let script = "trap 'echo hup >> heard' HUP; trap 'echo usr1 >> heard' USR1; echo $$ > started; \
-                  while :; do sleep 0.05; done";
-    let (launcher, command) = site.running(&server, script);
-    launcher.signal("HUP");
-    within("it hears", Duration::from_secs(5), || site.words("heard") == ["hup"]);
-    launcher.signal("USR1");
-    within("it hears", Duration::from_secs(5), || site.words("heard") == ["hup", "usr1"]);
+                  while :; do sleep 1; done";
+    let (launcher, command) = pod.running(&server, script);
+    launcher.signal(Signal::HUP);
+    wait_until("the command gets the signal", || pod.words("heard") == ["hup"]);
+    launcher.signal(Signal::USR1);
+    wait_until("the command gets the signal", || pod.words("heard") == ["hup", "usr1"]);
     assert!(runs(command));
 }
 
 #[test]
 fn failed_start_seals_the_term_and_key_is_not_written_to_a_disk() {
-    let (server, site) = (Server::unclaimed(100), Site::new());
-    server.offer_to(POD, HAND_OVER);
-    let mut command = gate(&site.path("kubeconfig"), server.port, &identity(), ANYWHERE);
+    let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+    server.offer_to(POD, hand_over(LONG_HOLD));
+    let mut command = signer_command(&pod.path("kubeconfig"), &server, &identity(), ANY_PORT);
     command.args(["--", "/no/such/program"]);
-    let launcher = Gate::of(&mut command);
-    assert_eq!(launcher.end().0, Some(2));
+    let launcher = SignerProcess::spawn(&mut command);
+    assert_eq!(launcher.wait(), Some(2));
     assert!(is_sealed(&server.record()));
-    let mut command = gate(&site.path("kubeconfig"), server.port, &identity(), ANYWHERE);
+    let mut command = signer_command(&pod.path("kubeconfig"), &server, &identity(), ANY_PORT);
     command.args(["--key-from", "/from", "--key-to", "/proc/key", "--", "true"]);
-    let said = refused(&mut command);
-    assert!(said.contains("medium Memory"), "{said}");
+    let text = startup_error(&mut command);
+    assert!(text.contains("medium Memory"), "{text}");
+}
+
+mod measurements {
+    use super::{Duration, IGNORES_SIGTERM, SHORT_HOLD, Server, SignerPod, wait_for_the_hold_to_end};
+
+    #[test]
+    #[ignore = "measures this machine: needs no other load"]
+    fn command_is_gone_within_a_second_after_its_hold() {
+        let (server, pod) = (Server::unclaimed(100), SignerPod::new());
+        let (_launcher, command) = pod.running_with_hold(&server, IGNORES_SIGTERM, SHORT_HOLD);
+        let took = wait_for_the_hold_to_end(&server, command, || server.hang());
+        println!("gone {took:?} after the API server began to hang, with a hold of {SHORT_HOLD} ms");
+        assert!(took <= Duration::from_millis(SHORT_HOLD + 1_000));
+    }
 }

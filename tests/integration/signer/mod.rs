@@ -2,36 +2,28 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod arbiters;
-mod chain;
-mod client;
-mod container;
-mod dialling;
-mod durable;
-mod enemy;
-mod first;
-mod guard;
-mod hostile;
+mod attacks;
+mod cometbft_parity;
+mod commits;
+mod connection;
+mod durability;
+mod faulty_node;
+mod first_signature;
+mod key_files;
+mod key_wiping;
 mod keymanager;
-mod keys;
 mod launcher;
-mod memory;
+mod measurements;
 mod metrics;
-mod node;
-mod peer;
-mod pieces;
 mod process;
-mod rig;
-mod server;
-mod site;
+mod protocol;
+mod random_faults;
+mod reserved_heights;
 mod solana;
-mod states;
-mod storm;
-mod validator;
+mod state_files;
+mod support;
 mod vectors;
-mod volume;
 mod vote_history;
-mod whole;
 
 use std::sync::LazyLock;
 
@@ -45,18 +37,21 @@ fn key() -> Key {
     Key::parse(vectors::files()["key"].as_str().unwrap().as_bytes()).unwrap()
 }
 
-fn signer() -> &'static Signer {
+fn privval_signer() -> &'static Signer {
     static SIGNER: LazyLock<Signer> = LazyLock::new(|| Signer::new(CHAIN, key()));
     &SIGNER
 }
 
-/// Runs a whole connection with the node's input `said`. Returns the answers, the result and the metrics.
-fn talk(said: &[u8], double_sign_guard: &mut impl DoubleSignGuard) -> (Vec<u8>, Result<(), Broken>, Counts) {
+/// Runs a whole connection with the node's input `requests`. Returns the answers, the result and the metrics.
+fn exchange_messages(
+    requests: &[u8],
+    double_sign_guard: &mut impl DoubleSignGuard,
+) -> (Vec<u8>, Result<(), Broken>, Counts) {
     let (mut answers, counts) = (Vec::new(), Counts::default());
-    let stream = tokio::io::join(said, &mut answers);
+    let stream = tokio::io::join(requests, &mut answers);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     let stop = CancellationToken::new();
-    let ended = runtime.block_on(converse(stream, signer(), double_sign_guard, &counts, &stop));
+    let ended = runtime.block_on(converse(stream, privval_signer(), double_sign_guard, &counts, &stop));
     (answers, ended, counts)
 }
 

@@ -13,9 +13,9 @@ use mainstay_signer::{
 use serde_json::Value;
 
 use crate::signer::{
-    CHAIN,
-    arbiters::{Confused, LikeCometBft, No, Yes},
-    key, signer, unhex,
+    CHAIN, key, privval_signer,
+    support::guards::{AlwaysRefuse, AlwaysSign, AlwaysSignAgain, LikeFileSigner},
+    unhex,
 };
 
 pub fn files() -> &'static Value {
@@ -139,7 +139,8 @@ fn answers_match_cometbft() {
             break;
         }
         let mut found = Vec::new();
-        let outcome = signer().answer(crate::signer::messages(request)[0], &mut Yes, &mut found).unwrap();
+        let outcome =
+            privval_signer().answer(crate::signer::messages(request)[0], &mut AlwaysSign, &mut found).unwrap();
         if outcome == Outcome::OtherChain {
             // The answers differ only in the text of the error.
             assert!(!refused.is_empty(), "{name}");
@@ -168,16 +169,16 @@ fn answers_match_cometbft() {
 
 #[test]
 fn answers_to_repeated_requests_match_cometbft() {
-    let mut double_sign_guard = LikeCometBft::default();
+    let mut double_sign_guard = LikeFileSigner::default();
     let mut outcomes = Vec::new();
     for Exchange { name, request, answer, refused } in exchanges().iter().skip_while(|at| !at.name.is_empty()) {
         if name.is_empty() {
             continue;
         }
-        double_sign_guard.words.clone_from(refused);
+        double_sign_guard.reason.clone_from(refused);
         let mut found = Vec::new();
         outcomes.push(
-            signer()
+            privval_signer()
                 .answer(crate::signer::messages(request)[0], &mut double_sign_guard, &mut found)
                 .unwrap()
                 .name(),
@@ -214,19 +215,20 @@ fn different_content_is_not_signed_again() {
     let (mut again, mut refused) = (0, 0);
     for Exchange { name, request, .. } in requests {
         let request = crate::signer::messages(request)[0];
-        let mut asked = No::default();
-        signer().answer(request, &mut asked, &mut Vec::new()).unwrap();
+        let mut asked = AlwaysRefuse::default();
+        privval_signer().answer(request, &mut asked, &mut Vec::new()).unwrap();
         let pairs = asked.sign_bytes.iter().flat_map(|asked| earlier.iter().map(move |earlier| (asked, earlier)));
         for (asked, earlier) in pairs {
             let same =
                 Signed::read(earlier).is_ok_and(|earlier| earlier.says_the_same(&Signed::read(asked).unwrap()));
-            let outcome = signer().answer(request, &mut Confused(earlier.clone()), &mut Vec::new()).unwrap();
+            let outcome =
+                privval_signer().answer(request, &mut AlwaysSignAgain(earlier.clone()), &mut Vec::new()).unwrap();
             let expected = if same { Outcome::SignedAgain } else { Outcome::Refused };
             assert_eq!(outcome, expected, "{name}");
             again += usize::from(same);
             refused += usize::from(!same);
         }
-        let broken = signer().answer(request, &mut Confused(vec![]), &mut Vec::new()).unwrap();
+        let broken = privval_signer().answer(request, &mut AlwaysSignAgain(vec![]), &mut Vec::new()).unwrap();
         assert!(!matches!(broken, Outcome::Signed | Outcome::SignedAgain));
     }
     assert!(again > 50 && refused > 500, "{again} {refused}");

@@ -48,7 +48,6 @@ fn node_of_another_chain_is_detected_despite_invalid_fields() {
     assert_eq!(status(odd), Err(Unknown::WrongChain("osmosis-1".into())));
 }
 
-/// T07, T17, T18, T19
 #[test]
 fn malformed_answers_are_invalid() {
     let deep = |open: &str, count: usize| open.repeat(count);
@@ -82,7 +81,6 @@ fn malformed_answers_are_invalid() {
     }
 }
 
-/// T07
 #[test]
 fn malformed_numbers_are_invalid() {
     for number in [
@@ -108,7 +106,7 @@ fn malformed_numbers_are_invalid() {
     }
 }
 
-/// T18: the parser skips unknown fields without recursion.
+/// The parser skips unknown fields without recursion.
 #[test]
 fn deeply_nested_unknown_field_is_skipped() {
     let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
@@ -118,7 +116,7 @@ fn deeply_nested_unknown_field_is_skipped() {
     );
 }
 
-/// T21, T22: the skew is measured, whichever clock is wrong, and never affects the other values.
+/// The skew is measured, whichever clock is wrong, and never affects the other values.
 #[test]
 fn invalid_times_affect_only_the_skew() {
     for time in ["0001-01-01T00:00:00Z", "yesterday", "", "2019-13-01T00:00:00Z"] {
@@ -134,10 +132,10 @@ fn invalid_times_affect_only_the_skew() {
 
 #[test]
 fn failed_call_has_its_rpc_error() {
-    let said = complaint(500, ERROR.as_bytes()).to_string();
+    let printed = complaint(500, ERROR.as_bytes()).to_string();
     assert!(
-        said.starts_with("unusable answer: HTTP 500: RPC error -32603: Internal error height 1262197 must"),
-        "{said}"
+        printed.starts_with("unusable answer: HTTP 500: RPC error -32603: Internal error height 1262197 must"),
+        "{printed}"
     );
     assert_eq!(complaint(502, b"<html>\n"), Unknown::Invalid("HTTP 502: not JSON: <html>".into()));
     assert_eq!(complaint(503, STATUS.as_bytes()), Unknown::Invalid("HTTP 503".into()));

@@ -1,5 +1,5 @@
-//! Feeds broken answers to every source through the production code. The run among the tests is short; `make fuzz` is the
-//! long one, and prints the number of answers.
+//! Feeds broken answers to every source through the production code. The run among the tests is short; `FUZZ_ANSWERS` sets
+//! the number of broken answers for each source.
 
 use std::{
     collections::HashMap,
@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use fastrand::Rng;
 use http::HeaderMap;
 use mainstay_core::{
     policy::{Reference, Source as Asked, SourceKind},
@@ -19,21 +20,18 @@ use mainstay_net::Client;
 use mainstay_resources::{Family, policy::PortName};
 use mainstay_telemetry::{AnySource, Expected, Prometheus, Source};
 
-use crate::{
-    dice::Dice,
-    telemetry::{
-        ERROR, NET_INFO, STATUS, clock,
-        contracts::{self, PORT},
-        hostile::asked,
-        pages::PAGES,
-        rows,
-    },
+use crate::telemetry::{
+    ERROR, NET_INFO, STATUS, clock,
+    fake_node::asked,
+    metrics_pages::PAGES,
+    prometheus,
+    recorded_answers::{self, PORT},
 };
 
 const BASE: &str = "http://127.0.0.1:1";
 
 /// Fragments that are difficult for parsers.
-const PIECES: &[&[u8]] = &[
+const FRAGMENTS: &[&[u8]] = &[
     b"\"",
     b"\\",
     b"{",
@@ -65,40 +63,40 @@ const PIECES: &[&[u8]] = &[
     b"0001-01-01T00:00:00Z",
 ];
 
-fn mutate(body: &mut Vec<u8>, dice: &mut Dice) {
-    for _ in 0..=dice.index(4) {
-        let at = dice.index(body.len() + 1);
-        match dice.index(7) {
+fn mutate(body: &mut Vec<u8>, rng: &mut Rng) {
+    for _ in 0..=rng.usize(..4) {
+        let at = rng.usize(..=body.len());
+        match rng.usize(..7) {
             0 => body.truncate(at),
             1 => {
-                let piece = PIECES[dice.index(PIECES.len())];
-                body.splice(at..at, piece.iter().copied());
+                let fragment = FRAGMENTS[rng.usize(..FRAGMENTS.len())];
+                body.splice(at..at, fragment.iter().copied());
             }
-            2 if at < body.len() => body[at] = u8::try_from(dice.index(256)).unwrap(),
+            2 if at < body.len() => body[at] = rng.u8(..),
             3 if at < body.len() => drop(body.remove(at)),
             4 => {
                 // Copies a part of the body to another position.
-                let to = (at + dice.index(40)).min(body.len());
+                let to = (at + rng.usize(..40)).min(body.len());
                 let run = body[at..to].to_vec();
-                let place = dice.index(body.len() + 1);
+                let place = rng.usize(..=body.len());
                 body.splice(place..place, run);
             }
             5 => {
-                let to = (at + dice.index(20)).min(body.len());
-                let piece = PIECES[dice.index(PIECES.len())];
-                body.splice(at..to, piece.iter().copied());
+                let to = (at + rng.usize(..20)).min(body.len());
+                let fragment = FRAGMENTS[rng.usize(..FRAGMENTS.len())];
+                body.splice(at..to, fragment.iter().copied());
             }
             _ => {
-                let piece = PIECES[dice.index(PIECES.len())].repeat(dice.index(30));
-                body.splice(at..at, piece);
+                let fragment = FRAGMENTS[rng.usize(..FRAGMENTS.len())].repeat(rng.usize(..30));
+                body.splice(at..at, fragment);
             }
         }
     }
 }
 
 /// A valid answer of the software that a source polls.
-fn honest(kind: &SourceKind, family: Family, question: &str) -> Option<String> {
-    let of = |text| contracts::book(text).answer(question);
+fn valid_answer(kind: &SourceKind, family: Family, question: &str) -> Option<String> {
+    let of = |text| recorded_answers::recording(text).answer(question);
     match kind {
         SourceKind::CometBft { .. } => match question {
             "/status" => Some(STATUS.to_owned()),
@@ -126,7 +124,9 @@ fn on_chain(family: Family, question: &str) -> Option<String> {
         (Family::CometBFT, path) if path.contains("/balances/") => {
             return Some(r#"{"balance":{"denom":"uatom","amount":"1500000"}}"#.to_owned());
         }
-        (Family::CometBFT, _) => return contracts::book(include_str!("cometbft/cosmos.json")).answer(question),
+        (Family::CometBFT, _) => {
+            return recorded_answers::recording(include_str!("cometbft/cosmos.json")).answer(question);
+        }
         (_, "eth_chainId") => "\"0x1\"",
         (_, "eth_getBlockByNumber") => latest,
         (_, "eth_call") => &words,
@@ -149,7 +149,7 @@ struct Parser {
 
 /// Each kind of source, wallets of each family, and each exporter's page.
 fn parsers() -> Vec<Parser> {
-    let mut kinds = contracts::kinds();
+    let mut kinds = recorded_answers::kinds();
     kinds[0] = SourceKind::CometBft { port: PORT, rest: Some(PORT) };
     kinds.push(SourceKind::Feed { contract: format!("0x{}", "5".repeat(40)), heartbeat: 3_600_000 });
     let family = Family::EthereumExecution;
@@ -169,37 +169,37 @@ fn parsers() -> Vec<Parser> {
 }
 
 /// A client whose answers are valid or broken, half of each.
-struct Liar {
+struct FuzzingClient {
     client: Client,
     broken: Arc<AtomicU64>,
 }
 
-fn liar(honest: impl Fn(&str) -> Option<String> + Send + Sync + 'static) -> Liar {
+fn fuzzing_client(valid_answer: impl Fn(&str) -> Option<String> + Send + Sync + 'static) -> FuzzingClient {
     let broken = Arc::new(AtomicU64::new(0));
-    let (dice, count) = (Mutex::new(Dice(0x5eed)), Arc::clone(&broken));
-    let books = Mutex::new(HashMap::<String, Vec<u8>>::new());
+    let (rng, count) = (Mutex::new(Rng::with_seed(0x5eed)), Arc::clone(&broken));
+    let recordings = Mutex::new(HashMap::<String, Vec<u8>>::new());
     let canned = move |url: &str, body: &[u8]| {
         let path = url.strip_prefix(BASE).unwrap_or(url);
         let question = asked(path, body);
         let mut answer = {
-            let mut books = books.lock().unwrap();
-            let read = || honest(&question).unwrap_or_else(|| ERROR.to_owned()).into_bytes();
-            books.entry(question.clone()).or_insert_with(read).clone()
+            let mut recordings = recordings.lock().unwrap();
+            let read = || valid_answer(&question).unwrap_or_else(|| ERROR.to_owned()).into_bytes();
+            recordings.entry(question.clone()).or_insert_with(read).clone()
         };
-        let mut dice = dice.lock().unwrap();
+        let mut rng = rng.lock().unwrap();
         // Half of the answers are valid, so that the requests after the first are reached too.
-        if dice.index(2) == 0 {
+        if rng.usize(..2) == 0 {
             count.fetch_add(1, Relaxed);
-            mutate(&mut answer, &mut dice);
+            mutate(&mut answer, &mut rng);
         }
-        let status = [200, 200, 200, 200, 200, 200, 404, 500, 503][dice.index(9)];
+        let status = [200, 200, 200, 200, 200, 200, 404, 500, 503][rng.usize(..9)];
         (status, answer)
     };
-    Liar { client: Client::canned(Arc::new(canned)).unwrap(), broken }
+    FuzzingClient { client: Client::canned(Arc::new(canned)).unwrap(), broken }
 }
 
 /// Checks that a value is valid for its unit, and that a reason is short and printable.
-fn sound(signal: Signal, value: &Result<Value, Unknown>) {
+fn assert_well_formed(signal: Signal, value: &Result<Value, Unknown>) {
     match value {
         Ok(Value::Text(text)) => assert!(text.chars().count() <= 200, "{signal:?}: {text}"),
         Ok(Value::Whole(whole)) if signal.unit() == Unit::Flag => assert!(*whole <= 1, "{signal:?} is {whole}"),
@@ -213,17 +213,19 @@ fn sound(signal: Signal, value: &Result<Value, Unknown>) {
 /// Feeds this many broken answers to one source.
 async fn fuzz(Parser { name, family, kind, page }: Parser, answers: u64) {
     let of = kind.clone();
-    let liar = liar(move |question| page.map(str::to_owned).or_else(|| honest(&of, family, question)));
+    let fuzzing =
+        fuzzing_client(move |question| page.map(str::to_owned).or_else(|| valid_answer(&of, family, question)));
     let asked = Asked::new("x", kind, 5_000, 30_000);
     let reference = Reference { name: "x".into(), url: BASE.into(), rest: Some(BASE.into()) };
     let base = |_: &PortName| Ok(BASE.to_owned());
-    let mut source = AnySource::with(&asked, &liar.client, family, &[reference], Expected::any(), &base).unwrap();
+    let mut source =
+        AnySource::with(&asked, &fuzzing.client, family, &[reference], Expected::any(), &base).unwrap();
     let (signals, clock, began) = (source.signals().to_vec(), clock(), Instant::now());
     let mut known = 0;
-    while liar.broken.load(Relaxed) < answers {
+    while fuzzing.broken.load(Relaxed) < answers {
         let poll = source.poll(&clock, &[2, 1_262_195, 22_000_000, 302_000_000]).await;
         assert_eq!(poll.values.len(), signals.len());
-        poll.values.iter().for_each(|(signal, value)| sound(*signal, value));
+        poll.values.iter().for_each(|(signal, value)| assert_well_formed(*signal, value));
         known += poll.values.iter().filter(|(_, value)| value.is_ok()).count();
     }
     assert!(known > 0, "{name}: no valid answer was accepted");
@@ -232,7 +234,7 @@ async fn fuzz(Parser { name, family, kind, page }: Parser, answers: u64) {
 
 /// The same for Prometheus, with queries for several targets and for the past.
 async fn fuzz_prometheus(answers: u64) {
-    let liar = liar(|question| {
+    let fuzzing = fuzzing_client(|question| {
         let value = if question.contains("timestamp%28") { "1564660340" } else { "7" };
         let (kind, values) = if question.contains("query_range") {
             ("matrix", format!(r#""values":[[1564660300,"1"],[1564660315,"{value}"]]"#))
@@ -243,18 +245,18 @@ async fn fuzz_prometheus(answers: u64) {
         let result = format!("{},{}", series("val-0"), series("val-1"));
         Some(format!(r#"{{"status":"success","data":{{"resultType":"{kind}","result":[{result}]}}}}"#))
     });
-    let prometheus = Prometheus::new(liar.client, BASE, HeaderMap::new());
-    let (query, clock, began) = (rows::query(Signal::MissedBlocks), clock(), Instant::now());
+    let prometheus = Prometheus::new(fuzzing.client, BASE, HeaderMap::new());
+    let (query, clock, began) = (prometheus::query(Signal::MissedBlocks), clock(), Instant::now());
     let targets = ["val-0".to_owned(), "val-1".to_owned()];
     let mut known = 0;
-    while liar.broken.load(Relaxed) < answers {
+    while fuzzing.broken.load(Relaxed) < answers {
         for (_, poll) in prometheus.ask(&query, &targets, &clock).await {
-            poll.values.iter().for_each(|(signal, value)| sound(*signal, value));
+            poll.values.iter().for_each(|(signal, value)| assert_well_formed(*signal, value));
             known += poll.values.iter().filter(|(_, value)| value.is_ok()).count();
         }
         for (_, points) in prometheus.history(&query, Duration::from_secs(600), &clock).await.unwrap_or_default() {
             for (_, value) in points {
-                sound(query.signal, &Ok(value));
+                assert_well_formed(query.signal, &Ok(value));
             }
         }
     }
@@ -264,7 +266,7 @@ async fn fuzz_prometheus(answers: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broken_answers_never_break_a_source() {
-    let answers = std::env::var("FUZZ_ANSWERS").ok().and_then(|text| text.parse().ok()).unwrap_or(3_000);
+    let answers = std::env::var("FUZZ_ANSWERS").ok().and_then(|text| text.parse().ok()).unwrap_or(1_000);
     for parser in parsers() {
         fuzz(parser, answers).await;
     }

@@ -1,18 +1,17 @@
 //! Whether a Cosmos SDK validator is jailed: `x/slashing` has the end of the sentence, `x/staking` the current state.
 
-use std::time::Duration;
-
 use mainstay_core::{
     policy::SourceKind,
     signal::{Signal, Unknown, Value},
 };
 use mainstay_telemetry::Source;
+use mainstay_test_support::wait::PATIENCE;
 
 use crate::telemetry::{
     NET_INFO, STATUS, clock,
-    contracts::{self, PORT},
-    hostile::{Act, Server, ok},
-    of,
+    fake_node::{Reaction, Server, ok},
+    recorded_answers::{self, PORT},
+    value_of,
 };
 
 const KEY: &str = "A6DoBUypNtUAyEHWtQ9bFjfNg8Bo9CrnkUGl6k6OHN4=";
@@ -29,36 +28,36 @@ async fn jailed(
     jailed_until: &'static str,
     own: Option<bool>,
 ) -> (Result<Value, Unknown>, Vec<String>) {
-    let book = contracts::book(include_str!("cometbft/cosmos.json"));
+    let recording = recorded_answers::recording(include_str!("cometbft/cosmos.json"));
     let server = Server::start(move |question| match question {
-        "/status" => Act::Say(ok(&status)),
-        "/net_info" => Act::Say(ok(NET_INFO)),
-        of if of.starts_with("/cosmos/slashing/v1beta1/signing_infos/cosmosvalcons1") => Act::Say(ok(format!(
+        "/status" => Reaction::Send(ok(&status)),
+        "/net_info" => Reaction::Send(ok(NET_INFO)),
+        of if of.starts_with("/cosmos/slashing/v1beta1/signing_infos/cosmosvalcons1") => Reaction::Send(ok(format!(
             r#"{{"val_signing_info":{{"jailed_until":"{jailed_until}","tombstoned":false,"missed_blocks_counter":"0"}}}}"#
         ))),
         of if of.starts_with("/cosmos/staking/v1beta1/validators/") => {
-            Act::Say(ok(format!(r#"{{"validator":{}}}"#, validator(KEY, own.unwrap()))))
+            Reaction::Send(ok(format!(r#"{{"validator":{}}}"#, validator(KEY, own.unwrap()))))
         }
         of if of.contains("pagination.key=AAE%3D") => {
             let own = own.map(|jailed| validator(KEY, jailed)).unwrap_or_default();
-            Act::Say(ok(format!(r#"{{"validators":[{own}],"pagination":{{"next_key":null,"total":"0"}}}}"#)))
+            Reaction::Send(ok(format!(r#"{{"validators":[{own}],"pagination":{{"next_key":null,"total":"0"}}}}"#)))
         }
         of if of.starts_with("/cosmos/staking/v1beta1/validators?") => {
             let others = [validator("b25l", true), validator("dHdv", false)].join(",");
-            Act::Say(ok(format!(r#"{{"validators":[{others}],"pagination":{{"next_key":"AAE=","total":"3"}}}}"#)))
+            Reaction::Send(ok(format!(r#"{{"validators":[{others}],"pagination":{{"next_key":"AAE=","total":"3"}}}}"#)))
         }
-        other => book.act(other),
+        other => recording.reaction(other),
     })
     .await;
     let kind = SourceKind::CometBft { port: PORT, rest: Some(PORT) };
-    let mut source = contracts::source(&kind, server.address, Duration::from_secs(20), Some("cosmoshub-2"));
+    let mut source = recorded_answers::source(&kind, server.address, PATIENCE, Some("cosmoshub-2"));
     let clock = clock();
     source.poll(&clock, &[]).await;
     let poll = source.poll(&clock, &[]).await;
     let requests = server.requests.lock().unwrap();
     let paths = requests.iter().filter_map(|request| request.split(' ').nth(1));
     let staking = paths.filter(|path| path.contains("/staking/")).map(str::to_owned).collect();
-    (of(&poll, Signal::Jailed).clone(), staking)
+    (value_of(&poll, Signal::Jailed).clone(), staking)
 }
 
 const LONG_AGO: &str = "2019-01-02T03:04:05.123456789Z";
@@ -93,10 +92,10 @@ async fn key_without_a_validator_has_no_jail_state() {
 async fn syncing_node_has_no_signing_state() {
     let status = STATUS.replace("\"catching_up\":false", "\"catching_up\":true");
     let server = Server::start(move |path| match path {
-        "/status" => Act::Say(ok(&status)),
-        other => crate::telemetry::hostile::healthy(other),
+        "/status" => Reaction::Send(ok(&status)),
+        other => crate::telemetry::fake_node::healthy(other),
     })
     .await;
-    let poll = crate::telemetry::node(server.address, Duration::from_secs(20)).poll(&clock(), &[]).await;
-    assert_eq!(of(&poll, Signal::Signing), &Err(Unknown::NotYet));
+    let poll = crate::telemetry::node(server.address, PATIENCE).poll(&clock(), &[]).await;
+    assert_eq!(value_of(&poll, Signal::Signing), &Err(Unknown::NotYet));
 }

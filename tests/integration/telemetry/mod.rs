@@ -2,22 +2,23 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod client;
-mod clients;
+mod client_variants;
 mod cometbft;
-mod contracts;
+mod custom_chains;
 mod decode;
-mod described;
+mod fake_node;
+mod faulty_answers;
 mod fuzz;
-mod garbage;
-mod hostile;
+mod http_client;
 mod jail;
-mod pages;
-mod parity;
+mod memory;
+mod metrics_pages;
+mod metrics_series;
+mod prometheus;
+mod prometheus_parity;
+mod recorded_answers;
 mod reference;
-mod rows;
 mod runner;
-mod series;
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -60,7 +61,22 @@ fn node(address: SocketAddr, timeout: Duration) -> CometBft {
     CometBft::new(endpoint, Expected::exactly(CHAIN), None)
 }
 
-fn of(poll: &Poll, signal: Signal) -> &Result<Value, Unknown> {
+/// Runs a test in which one request must time out, but others must be answered in time. The timeout is doubled until the
+/// machine is fast enough for it, which `attempt` says by its result.
+async fn with_growing_timeout<T>(mut attempt: impl AsyncFnMut(Duration) -> Result<T, String>) -> T {
+    let mut timeout = Duration::from_secs(1);
+    loop {
+        match attempt(timeout).await {
+            Ok(result) => return result,
+            Err(error) => {
+                assert!(timeout < Duration::from_secs(30), "even with a timeout of {timeout:?}: {error}");
+            }
+        }
+        timeout *= 2;
+    }
+}
+
+fn value_of(poll: &Poll, signal: Signal) -> &Result<Value, Unknown> {
     let mut found = poll.values.iter().filter(|(of, _)| *of == signal);
     let (_, value) = found.next().unwrap();
     assert!(found.next().is_none(), "two values of {signal:?}");

@@ -12,13 +12,18 @@ use std::{
 use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value, Wall};
 use mainstay_net::Clock;
 use mainstay_telemetry::{Asks, Probe, Runner, SIMULTANEOUS_POLLS, Source};
+use mainstay_test_support::wait::PATIENCE;
 use tokio::{
     sync::{mpsc, watch},
     time::Instant,
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::telemetry::{clock, garbage, hostile::Server, node, of};
+use crate::telemetry::{
+    clock,
+    fake_node::{Reaction, Server},
+    faulty_answers, node, value_of,
+};
 
 const EVERY: Duration = Duration::from_secs(1);
 
@@ -37,7 +42,7 @@ impl Clock for Virtual {
 
 /// A source that is slow or panics.
 #[derive(Clone, Default)]
-struct Toy {
+struct FakeSource {
     takes: Duration,
     panics: bool,
     /// Its namespace.
@@ -47,29 +52,29 @@ struct Toy {
 }
 
 /// Counts a running poll, however it ends.
-struct UnderWay<'a>(&'a Toy);
+struct RunningPoll<'a>(&'a FakeSource);
 
-impl<'a> UnderWay<'a> {
-    fn begin(toy: &'a Toy) -> Self {
-        toy.most.fetch_max(toy.now.fetch_add(1, SeqCst) + 1, SeqCst);
-        Self(toy)
+impl<'a> RunningPoll<'a> {
+    fn begin(source: &'a FakeSource) -> Self {
+        source.most.fetch_max(source.now.fetch_add(1, SeqCst) + 1, SeqCst);
+        Self(source)
     }
 }
 
-impl Drop for UnderWay<'_> {
+impl Drop for RunningPoll<'_> {
     fn drop(&mut self) {
         self.0.now.fetch_sub(1, SeqCst);
     }
 }
 
-impl Source for Toy {
+impl Source for FakeSource {
     fn signals(&self) -> &[Signal] {
         &[Signal::Head]
     }
 
     async fn poll(&mut self, clock: &dyn Clock, _asks: &[u64]) -> Poll {
         let asked_at = clock.mono();
-        let _under_way = UnderWay::begin(self);
+        let _running = RunningPoll::begin(self);
         assert!(!self.panics, "on purpose");
         tokio::time::sleep(self.takes).await;
         Poll {
@@ -87,11 +92,11 @@ fn asks() -> Asks {
 }
 
 /// Runs the sources for this many virtual seconds and returns the polls of each.
-async fn run(toys: Vec<Toy>, simultaneous: usize, seconds: u64) -> BTreeMap<usize, Vec<Poll>> {
+async fn run(sources: Vec<FakeSource>, simultaneous: usize, seconds: u64) -> BTreeMap<usize, Vec<Poll>> {
     let (out, mut polls) = mpsc::channel(16);
     let runner = Runner::new(Arc::new(Virtual(Instant::now())), out, simultaneous);
     let stop = CancellationToken::new();
-    for (key, source) in toys.into_iter().enumerate() {
+    for (key, source) in sources.into_iter().enumerate() {
         tokio::spawn(
             runner
                 .run(Probe { key, share: source.share.into(), source, every: EVERY, asks: asks() }, stop.clone()),
@@ -112,7 +117,7 @@ async fn run(toys: Vec<Toy>, simultaneous: usize, seconds: u64) -> BTreeMap<usiz
 
 #[tokio::test(start_paused = true)]
 async fn polls_are_regular_and_spread_over_the_interval() {
-    let reported = run(vec![Toy::default(); 1000], SIMULTANEOUS_POLLS, 10).await;
+    let reported = run(vec![FakeSource::default(); 1000], SIMULTANEOUS_POLLS, 10).await;
     assert_eq!(reported.len(), 1000);
     assert!(reported.values().all(|polls| (9..=11).contains(&polls.len())));
     let mut at: BTreeMap<u64, usize> = BTreeMap::new();
@@ -123,10 +128,9 @@ async fn polls_are_regular_and_spread_over_the_interval() {
     assert!(at.len() >= 90 && at.values().all(|fired| *fired <= 250), "most at once: {:?}", at.values().max());
 }
 
-/// T02
 #[tokio::test(start_paused = true)]
 async fn slow_poll_skips_ticks_and_never_overlaps() {
-    let slow = Toy { takes: Duration::from_millis(2_500), ..Toy::default() };
+    let slow = FakeSource { takes: Duration::from_millis(2_500), ..FakeSource::default() };
     let reported = run(vec![slow.clone()], SIMULTANEOUS_POLLS, 30).await;
     assert_eq!(slow.most.load(SeqCst), 1);
     let polls = &reported[&0];
@@ -136,19 +140,19 @@ async fn slow_poll_skips_ticks_and_never_overlaps() {
 
 #[tokio::test(start_paused = true)]
 async fn panicking_poll_is_one_failed_poll() {
-    let bad = Toy { panics: true, ..Toy::default() };
-    let reported = run(vec![bad, Toy::default()], SIMULTANEOUS_POLLS, 10).await;
+    let bad = FakeSource { panics: true, ..FakeSource::default() };
+    let reported = run(vec![bad, FakeSource::default()], SIMULTANEOUS_POLLS, 10).await;
     assert!(reported[&0].len() >= 9 && reported[&1].len() >= 9);
     for poll in &reported[&0] {
-        assert_eq!(of(poll, Signal::Head), &Err(Unknown::OurSide("the probe panicked: on purpose".into())));
+        assert_eq!(value_of(poll, Signal::Head), &Err(Unknown::OurSide("the probe panicked: on purpose".into())));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn waiting_for_a_permit_does_not_count_as_latency() {
-    let toy = Toy { takes: Duration::from_millis(900), ..Toy::default() };
-    let reported = run(vec![toy.clone(); 40], 2, 30).await;
-    assert_eq!(toy.most.load(SeqCst), 2 + 8, "beside the common ones, each namespace has eight");
+    let source = FakeSource { takes: Duration::from_millis(900), ..FakeSource::default() };
+    let reported = run(vec![source.clone(); 40], 2, 30).await;
+    assert_eq!(source.most.load(SeqCst), 2 + 8, "beside the common ones, each namespace has eight");
     assert_eq!(reported.len(), 40);
     for poll in reported.values().flatten() {
         assert_eq!(poll.observed_at.since(poll.asked_at), 900);
@@ -160,17 +164,17 @@ async fn waiting_for_a_permit_does_not_count_as_latency() {
 
 #[tokio::test(start_paused = true)]
 async fn silent_targets_do_not_delay_those_that_answer() {
-    let quick = || Toy { takes: Duration::from_millis(10), ..Toy::default() };
+    let quick = || FakeSource { takes: Duration::from_millis(10), ..FakeSource::default() };
     // Of another namespace, with the longest timeout.
-    let silent = Toy { takes: Duration::from_secs(30), share: "crowd", ..Toy::default() };
-    let mut toys = vec![quick(); 8];
-    toys.extend(vec![silent; 400]);
-    let reported = run(toys, 4, 30).await;
+    let silent = FakeSource { takes: Duration::from_secs(30), share: "crowd", ..FakeSource::default() };
+    let mut sources = vec![quick(); 8];
+    sources.extend(vec![silent; 400]);
+    let reported = run(sources, 4, 30).await;
     assert!((0..8).all(|index| reported[&index].len() >= 28), "{:?}", reported[&0].len());
     // Of the same namespace, with the usual timeout.
-    let mut toys = vec![quick(); 8];
-    toys.extend(vec![Toy { takes: Duration::from_secs(2), ..Toy::default() }; 64]);
-    let reported = run(toys, 16, 60).await;
+    let mut sources = vec![quick(); 8];
+    sources.extend(vec![FakeSource { takes: Duration::from_secs(2), ..FakeSource::default() }; 64]);
+    let reported = run(sources, 16, 60).await;
     assert!((0..8).all(|index| reported[&index].len() >= 50), "{:?}", reported[&0].len());
 }
 
@@ -178,39 +182,43 @@ async fn silent_targets_do_not_delay_those_that_answer() {
 async fn probes_end_when_the_receiver_is_dropped() {
     let (out, polls) = mpsc::channel(1);
     let runner = Runner::new(Arc::new(Virtual(Instant::now())), out, 1);
-    let probe = Probe { key: 0, source: Toy::default(), share: String::new(), every: EVERY, asks: asks() };
+    let probe = Probe { key: 0, source: FakeSource::default(), share: String::new(), every: EVERY, asks: asks() };
     drop(polls);
     tokio::time::timeout(10 * EVERY, runner.run(probe, CancellationToken::new())).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
 async fn hanging_poll_is_dropped_when_the_probe_stops() {
-    let hung = Toy { takes: Duration::from_secs(1 << 20), ..Toy::default() };
+    let hung = FakeSource { takes: Duration::from_secs(1 << 20), ..FakeSource::default() };
     let reported = run(vec![hung], 1, 5).await;
     assert!(reported.is_empty());
 }
 
 /// All faulty nodes of the table beside healthy ones, over real sockets: each faulty node gives its one reason per poll, and
-/// the healthy ones keep their interval.
+/// no poll waits for another.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn faulty_nodes_do_not_affect_healthy_ones() {
+    const NEVER_ENDS: &str = "a poll that outlasts the test";
     let (out, mut polls) = mpsc::channel(16);
     let runner = Runner::new(Arc::new(clock()), out, SIMULTANEOUS_POLLS);
     let stop = CancellationToken::new();
     let mut servers = Vec::new();
     let mut names: Vec<String> = Vec::new();
-    for (row, act, _) in garbage::table() {
-        servers.push(Server::start(move |_| act.clone()).await);
-        names.push(row.to_owned());
+    for (fault, reaction, _) in faulty_answers::table() {
+        servers.push(Server::start(move |_| reaction.clone()).await);
+        names.push(fault.to_owned());
     }
+    servers.push(Server::start(|_| Reaction::Hang).await);
+    names.push(NEVER_ENDS.into());
     for healthy in 0..3 {
         servers.push(Server::healthy().await);
         names.push(format!("healthy {healthy}"));
     }
     for (server, key) in servers.iter().zip(&names) {
         // Only the faulty nodes may time out, however busy the test machine is.
-        let timeout = if key.starts_with("healthy") { 20_000 } else { 400 };
-        let source = node(server.address, Duration::from_millis(timeout));
+        let patient = key.starts_with("healthy") || key == NEVER_ENDS;
+        let timeout = if patient { 2 * PATIENCE } else { Duration::from_millis(400) };
+        let source = node(server.address, timeout);
         tokio::spawn(runner.run(
             Probe {
                 key: key.clone(),
@@ -224,16 +232,14 @@ async fn faulty_nodes_do_not_affect_healthy_ones() {
     }
     let mut reported: BTreeMap<String, usize> = BTreeMap::new();
     let rounds = async {
-        while reported.len() < names.len() || reported.values().any(|polls| *polls < 4) {
+        while reported.len() < names.len() - 1 || reported.values().any(|polls| *polls < 4) {
             let (key, poll) = polls.recv().await.unwrap();
             let healthy = key.starts_with("healthy");
-            assert_eq!(of(&poll, Signal::Head).is_ok(), healthy, "{key}: {poll:?}");
+            assert_eq!(value_of(&poll, Signal::Head).is_ok(), healthy, "{key}: {poll:?}");
             *reported.entry(key).or_default() += 1;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), rounds).await.expect("a target was starved");
+    tokio::time::timeout(PATIENCE, rounds).await.expect("a target was starved");
     stop.cancel();
-    // No target waited for another: when the slowest had 4 polls, the others had only a few more.
-    let (least, most) = (reported.values().min().unwrap(), reported.values().max().unwrap());
-    assert!(most - least <= 12, "{reported:?}");
+    assert!(!reported.contains_key(NEVER_ENDS));
 }

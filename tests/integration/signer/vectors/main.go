@@ -151,11 +151,11 @@ func files() object {
 
 // mutants: malformed votes and proposals, and the sign-bytes of those that CometBFT accepts.
 func mutants() object {
-	dice := rand.New(rand.NewSource(38))
+	random := rand.New(rand.NewSource(38))
 	votes, proposals := [][]string{}, [][]string{}
 	for len(votes) < 300 {
-		vote := someVotes()[dice.Intn(8)].vote
-		broken := mutate(dice, unhex(encoded(&vote)))
+		vote := someVotes()[random.Intn(8)].vote
+		broken := mutate(random, unhex(encoded(&vote)))
 		votes = append(votes, []string{text(broken), signed(func() []byte {
 			var vote cmtproto.Vote
 			must(vote.Unmarshal(broken))
@@ -163,8 +163,8 @@ func mutants() object {
 		})})
 	}
 	for len(proposals) < 200 {
-		proposal := someProposals()[dice.Intn(4)].proposal
-		broken := mutate(dice, unhex(encoded(&proposal)))
+		proposal := someProposals()[random.Intn(4)].proposal
+		broken := mutate(random, unhex(encoded(&proposal)))
 		proposals = append(proposals, []string{text(broken), signed(func() []byte {
 			var proposal cmtproto.Proposal
 			must(proposal.Unmarshal(broken))
@@ -174,26 +174,26 @@ func mutants() object {
 	return object{"chain": chain, "votes": votes, "proposals": proposals}
 }
 
-func mutate(dice *rand.Rand, message []byte) []byte {
+func mutate(random *rand.Rand, message []byte) []byte {
 	message = bytes.Clone(message)
-	for range 1 + dice.Intn(2) {
-		at := dice.Intn(len(message))
-		switch dice.Intn(6) {
+	for range 1 + random.Intn(2) {
+		at := random.Intn(len(message))
+		switch random.Intn(6) {
 		case 0:
-			message[at] ^= 1 << dice.Intn(8)
+			message[at] ^= 1 << random.Intn(8)
 		case 1:
-			message[at] = byte(dice.Intn(256))
+			message[at] = byte(random.Intn(256))
 		case 2:
-			message = append(message[:at], append([]byte{byte(dice.Intn(256))}, message[at:]...)...)
+			message = append(message[:at], append([]byte{byte(random.Intn(256))}, message[at:]...)...)
 		case 3:
 			message = append(message[:at], message[at+1:]...)
 		case 4:
 			// Small values near the beginning are mostly field tags.
-			message[dice.Intn(min(len(message), 20))] = byte(dice.Intn(96))
+			message[random.Intn(min(len(message), 20))] = byte(random.Intn(96))
 		case 5:
 			// Append a repeated or a new field.
 			field := [][]byte{{0x08, 1}, {0x10, 9}, {0x18, 4}, {0x2a, 2, 0x10, 5}, {0x7a, 1, 0}, {0x18, 0xff, 0xff, 0xff, 0xff, 0x1f}}
-			message = append(message, field[dice.Intn(len(field))]...)
+			message = append(message, field[random.Intn(len(field))]...)
 		}
 	}
 	return message
