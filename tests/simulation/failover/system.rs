@@ -1,4 +1,4 @@
-//! Everything that can happen in the toy cluster, in every order, and the properties that must hold.
+//! Everything that can happen in the simulated cluster, in every order, and the properties that must hold.
 
 use mainstay_signing::{
     Epoch, Height, HolderPod, Observed, Phase, Share,
@@ -9,22 +9,22 @@ use mainstay_signing::{
 use stateright::{Model, Property};
 
 use crate::failover::{
-    mistakes::Mistake,
+    mutations::Mutation,
+    randomized::{Cause, Ordered},
     recovery,
-    simulation::{Cause, Ordered},
-    world::{Restores, Scope, World, Wrongs},
+    state::{ModelState, Restores, Scope, Violations},
 };
 
 /// No height, round and step has two contents.
-pub const ONCE: &str = "nothing is signed twice";
+pub const SIGNED_ONCE: &str = "nothing is signed twice";
 /// Every height is signed by one process of one signing term.
-pub const APART: &str = "every height has one owner";
+pub const ONE_OWNER: &str = "every height has one owner";
 /// Therefore an older record is recognised as restored.
 pub const FORWARD: &str = "every write advances the record";
 /// A key that is used elsewhere is unsafe for every member.
-pub const SHUT: &str = "no member signs with a disabled key";
+pub const DISABLED_KEY_IS_UNUSED: &str = "no member signs with a disabled key";
 /// No fault other than a restored record locks signing out.
-pub const OPEN: &str = "signing is locked out only after a restored record";
+pub const NO_NEEDLESS_LOCKOUT: &str = "signing is locked out only after a restored record";
 pub const RECOVERS: &str = "signing can resume";
 /// The model makes progress.
 pub const HANDS_OVER: &str = "a second signing term signs";
@@ -32,13 +32,13 @@ pub const HANDS_OVER: &str = "a second signing term signs";
 #[derive(Clone, Debug)]
 pub struct System {
     pub scope: Scope,
-    pub mistake: Mistake,
+    pub mutation: Mutation,
     /// Whether it is checked that signing can resume from every state.
     pub recovers: bool,
 }
 
 impl std::fmt::Display for System {
-    /// The mistake, and what differs from the smallest scope.
+    /// The mutation, and what differs from the smallest scope.
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let words = |scope: &Scope| -> Vec<String> {
             let all = format!("{scope:?}");
@@ -46,13 +46,13 @@ impl std::fmt::Display for System {
         };
         let (here, small) = (words(&self.scope), words(&Scope::SMALL));
         let other: Vec<_> = here.iter().filter(|word| !small.contains(word)).map(String::as_str).collect();
-        write!(out, "{:?} {{{}}}", self.mistake, other.join(", "))
+        write!(out, "{:?} {{{}}}", self.mutation, other.join(", "))
     }
 }
 
 /// What an operator process observes, true or not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Belief {
+pub enum Observation {
     /// A failover is ordered.
     Ordered,
     /// The former signer does not answer, and its key has this share of the voting power.
@@ -64,7 +64,7 @@ pub enum Belief {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Happening {
+pub enum Action {
     /// A process starts in the pod that the record names, and sees the record.
     Boot,
     /// A process sees the record. Its node has requested this height.
@@ -76,9 +76,9 @@ pub enum Happening {
     /// A process is shown a foreign signature, true or not.
     Foreign(usize),
     /// An operator process decides about what it observes, true or not.
-    Operator(Belief),
+    Operator(Observation),
     /// An operator makes sure that this pod has stopped for good, reads what it signed, and adopts the identity after it.
-    Buried(usize),
+    AdoptedAfterStop(usize),
     /// A write arrives at the API server.
     Arrives(usize),
     /// A pod is deleted by force, and its processes run on.
@@ -99,7 +99,7 @@ pub enum Happening {
 
 impl System {
     pub fn of(scope: Scope) -> Self {
-        Self { scope, mistake: Mistake::None, recovers: false }
+        Self { scope, mutation: Mutation::None, recovers: false }
     }
 
     pub fn place(&self, at: Hrs) -> usize {
@@ -108,163 +108,166 @@ impl System {
     }
 
     /// What operator processes may observe.
-    fn beliefs(&self, world: &World) -> Vec<Belief> {
-        let epoch = world.term().epoch;
-        let mut all = match &world.record.phase {
-            Phase::Active(_) => vec![Belief::Ordered],
+    fn observations(&self, state: &ModelState) -> Vec<Observation> {
+        let epoch = state.term().epoch;
+        let mut all = match &state.record.phase {
+            Phase::Active(_) => vec![Observation::Ordered],
             Phase::Revoking { .. } if self.scope.shares => {
-                vec![Belief::Silent(Share::Small), Belief::Silent(Share::Unknown)]
+                vec![Observation::Silent(Share::Small), Observation::Silent(Share::Unknown)]
             }
-            Phase::Revoking { .. } => vec![Belief::Silent(Share::Small)],
+            Phase::Revoking { .. } => vec![Observation::Silent(Share::Small)],
             // Both members are alike, so it does not matter which is first.
-            Phase::Fenced(_) if epoch == Epoch(0) => vec![Belief::Fit(0)],
-            Phase::Fenced(_) if epoch < Epoch(self.scope.epochs) => vec![Belief::Fit(0), Belief::Fit(1)],
+            Phase::Fenced(_) if epoch == Epoch(0) => vec![Observation::Fit(0)],
+            Phase::Fenced(_) if epoch < Epoch(self.scope.epochs) => vec![Observation::Fit(0), Observation::Fit(1)],
             Phase::Fenced(_) => Vec::new(),
         };
         if self.scope.slashes {
-            all.push(Belief::Punished);
+            all.push(Observation::Punished);
         }
         all
     }
 
     /// The facts of a belief, as production hands them to the decision.
-    pub fn observed(world: &World, belief: Belief) -> Observed {
-        let candidate = |member: usize| Candidate { pod: world.pods[member].clone(), rank: Ok(0) };
+    pub fn observed(state: &ModelState, observation: Observation) -> Observed {
+        let candidate = |member: usize| Candidate { pod: state.pods[member].clone(), rank: Ok(0) };
         let running = HolderPod::Running { waiting: String::new() };
         let seen = Observed { automatic: true, holder: running, ..Observed::default() };
-        match belief {
-            Belief::Ordered => {
-                let order = Ordered::new(0, "ann", Kind::Switch(None), world.term().epoch, Cause::Ordered);
+        match observation {
+            Observation::Ordered => {
+                let order = Ordered::new(0, "ann", Kind::Switch(None), state.term().epoch, Cause::Ordered);
                 Observed { orders: vec![order.request], members: vec![candidate(0), candidate(1)], ..seen }
             }
-            Belief::Silent(share) => Observed { share, waited: u64::MAX, ..seen },
-            Belief::Fit(member) => {
-                Observed { members: vec![candidate(member)], activation: world.draw(member), ..seen }
+            Observation::Silent(share) => Observed { share, waited: u64::MAX, ..seen },
+            Observation::Fit(member) => {
+                Observed { members: vec![candidate(member)], activation: state.draw(member), ..seen }
             }
-            Belief::Punished => Observed { punished: true, ..seen },
+            Observation::Punished => Observed { punished: true, ..seen },
         }
     }
 
     /// The highest height that a node works on. Where the chain's head matters, that is the height after it at most.
-    fn works_on_at_most(&self, world: &World) -> u64 {
+    fn works_on_at_most(&self, state: &ModelState) -> u64 {
         let highest = self.scope.heights.saturating_sub(self.scope.window);
         match self.scope.restores {
-            Restores::RecordThenAdopted => highest.min(world.head(&self.scope).0 + 1),
+            Restores::RecordThenAdopted => highest.min(state.head(&self.scope).0 + 1),
             _ => highest,
         }
     }
 
-    fn may_restore(&self, world: &World) -> bool {
+    fn may_restore(&self, state: &ModelState) -> bool {
         match self.scope.restores {
             Restores::Never => false,
-            Restores::Record | Restores::RecordThenAdopted => world.kept_record.is_some(),
-            Restores::Process => world.kept_process.is_some(),
+            Restores::Record | Restores::RecordThenAdopted => state.kept_record.is_some(),
+            Restores::Process => state.kept_process.is_some(),
             Restores::RecordThatAllKnow => {
                 let knows =
-                    |disk: &Disk| disk.known.is_some_and(|known| known.progress == world.record.progress());
-                world.kept_record.is_some()
-                    && world.processes.iter().all(|process| knows(&process.gate.disk))
-                    && world.disks.iter().all(knows)
+                    |disk: &Disk| disk.known.is_some_and(|known| known.progress == state.record.progress());
+                state.kept_record.is_some()
+                    && state.processes.iter().all(|process| knows(&process.signer.disk))
+                    && state.disks.iter().all(knows)
             }
         }
     }
 }
 
 impl Model for System {
-    type State = World;
-    type Action = Happening;
+    type State = ModelState;
+    type Action = Action;
 
-    fn init_states(&self) -> Vec<World> {
-        vec![World::new(&self.scope)]
+    fn init_states(&self) -> Vec<ModelState> {
+        vec![ModelState::new(&self.scope)]
     }
 
-    fn actions(&self, world: &World, actions: &mut Vec<Happening>) {
-        if world.wrongs != Wrongs::default() {
+    fn actions(&self, state: &ModelState, actions: &mut Vec<Action>) {
+        if state.violations != Violations::default() {
             return;
         }
         let scope = &self.scope;
-        for (which, process) in world.processes.iter().enumerate() {
-            let highest = process.gate.hold().map_or(0, |_| self.works_on_at_most(world));
-            actions.extend((0..=highest).map(|asked| Happening::Sees(which, Height(asked))));
-            for height in (1..=scope.heights).filter(|_| process.gate.hold().is_some()) {
+        for (which, process) in state.processes.iter().enumerate() {
+            let highest = process.signer.hold().map_or(0, |_| self.works_on_at_most(state));
+            actions.extend((0..=highest).map(|asked| Action::Sees(which, Height(asked))));
+            for height in (1..=scope.heights).filter(|_| process.signer.hold().is_some()) {
                 for step in [Step::Prevote, Step::Precommit].into_iter().take(scope.steps) {
                     let at = Hrs { height: Height(height), round: 0, step };
                     // The content of the first signature makes no difference.
-                    let contents = if world.signed[self.place(at)].is_some() { 0..2 } else { 0..1 };
-                    actions.extend(contents.map(|content| Happening::Asks(which, Height(height), step, content)));
+                    let contents = if state.signed[self.place(at)].is_some() { 0..2 } else { 0..1 };
+                    actions.extend(contents.map(|content| Action::Asks(which, Height(height), step, content)));
                 }
             }
-            if world.stops < scope.stops && !process.gate.stopping {
-                actions.push(Happening::Stop(which));
+            if state.stops < scope.stops && !process.signer.stopping {
+                actions.push(Action::Stop(which));
             }
-            if world.foreign < scope.foreign {
-                actions.push(Happening::Foreign(which));
+            if state.foreign < scope.foreign {
+                actions.push(Action::Foreign(which));
             }
         }
-        if world.next_boot < scope.boots && world.wanted().is_some() {
-            actions.push(Happening::Boot);
+        if state.next_boot < scope.boots && state.wanted().is_some() {
+            actions.push(Action::Boot);
         }
         for member in 0..2 {
-            if world.twins < scope.twins {
-                actions.push(Happening::Twin(member));
+            if state.twins < scope.twins {
+                actions.push(Action::Twin(member));
             }
-            if world.losses < scope.losses {
-                actions.push(Happening::Lost(member));
-                if world.kept.is_none() {
-                    actions.push(Happening::Kept(member));
+            if state.losses < scope.losses {
+                actions.push(Action::Lost(member));
+                if state.kept.is_none() {
+                    actions.push(Action::Kept(member));
                 }
             }
         }
-        if world.kept.is_some() && world.losses < scope.losses {
-            actions.push(Happening::RolledBack);
+        if state.kept.is_some() && state.losses < scope.losses {
+            actions.push(Action::RolledBack);
         }
         match scope.restores {
             Restores::Never => {}
-            _ if world.restored => {}
-            Restores::Process if world.kept_process.is_none() => {
-                actions.extend((0..world.processes.len()).map(Happening::KeptProcess));
+            _ if state.restored => {}
+            Restores::Process if state.kept_process.is_none() => {
+                actions.extend((0..state.processes.len()).map(Action::KeptProcess));
             }
             Restores::Record | Restores::RecordThatAllKnow | Restores::RecordThenAdopted
-                if world.kept_record.is_none() =>
+                if state.kept_record.is_none() =>
             {
-                actions.push(Happening::KeptRecord);
+                actions.push(Action::KeptRecord);
             }
-            _ if self.may_restore(world) => actions.push(Happening::Restored),
+            _ if self.may_restore(state) => actions.push(Action::Restored),
             _ => {}
         }
-        if scope.buries && matches!(world.record.phase, Phase::Revoking { .. }) && world.term().epoch < Epoch(2) {
-            actions.extend([0, 1].map(Happening::Buried));
+        if scope.adopts_after_stop
+            && matches!(state.record.phase, Phase::Revoking { .. })
+            && state.term().epoch < Epoch(2)
+        {
+            actions.extend([0, 1].map(Action::AdoptedAfterStop));
         }
-        actions.extend((0..world.writes.len()).map(Happening::Arrives));
-        actions.extend(self.beliefs(world).into_iter().map(Happening::Operator));
+        actions.extend((0..state.writes.len()).map(Action::Arrives));
+        actions.extend(self.observations(state).into_iter().map(Action::Operator));
     }
 
-    fn next_state(&self, last: &World, happening: Happening) -> Option<World> {
-        let mut world = last.clone();
-        self.happens(&mut world, &happening)?;
-        world.processes.sort_unstable();
-        world.forget(&self.scope);
-        (world != *last).then_some(world)
+    fn next_state(&self, last: &ModelState, action: Action) -> Option<ModelState> {
+        let mut state = last.clone();
+        self.apply(&mut state, &action)?;
+        state.processes.sort_unstable();
+        state.forget(&self.scope);
+        (state != *last).then_some(state)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(ONCE, |_: &Self, world: &World| !world.wrongs.doubled),
-            Property::always(APART, |_: &Self, world: &World| !world.wrongs.shared),
-            Property::always(FORWARD, |_: &Self, world: &World| !world.wrongs.backwards),
-            Property::always(SHUT, |_: &Self, world: &World| !world.wrongs.reopened),
-            Property::always(OPEN, |system: &Self, world: &World| {
+            Property::always(SIGNED_ONCE, |_: &Self, state: &ModelState| !state.violations.doubled),
+            Property::always(ONE_OWNER, |_: &Self, state: &ModelState| !state.violations.shared),
+            Property::always(FORWARD, |_: &Self, state: &ModelState| !state.violations.backwards),
+            Property::always(DISABLED_KEY_IS_UNUSED, |_: &Self, state: &ModelState| !state.violations.reopened),
+            Property::always(NO_NEEDLESS_LOCKOUT, |system: &Self, state: &ModelState| {
                 system.scope.restores != Restores::Never
-                    || world
+                    || state
                         .processes
                         .iter()
-                        .all(|process| process.gate.disk.locked_out != Some(signing::Lockout::Restored))
+                        .all(|process| process.signer.disk.locked_out != Some(signing::Lockout::Restored))
             }),
-            Property::always(RECOVERS, |system: &Self, world: &World| {
-                !system.recovers || recovery::signing_resumes(system, world)
+            Property::always(RECOVERS, |system: &Self, state: &ModelState| {
+                !system.recovers || recovery::signing_resumes(system, state)
             }),
-            Property::sometimes(HANDS_OVER, |_: &Self, world: &World| {
-                world.signed_in(1) > 0 && world.signed_in(2) > 0
+            Property::sometimes(HANDS_OVER, |_: &Self, state: &ModelState| {
+                state.signed_in(1) > 0 && state.signed_in(2) > 0
             }),
         ]
     }

@@ -1,7 +1,7 @@
 //! Two operators that do what `controller` does, with the simulation as their API server. All decisions come from the
 //! functions of production.
 
-mod acts;
+mod effects;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,9 +19,10 @@ use mainstay_core::{
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef, policy::Mode};
 
-use super::toy::{Condition, Journal, TICK, Toy, uid};
+use super::cluster::{Cluster, Condition, Journal, TICK, uid};
+use crate::policies::INSTALLATION;
+use crate::seeds::RngExt;
 
-const US: &str = "mainstay/mainstay";
 pub const WITHIN: u64 = 60_000;
 
 /// The progress of an operator with one remediation.
@@ -31,15 +32,15 @@ struct Process {
 }
 
 pub struct Run {
-    pub toy: Toy,
+    pub cluster: Cluster,
     pub policy: Policy,
     pub network: NetworkPlan,
     /// The guard that is disabled.
     pub without: Option<Guard>,
-    world: Fleet,
+    fleet: Fleet,
     processes: BTreeMap<(usize, String), Process>,
     leader: usize,
-    pub reported: Vec<String>,
+    pub log: Vec<String>,
 }
 
 pub fn key() -> Key {
@@ -47,28 +48,28 @@ pub fn key() -> Key {
 }
 
 impl Run {
-    pub fn new(toy: Toy, policy: Policy, network: NetworkPlan, without: Option<Guard>) -> Self {
+    pub fn new(cluster: Cluster, policy: Policy, network: NetworkPlan, without: Option<Guard>) -> Self {
         let mut run = Self {
-            toy,
+            cluster,
             policy,
             network,
             without,
-            world: Fleet::default(),
+            fleet: Fleet::default(),
             processes: BTreeMap::new(),
             leader: 0,
-            reported: Vec::new(),
+            log: Vec::new(),
         };
-        run.see();
+        run.poll_and_evaluate();
         run
     }
 
-    pub fn say(&mut self, text: impl Into<String>) {
-        self.reported.push(format!("{:>6.0} s  {}", self.toy.now as f64 / 1000.0, text.into()));
+    pub fn log(&mut self, text: impl Into<String>) {
+        self.log.push(format!("{:>6.0} s  {}", self.cluster.now as f64 / 1000.0, text.into()));
     }
 
     pub fn policy_now(&self) -> Policy {
         let mut policy = self.policy.clone();
-        let (plan, now) = (&self.toy.plan, self.toy.now);
+        let (plan, now) = (&self.cluster.plan, self.cluster.now);
         if plan.observe.has(now) {
             policy.mode = Mode::Observe;
         }
@@ -79,41 +80,41 @@ impl Run {
     }
 
     /// Polls all sources and evaluates the rules.
-    fn see(&mut self) {
-        let mono = self.toy.mono();
-        let (pods, at) = self.toy.cached.clone();
-        let seen_at = Mono(mono.0 - (self.toy.now - at));
+    fn poll_and_evaluate(&mut self) {
+        let mono = self.cluster.mono();
+        let (pods, at) = self.cluster.cached.clone();
+        let seen_at = Mono(mono.0 - (self.cluster.now - at));
         let policy = self.policy_now();
-        self.world.sync(vec![self.network.clone()], vec![policy], &pods, seen_at, mono);
-        for node in &self.toy.nodes {
-            if let Some(poll) = self.toy.poll(node) {
+        self.fleet.sync(vec![self.network.clone()], vec![policy], &pods, seen_at, mono);
+        for node in &self.cluster.nodes {
+            if let Some(poll) = self.cluster.poll(node) {
                 let target = TargetKey { policy: key(), uid: uid(node) };
-                self.world.file(&target, "rpc", &poll, mono);
+                self.fleet.file(&target, "rpc", &poll, mono);
             }
         }
-        self.world.file_reference("hub", "outside", &self.toy.reference(), mono);
-        self.world.tick(mono);
+        self.fleet.file_reference("hub", "outside", &self.cluster.reference(), mono);
+        self.fleet.tick(mono);
     }
 
     pub fn snapshot(&self) -> Option<PolicySnapshot> {
-        self.world.snapshot(&key(), self.toy.mono(), self.toy.clocks().server)
+        self.fleet.snapshot(&key(), self.cluster.mono(), self.cluster.clocks().server)
     }
 
     /// Two seconds pass.
     pub fn tick(&mut self) {
-        self.toy.tick();
-        self.see();
-        if self.toy.dice.one_in(30) {
+        self.cluster.tick();
+        self.poll_and_evaluate();
+        if self.cluster.rng.one_in(30) {
             self.leader = 1 - self.leader;
         }
         for operator in 0..2 {
-            if self.toy.plan.asleep.has(self.toy.now) {
+            if self.cluster.plan.no_operator.has(self.cluster.now) {
                 continue;
             }
-            if operator == self.leader || self.toy.plan.two_leaders {
+            if operator == self.leader || self.cluster.plan.two_leaders {
                 self.reclaim();
                 self.plan();
-                self.carry_on(operator);
+                self.continue_remediations(operator);
             }
         }
     }
@@ -122,17 +123,21 @@ impl Run {
     pub fn healthy(&self) -> BTreeSet<String> {
         let targets = self.snapshot().map(|snapshot| snapshot.targets).unwrap_or_default();
         let well = targets.into_iter().filter(|of| {
-            of.facts.health.kind == HealthState::Healthy && self.toy.node(&of.facts.slot).ends.is_none()
+            of.facts.health.kind == HealthState::Healthy && self.cluster.node(&of.facts.slot).ends.is_none()
         });
         well.map(|of| of.facts.slot).collect()
     }
 
     fn own(&self) -> OwnFacts {
-        OwnFacts { cache_age: self.toy.now - self.toy.cached.1, schema_current: true, approvals_guarded: true }
+        OwnFacts {
+            cache_age: self.cluster.now - self.cluster.cached.1,
+            schema_current: true,
+            approvals_guarded: true,
+        }
     }
 
     fn hours(&self) -> Hours {
-        let closed = self.toy.plan.closed.has(self.toy.now);
+        let closed = self.cluster.plan.closed.has(self.cluster.now);
         Hours { closed: closed.then(|| "x".into()), until: None }
     }
 
@@ -146,15 +151,15 @@ impl Run {
         };
         let step = if without == Guard::Exhausted { Step::Restart } else { next_steps(facts).first().copied()? };
         facts.target.health.firing().next()?;
-        self.held(all(facts, step)).is_none().then_some(step)
+        self.first_block(all(facts, step)).is_none().then_some(step)
     }
 
-    fn held(&self, results: Vec<GuardResult>) -> Option<(Guard, String)> {
+    fn first_block(&self, results: Vec<GuardResult>) -> Option<(Guard, String)> {
         let mut holds = results.into_iter().filter_map(|said| Some((said.guard, said.held?.why)));
         holds.find(|(guard, _)| Some(*guard) != self.without)
     }
 
-    fn ask_about<T>(
+    fn with_facts<T>(
         &self,
         snapshot: &PolicySnapshot,
         target: &TargetSnapshot,
@@ -162,39 +167,45 @@ impl Run {
         record: &NetworkLedgerSpec,
         then: impl FnOnce(&Facts<'_>) -> T,
     ) -> T {
-        let round =
-            DecisionContext::new(snapshot, US, record.clone(), self.hours(), self.own(), self.toy.clocks());
+        let round = DecisionContext::new(
+            snapshot,
+            INSTALLATION,
+            record.clone(),
+            self.hours(),
+            self.own(),
+            self.cluster.clocks(),
+        );
         then(&round.facts(target, live))
     }
 
     /// Turns proposals into journal entries while locks are free.
     fn plan(&mut self) {
         let Some(snapshot) = self.snapshot() else { return };
-        let mut record = self.toy.ledger.clone();
-        for journal in self.toy.journals.values().filter(|of| of.phase == Phase::Pending && !of.page) {
+        let mut record = self.cluster.ledger.clone();
+        for journal in self.cluster.journals.values().filter(|of| of.phase == Phase::Pending && !of.page) {
             if record.seats.iter().all(|lock| lock.slot != journal.slot) {
                 record.seats.extend(self.expected_lock(journal));
             }
         }
         for target in &snapshot.targets {
             let slot = &target.facts.slot;
-            let entries: Vec<_> = self.toy.journals.values().filter(|of| of.slot == *slot).cloned().collect();
+            let entries: Vec<_> = self.cluster.journals.values().filter(|of| of.slot == *slot).cloned().collect();
             if entries.iter().any(|of| !of.phase.is_final()) {
                 continue;
             }
             let rests = entries.iter().any(|of| {
-                of.phase == Phase::Withdrawn && of.uid == target.facts.uid && self.toy.now - of.ended < 15_000
+                of.phase == Phase::Withdrawn && of.uid == target.facts.uid && self.cluster.now - of.ended < 15_000
             });
             if rests {
                 continue;
             }
-            let cached = self.ask_about(&snapshot, target, &target.live, &record, |facts| self.decide(facts));
-            let live = self.toy.live(slot);
+            let cached = self.with_facts(&snapshot, target, &target.live, &record, |facts| self.decide(facts));
+            let live = self.cluster.live(slot);
             let decided = cached.and_then(|step| {
                 if step == Step::Page {
                     return Some(step);
                 }
-                self.ask_about(&snapshot, target, &live, &record, |facts| self.decide(facts))
+                self.with_facts(&snapshot, target, &live, &record, |facts| self.decide(facts))
             });
             let Some(step) = decided else { continue };
             let attempt = entries.iter().map(|of| of.attempt).max().unwrap_or(0) + 1;
@@ -203,7 +214,7 @@ impl Run {
                 uid: target.facts.uid.clone(),
                 attempt,
                 page: step == Step::Page,
-                created: self.toy.now,
+                created: self.cluster.now,
                 phase: Phase::Pending,
                 reason: String::new(),
                 acted_at: None,
@@ -215,40 +226,40 @@ impl Run {
             if step == Step::Restart {
                 record.seats.extend(self.expected_lock(&journal));
             }
-            self.say(format!("{slot}: attempt {attempt}, {}", step.name()));
-            self.toy.journals.insert(format!("{slot}-{attempt:03}"), journal);
+            self.log(format!("{slot}: attempt {attempt}, {}", step.name()));
+            self.cluster.journals.insert(format!("{slot}-{attempt:03}"), journal);
         }
     }
 
     fn expected_lock(&self, journal: &Journal) -> Option<LedgerSeat> {
-        let nobody = RemediationRef { namespace: "cosmos".into(), name: String::new(), uid: String::new() };
-        ledger::expected(&self.policy, &journal.slot, Step::Restart, nobody)
+        let unnamed = RemediationRef { namespace: "cosmos".into(), name: String::new(), uid: String::new() };
+        ledger::expected(&self.policy, &journal.slot, Step::Restart, unnamed)
     }
 
     fn reclaim(&mut self) {
-        let now = self.toy.clocks().server;
-        let journals = &self.toy.journals;
+        let now = self.cluster.clocks().server;
+        let journals = &self.cluster.journals;
         let ended = |held_by: &RemediationRef| {
             journals.get(&held_by.uid).is_some_and(|of| of.phase.is_final() && !of.held)
         };
-        let doubtful: Vec<_> = ledger::doubtful(&self.toy.ledger, now, ended).cloned().collect();
+        let doubtful: Vec<_> = ledger::doubtful(&self.cluster.ledger, now, ended).cloned().collect();
         for lock in doubtful {
-            let journal = &self.toy.journals[&lock.remediation.uid];
+            let journal = &self.cluster.journals[&lock.remediation.uid];
             if journal.phase.is_final() {
                 let end = End::of(journal.phase, &journal.reason, journal.acted_at);
                 let claim = Claim { acted_at: journal.acted_at.map(Server), ..Claim::of(&lock) };
-                self.toy.ledger = ledger::release(&self.toy.ledger, &claim, end.acted, end.exhausted);
+                self.cluster.ledger = ledger::release(&self.cluster.ledger, &claim, end.acted, end.exhausted);
             }
         }
     }
 
     /// Continues each remediation by a few effects.
-    fn carry_on(&mut self, operator: usize) {
+    fn continue_remediations(&mut self, operator: usize) {
         let open: Vec<String> =
-            self.toy.journals.iter().filter(|(_, of)| of.held).map(|(name, _)| name.clone()).collect();
+            self.cluster.journals.iter().filter(|(_, of)| of.held).map(|(name, _)| name.clone()).collect();
         for name in open {
-            for _ in 0..self.toy.dice.below(8) {
-                if self.toy.dice.one_in(self.toy.plan.deaths) {
+            for _ in 0..self.cluster.rng.u64(..8) {
+                if self.cluster.rng.one_in(self.cluster.plan.crashes) {
                     self.processes.remove(&(operator, name.clone()));
                     break;
                 }
@@ -262,7 +273,7 @@ impl Run {
     /// Performs one effect of one process; false if it waits.
     fn unit(&mut self, operator: usize, name: &str) -> bool {
         let id = (operator, name.to_owned());
-        let journal = self.toy.journals[name].clone();
+        let journal = self.cluster.journals[name].clone();
         if !journal.held {
             self.processes.remove(&id);
             return false;
@@ -273,14 +284,14 @@ impl Run {
             self.processes.insert(id, Process { executor, read: journal.version });
             return true;
         };
-        let event = match process.executor.begin(&order(&journal), self.toy.mono()) {
+        let event = match process.executor.begin(&order(&journal), self.cluster.mono()) {
             Ok(effect) => self.perform(name, &journal, &effect, &mut process.read).expect("an effect of an entry"),
             Err(why) => Event::Failed(why),
         };
-        let lost = self.toy.dice.one_in(self.toy.plan.losses);
+        let lost = self.cluster.rng.one_in(self.cluster.plan.losses);
         let event = match (process.executor.effect(), lost) {
             (Effect::Act { .. }, true) => {
-                Event::Acted { outcome: Outcome::Unknown("lost".into()), now: self.toy.clocks().server.0 }
+                Event::Acted { outcome: Outcome::Unknown("lost".into()), now: self.cluster.clocks().server.0 }
             }
             (Effect::Write(_) | Effect::TakeLock { .. } | Effect::Release { .. }, true) => {
                 Event::Failed("lost".into())
@@ -288,7 +299,7 @@ impl Run {
             _ => event,
         };
         let observed = matches!(event, Event::Observed { .. });
-        process.executor.finish(&order(&journal), event, self.toy.mono());
+        process.executor.finish(&order(&journal), event, self.cluster.mono());
         if process.executor.has_stopped() {
             return !observed;
         }
@@ -297,13 +308,13 @@ impl Run {
     }
 
     /// Whether every node is healthy.
-    pub fn is_over(&self) -> bool {
-        self.toy.nodes.iter().all(|node| node.condition == Condition::Well)
+    pub fn all_healthy(&self) -> bool {
+        self.cluster.nodes.iter().all(|node| node.condition == Condition::Healthy)
     }
 }
 
 /// Removes the limit of a disabled guard, because the ledger checks it too.
-fn forget(policy: &mut Policy, network_max: &mut u32, without: Option<Guard>) {
+fn remove_limit(policy: &mut Policy, network_max: &mut u32, without: Option<Guard>) {
     match without {
         Some(Guard::Budget) => policy.limits.budget = vec![BudgetLimit { actions: u32::MAX, per: 60_000 }],
         Some(Guard::Storm) => policy.limits.storm = None,
@@ -330,5 +341,5 @@ fn order(journal: &Journal) -> Order {
 
 /// The number of ticks in a run.
 pub fn ticks() -> u64 {
-    super::toy::END / TICK
+    super::cluster::END / TICK
 }

@@ -8,7 +8,7 @@ use mainstay_signing::{
     node_off::{Machine, Watch, is_off},
 };
 
-use super::system::{Happening, Launchers, Mistake, World};
+use super::system::{Action, Launchers, ModelState, Mutation};
 
 #[allow(clippy::struct_excessive_bools)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -24,7 +24,7 @@ pub struct Node {
 
 impl Launchers {
     /// What the state of the node proves to an operator process.
-    pub fn off(self, world: &World, operator: usize, holder: &Arc<Pod>) -> Option<Proof> {
+    pub fn off(self, state: &ModelState, operator: usize, holder: &Arc<Pod>) -> Option<Proof> {
         self.taints?;
         let signer_pod = SignerPod {
             uid: holder.uid.clone(),
@@ -36,59 +36,59 @@ impl Launchers {
             finalizers: Vec::new(),
             containers: Vec::new(),
         };
-        let machine = self.machine(world);
+        let machine = self.machine(state);
         is_off(
             holder,
             Some(&signer_pod),
             Some(&machine),
-            &world.watches[operator],
-            world.silent[operator],
+            &state.watches[operator],
+            state.silent[operator],
             self.timing().wait(),
         )
         .ok()
     }
 
-    fn machine(self, world: &World) -> Machine {
-        let Node { tainted, renewed, .. } = world.node;
-        let renewed = renewed && self.mistake != Mistake::IgnoresTheLease;
+    fn machine(self, state: &ModelState) -> Machine {
+        let Node { tainted, renewed, .. } = state.node;
+        let renewed = renewed && self.mutation != Mutation::IgnoresTheLease;
         Machine { uid: "m".into(), created: 0, tainted, ready: false, renewal: Some(renewed.to_string()) }
     }
 
     /// If the machine was tainted while it ran, whether it has been seen to run since.
-    pub fn is_seen_to_run(self, world: &World) -> bool {
-        !world.node.tainted || world.node.lively || self.taints == Some(true)
+    pub fn is_seen_to_run(self, state: &ModelState) -> bool {
+        !state.node.tainted || state.node.lively || self.taints == Some(true)
     }
 
-    pub fn looks(self, world: &mut World, operator: usize) {
+    pub fn looks(self, state: &mut ModelState, operator: usize) {
         if self.taints.is_none() {
             return;
         }
-        let machine = self.machine(world);
-        let mut before = world.watches[operator].clone();
-        if self.mistake == Mistake::TrustsAnOldTaint && before == Watch::Unseen {
+        let machine = self.machine(state);
+        let mut before = state.watches[operator].clone();
+        if self.mutation == Mutation::TrustsAnOldTaint && before == Watch::Unseen {
             before = Watch::Untainted(machine.uid.clone());
         }
-        world.watches[operator] = before.saw(Some(&machine), 0);
-        if !matches!(world.watches[operator], Watch::Tainted { .. }) {
-            world.silent[operator] = 0;
+        state.watches[operator] = before.saw(Some(&machine), 0);
+        if !matches!(state.watches[operator], Watch::Tainted { .. }) {
+            state.silent[operator] = 0;
         }
     }
 
     /// What can happen to the first machine. Two assumptions: a machine that is only paused is not tainted, and one that
     /// runs is seen to run.
-    pub fn of_the_machine(self, world: &World, actions: &mut Vec<Happening>) {
+    pub fn of_the_machine(self, state: &ModelState, actions: &mut Vec<Action>) {
         if self.taints.is_none() {
             return;
         }
-        let (node, first) = (&world.node, &world.processes[0]);
+        let (node, first) = (&state.node, &state.processes[0]);
         if !node.off && !first.paused {
-            actions.push(Happening::Off);
+            actions.push(Action::Off);
             if !node.renewed {
-                actions.push(Happening::Renewed);
+                actions.push(Action::Renewed);
             }
         }
-        if !node.tainted && (!first.paused || self.mistake == Mistake::TaintedWhileItStands) {
-            actions.push(Happening::Tainted);
+        if !node.tainted && (!first.paused || self.mutation == Mutation::TaintedWhileItStands) {
+            actions.push(Action::Tainted);
         }
     }
 }

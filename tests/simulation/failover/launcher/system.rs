@@ -13,9 +13,9 @@ use mainstay_signing::{
 use stateright::{Model, Property};
 
 use super::machine::Node;
-use crate::failover::world::pod;
+use crate::failover::state::pod;
 
-pub const ALONE: &str = "two commands never run at once";
+pub const NO_OVERLAP: &str = "two commands never run at once";
 pub const TAKES_OVER: &str = "the second member's command runs";
 /// What every clock shows. The model stores remaining times and not instants, so that there are few states.
 const NOW: u64 = 100;
@@ -23,7 +23,7 @@ const HOLD: u64 = 2;
 pub const EXACT: [u64; 2] = [3, 3];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mistake {
+pub enum Mutation {
     None,
     WaitsOneLess,
     CountsFromTheReply,
@@ -35,14 +35,14 @@ pub enum Mistake {
     IgnoresTheLease,
     /// A taint from before the first observation counts.
     TrustsAnOldTaint,
-    /// Not a mistake of Mainstay: a machine that is only paused is marked as off.
+    /// Not a mutation of Mainstay: a machine that is only paused is marked as off.
     TaintedWhileItStands,
 }
 
 /// Launchers of `a`, of `b`, and of a second pod of `a` after a forced deletion.
 #[derive(Clone, Copy, Debug)]
 pub struct Launchers {
-    pub mistake: Mistake,
+    pub mutation: Mutation,
     /// How many ticks a launcher's clock may lose, at any time.
     pub drift: u64,
     /// How fast clocks are, in thirds of the true pace: those of launchers, and those of operator processes.
@@ -73,7 +73,7 @@ pub struct Process {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct World {
+pub struct ModelState {
     record: Record,
     pub processes: Vec<Process>,
     /// Which of three ticks this is, for inexact clocks.
@@ -92,7 +92,7 @@ pub struct World {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Happening {
+pub enum Action {
     /// A tick passes; this launcher's clock misses it.
     Tick(Option<usize>),
     Asks(usize),
@@ -139,20 +139,20 @@ impl Launchers {
         Timing { hold: HOLD, drift, margin: self.drift }
     }
 
-    fn answered(self, world: &mut World, which: usize) -> Option<()> {
-        let (age, record) = world.processes[which].question.take()?;
+    fn answered(self, state: &mut ModelState, which: usize) -> Option<()> {
+        let (age, record) = state.processes[which].question.take()?;
         let (record, mut shown) = (record.clone()?, record?);
-        let process = &mut world.processes[which];
+        let process = &mut state.processes[which];
         if let Phase::Active(holder) = &shown.phase
-            && self.mistake == Mistake::HolderByMember
+            && self.mutation == Mutation::HolderByMember
             && holder.pod.member == process.launcher.me.pod.member
         {
             let Me { pod, boot } = process.launcher.me.clone();
             shown.phase = Phase::Active(Holder { pod, boot: Some(boot) });
         }
-        let sent = if self.mistake == Mistake::CountsFromTheReply { NOW } else { NOW - age };
-        process.launcher.runs = process.runs.is_some() && self.mistake != Mistake::SealsBeforeTheEnd;
-        if self.mistake == Mistake::ComesBackAfterItsSeal && shown.sealed.is_some() {
+        let sent = if self.mutation == Mutation::CountsFromTheReply { NOW } else { NOW - age };
+        process.launcher.runs = process.runs.is_some() && self.mutation != Mutation::SealsBeforeTheEnd;
+        if self.mutation == Mutation::ComesBackAfterItsSeal && shown.sealed.is_some() {
             (process.launcher.over, shown.sealed) = (false, None);
         }
         let (launcher, claim) = process.launcher.seen(&shown, sent);
@@ -163,33 +163,33 @@ impl Launchers {
         }
         // A compare-and-swap: the record has not changed since it was served.
         if let Some(claim) = claim
-            && world.record == record
+            && state.record == record
         {
-            world.record = claim;
+            state.record = claim;
         }
         Some(())
     }
 
-    fn finds(self, world: &World, operator: usize) -> Option<Record> {
-        let holder = world.record.holder()?.pod.clone();
+    fn finds(self, state: &ModelState, operator: usize) -> Option<Record> {
+        let holder = state.record.holder()?.pod.clone();
         let which = (0..self.processes).find(|which| place(*which) == holder)?;
-        let proof = world.confirmed[which].then_some(Proof::KubeletConfirmed(holder.clone()));
-        let proof = proof.or_else(|| self.off(world, operator, &holder).filter(|_| which == 0));
-        let more = u64::from(self.mistake == Mistake::WaitsOneLess);
-        let waited = world.waited[operator]? + more;
-        let record = Ok(Some(world.record.clone()));
+        let proof = state.confirmed[which].then_some(Proof::KubeletConfirmed(holder.clone()));
+        let proof = proof.or_else(|| self.off(state, operator, &holder).filter(|_| which == 0));
+        let more = u64::from(self.mutation == Mutation::WaitsOneLess);
+        let waited = state.waited[operator]? + more;
+        let record = Ok(Some(state.record.clone()));
         match decide(&Observed { record, proof, waited, ..Observed::default() }).next {
             Next::Write(next) => Some(next),
-            _ => Some(world.record.clone()),
+            _ => Some(state.record.clone()),
         }
     }
 
-    fn ticks(self, world: &mut World, missed: Option<usize>) {
-        let [launchers, operators] = self.pace.map(|pace| moves(pace, world.third));
+    fn ticks(self, state: &mut ModelState, missed: Option<usize>) {
+        let [launchers, operators] = self.pace.map(|pace| moves(pace, state.third));
         if self.pace != EXACT {
-            world.third = (world.third + 1) % 3;
+            state.third = (state.third + 1) % 3;
         }
-        for (which, process) in world.processes.iter_mut().enumerate() {
+        for (which, process) in state.processes.iter_mut().enumerate() {
             // A paused machine kills nothing.
             if process.paused || process.dead {
                 continue;
@@ -207,10 +207,10 @@ impl Launchers {
             // An answer that takes longer than a hold is useless.
             process.question = process.question.take().filter(|(age, _)| *age <= HOLD);
         }
-        for waited in world.waited.iter_mut().flatten() {
+        for waited in state.waited.iter_mut().flatten() {
             *waited = (*waited + operators).min(self.timing().wait());
         }
-        for (silent, watch) in world.silent.iter_mut().zip(&world.watches) {
+        for (silent, watch) in state.silent.iter_mut().zip(&state.watches) {
             if matches!(watch, Watch::Tainted { .. }) {
                 *silent = (*silent + operators).min(self.timing().wait());
             }
@@ -219,10 +219,10 @@ impl Launchers {
 }
 
 impl Model for Launchers {
-    type State = World;
-    type Action = Happening;
+    type State = ModelState;
+    type Action = Action;
 
-    fn init_states(&self) -> Vec<World> {
+    fn init_states(&self) -> Vec<ModelState> {
         let fresh = Record::adopted(Epoch(0), Activation(0), Height(0));
         let hand_over = HandOver::Launcher(LaunchedSigner::Command, self.timing());
         let first = Event::Offered { pod: place(0), activation: Activation(1), hand_over };
@@ -238,7 +238,7 @@ impl Model for Launchers {
             lost: 0,
             question: None,
         };
-        vec![World {
+        vec![ModelState {
             record: step(&fresh, first),
             processes: (0..self.processes).map(process).collect(),
             third: 0,
@@ -252,138 +252,137 @@ impl Model for Launchers {
         }]
     }
 
-    fn actions(&self, world: &World, actions: &mut Vec<Happening>) {
-        actions.extend([Happening::Tick(None), Happening::Wanted, Happening::Offers]);
+    fn actions(&self, state: &ModelState, actions: &mut Vec<Action>) {
+        actions.extend([Action::Tick(None), Action::Wanted, Action::Offers]);
         actions.extend(
-            (0..self.operators)
-                .flat_map(|who| [Happening::Observes(who), Happening::Restarts(who), Happening::Finds(who)]),
+            (0..self.operators).flat_map(|who| [Action::Observes(who), Action::Restarts(who), Action::Finds(who)]),
         );
         // Other ways to end a command are tried without this one, and this one without them, because of the number of
         // states.
         let machines = self.taints.is_some();
-        if !world.twin && !machines {
-            actions.push(Happening::Forced);
+        if !state.twin && !machines {
+            actions.push(Action::Forced);
         }
-        self.of_the_machine(world, actions);
-        for (which, process) in world.processes.iter().enumerate() {
-            if process.dead || which == 2 && !world.twin {
+        self.of_the_machine(state, actions);
+        for (which, process) in state.processes.iter().enumerate() {
+            if process.dead || which == 2 && !state.twin {
                 continue;
             }
             if process.paused {
-                actions.push(Happening::Resumes(which));
+                actions.push(Action::Resumes(which));
                 continue;
             }
             if process.lost < self.drift {
-                actions.push(Happening::Tick(Some(which)));
+                actions.push(Action::Tick(Some(which)));
             }
             actions.push(match process.question {
-                None => Happening::Asks(which),
-                Some((_, None)) => Happening::Served(which),
-                Some((_, Some(_))) => Happening::Answered(which),
+                None => Action::Asks(which),
+                Some((_, None)) => Action::Served(which),
+                Some((_, Some(_))) => Action::Answered(which),
             });
             if process.runs.is_some() {
                 if !process.launcher.may_run(NOW) {
-                    actions.push(Happening::Stops(which));
+                    actions.push(Action::Stops(which));
                 } else if !machines {
-                    actions.push(Happening::Ends(which));
+                    actions.push(Action::Ends(which));
                 }
             }
             // An assumption: these never coincide. The wait does not cover a paused machine, nor the kubelet's report an
             // orphan.
             if !process.orphan && which == 0 {
                 if !machines {
-                    actions.push(Happening::Killed(which));
+                    actions.push(Action::Killed(which));
                 }
-                if world.pauses == 0 && !machines {
-                    actions.push(Happening::Orphaned(which));
+                if state.pauses == 0 && !machines {
+                    actions.push(Action::Orphaned(which));
                 }
-                if world.pauses == 0 && self.is_seen_to_run(world) {
-                    actions.push(Happening::Pauses(which));
+                if state.pauses == 0 && self.is_seen_to_run(state) {
+                    actions.push(Action::Pauses(which));
                 }
             }
         }
     }
 
-    fn next_state(&self, last: &World, happening: Happening) -> Option<World> {
-        let mut world = last.clone();
-        match happening {
-            Happening::Tick(missed) => self.ticks(&mut world, missed),
-            Happening::Asks(which) => world.processes[which].question = Some((0, None)),
-            Happening::Served(which) => {
-                let record = world.record.clone();
-                world.processes[which].question.as_mut()?.1 = Some(record);
+    fn next_state(&self, last: &ModelState, action: Action) -> Option<ModelState> {
+        let mut state = last.clone();
+        match action {
+            Action::Tick(missed) => self.ticks(&mut state, missed),
+            Action::Asks(which) => state.processes[which].question = Some((0, None)),
+            Action::Served(which) => {
+                let record = state.record.clone();
+                state.processes[which].question.as_mut()?.1 = Some(record);
             }
-            Happening::Answered(which) => self.answered(&mut world, which)?,
-            Happening::Ends(which) => {
-                let process = &mut world.processes[which];
+            Action::Answered(which) => self.answered(&mut state, which)?,
+            Action::Ends(which) => {
+                let process = &mut state.processes[which];
                 (process.launcher, process.runs) = (process.launcher.retired(), None);
             }
-            Happening::Stops(which) => world.processes[which].runs = None,
-            Happening::Pauses(which) => {
-                world.pauses += 1;
-                world.processes[which].paused = true;
+            Action::Stops(which) => state.processes[which].runs = None,
+            Action::Pauses(which) => {
+                state.pauses += 1;
+                state.processes[which].paused = true;
             }
-            Happening::Resumes(which) => world.processes[which].paused = false,
-            Happening::Orphaned(which) => {
-                world.processes[which].orphan = true;
-                world.confirmed[which] = true;
+            Action::Resumes(which) => state.processes[which].paused = false,
+            Action::Orphaned(which) => {
+                state.processes[which].orphan = true;
+                state.confirmed[which] = true;
             }
-            Happening::Killed(which) => {
-                (world.processes[which].dead, world.processes[which].runs) = (true, None);
-                world.confirmed[which] = true;
+            Action::Killed(which) => {
+                (state.processes[which].dead, state.processes[which].runs) = (true, None);
+                state.confirmed[which] = true;
             }
-            Happening::Forced => {
-                world.twin = true;
-                world.confirmed[0] |= self.mistake == Mistake::TakesForceDeleteForProof;
+            Action::Forced => {
+                state.twin = true;
+                state.confirmed[0] |= self.mutation == Mutation::TakesForceDeleteForProof;
             }
-            Happening::Wanted => {
-                world.record = step(&world.record, Event::Wanted { epoch: Epoch(1) });
+            Action::Wanted => {
+                state.record = step(&state.record, Event::Wanted { epoch: Epoch(1) });
             }
-            Happening::Observes(operator) => {
-                let revoking = matches!(world.record.phase, Phase::Revoking { .. });
-                world.waited[operator] = world.waited[operator].or(revoking.then_some(0));
-                self.looks(&mut world, operator);
+            Action::Observes(operator) => {
+                let revoking = matches!(state.record.phase, Phase::Revoking { .. });
+                state.waited[operator] = state.waited[operator].or(revoking.then_some(0));
+                self.looks(&mut state, operator);
             }
-            Happening::Restarts(operator) => {
-                (world.waited[operator], world.watches[operator], world.silent[operator]) =
+            Action::Restarts(operator) => {
+                (state.waited[operator], state.watches[operator], state.silent[operator]) =
                     (None, Watch::Unseen, 0);
             }
-            Happening::Finds(operator) => {
-                self.looks(&mut world, operator);
-                world.record = self.finds(&world, operator)?;
+            Action::Finds(operator) => {
+                self.looks(&mut state, operator);
+                state.record = self.finds(&state, operator)?;
             }
-            Happening::Offers => {
+            Action::Offers => {
                 let hand_over = HandOver::Launcher(LaunchedSigner::Command, self.timing());
                 let offer = Event::Offered { pod: place(1), activation: Activation(2), hand_over };
-                world.record = step(&world.record, offer);
+                state.record = step(&state.record, offer);
             }
-            Happening::Off => {
-                world.node.off = true;
-                (world.processes[0].dead, world.processes[0].runs) = (true, None);
+            Action::Off => {
+                state.node.off = true;
+                (state.processes[0].dead, state.processes[0].runs) = (true, None);
             }
-            Happening::Tainted => world.node.tainted = true,
-            Happening::Renewed => {
-                world.node.renewed = true;
-                world.node.lively = world.watches.iter().any(|watch| matches!(watch, Watch::Tainted { .. }));
+            Action::Tainted => state.node.tainted = true,
+            Action::Renewed => {
+                state.node.renewed = true;
+                state.node.lively = state.watches.iter().any(|watch| matches!(watch, Watch::Tainted { .. }));
             }
         }
-        if !matches!(world.record.phase, Phase::Revoking { .. }) {
-            world.waited.fill(None);
+        if !matches!(state.record.phase, Phase::Revoking { .. }) {
+            state.waited.fill(None);
         }
         // Operator processes are alike if they know nothing else.
         if self.taints.is_none() {
-            world.waited.sort_unstable();
+            state.waited.sort_unstable();
         }
-        (world != *last).then_some(world)
+        (state != *last).then_some(state)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(ALONE, |_: &Self, world: &World| {
+            Property::always(NO_OVERLAP, |_: &Self, state: &ModelState| {
                 let running = |process: &&Process| process.runs.is_some() && !process.paused;
-                world.processes.iter().filter(running).count() <= 1
+                state.processes.iter().filter(running).count() <= 1
             }),
-            Property::sometimes(TAKES_OVER, |_: &Self, world: &World| world.processes[1].runs.is_some()),
+            Property::sometimes(TAKES_OVER, |_: &Self, state: &ModelState| state.processes[1].runs.is_some()),
         ]
     }
 }

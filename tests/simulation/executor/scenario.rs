@@ -1,0 +1,69 @@
+//! The scenarios of the simulated cluster.
+
+/// What happens to the target after the step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Aftermath {
+    Heals,
+    StaysUnhealthy,
+    /// A job or a failover does not end in time.
+    TakesLong,
+    Unobservable,
+}
+
+/// An event that the remediation does not cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Interference {
+    Nothing,
+    Stop,
+    PodIsDeleted,
+    Recovers,
+    ModeFlips,
+    PolicyChanges,
+}
+
+/// The step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    Restart,
+    Job,
+    Failover,
+    Page,
+}
+
+/// Whether approval is needed, and when it is given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ApprovalTime {
+    NotAsked,
+    /// At this unit of work.
+    At(usize),
+    Never,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scenario {
+    pub step_kind: StepKind,
+    pub approval_time: ApprovalTime,
+    pub simulated: bool,
+    pub after: Aftermath,
+    /// A disruption budget blocks the eviction.
+    pub blocked: bool,
+    /// The version of the pod changes between every check and action.
+    pub pod_keeps_changing: bool,
+    /// No sink accepts the alert.
+    pub sinks_refuse: bool,
+    pub interference: Interference,
+    /// The unit of work at which `interference` happens.
+    pub at: usize,
+}
+
+pub const RESTART: Scenario = Scenario {
+    step_kind: StepKind::Restart,
+    approval_time: ApprovalTime::NotAsked,
+    simulated: false,
+    after: Aftermath::Heals,
+    blocked: false,
+    pod_keeps_changing: false,
+    sinks_refuse: false,
+    interference: Interference::Nothing,
+    at: 0,
+};
