@@ -17,7 +17,7 @@ mod keep;
 mod keymanager;
 mod learn;
 mod notify;
-mod order;
+pub mod order;
 mod probe;
 mod recording;
 mod replay;
@@ -33,7 +33,7 @@ mod spec;
 mod status;
 pub mod stop;
 mod terminal;
-mod witness;
+pub mod witness;
 
 use std::process::ExitCode;
 

@@ -3,7 +3,7 @@
 
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
-use kube::{Api, api::PostParams, core::ObjectMeta};
+use kube::{Api, Client, api::PostParams, core::ObjectMeta};
 use mainstay_resources::{
     AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
     SigningOrderSpec, SwitchOrder,
@@ -125,7 +125,8 @@ pub enum OrderError {
     Epoch { stands: String, epoch: i64 },
 }
 
-enum What<'a> {
+/// One of the four commands, with its arguments.
+pub enum OrderCommand<'a> {
     Init(&'a InitArgs),
     Adopt(&'a AdoptArgs),
     Failover(&'a FailoverArgs),
@@ -134,26 +135,44 @@ enum What<'a> {
 
 /// `mainstay init`.
 pub fn init(args: &InitArgs) -> Result<ExitCode, CliError> {
-    Ok(block_on(order(&args.whose, &What::Init(args)))??)
+    run(&OrderCommand::Init(args))
 }
 
 /// `mainstay adopt`.
 pub fn adopt(args: &AdoptArgs) -> Result<ExitCode, CliError> {
-    Ok(block_on(order(&args.whose, &What::Adopt(args)))??)
+    run(&OrderCommand::Adopt(args))
 }
 
 /// `mainstay failover`.
 pub fn failover(args: &FailoverArgs) -> Result<ExitCode, CliError> {
-    Ok(block_on(order(&args.whose, &What::Failover(args)))??)
+    run(&OrderCommand::Failover(args))
 }
 
 /// `mainstay release`.
 pub fn release(args: &ReleaseArgs) -> Result<ExitCode, CliError> {
-    Ok(block_on(order(&args.whose, &What::Release(args)))??)
+    run(&OrderCommand::Release(args))
 }
 
-async fn order(whose: &Whose, what: &What<'_>) -> Result<ExitCode, OrderError> {
-    let Cluster { client, namespace } = api_server::connect(None).await?;
+fn run(what: &OrderCommand<'_>) -> Result<ExitCode, CliError> {
+    // A closed stdout is no error: the order was created.
+    let say = |text: &str| drop(print(text));
+    Ok(block_on(async {
+        let Cluster { client, namespace } = api_server::connect(None).await?;
+        submit(client, namespace, what, say).await
+    })??)
+}
+
+/// Creates the order, and waits for its outcome. `namespace` is that of the context; `say` takes the output.
+pub async fn submit(
+    client: Client,
+    namespace: String,
+    what: &OrderCommand<'_>,
+    mut say: impl FnMut(&str),
+) -> Result<ExitCode, OrderError> {
+    let (OrderCommand::Init(InitArgs { whose, .. })
+    | OrderCommand::Adopt(AdoptArgs { whose, .. })
+    | OrderCommand::Failover(FailoverArgs { whose, .. })
+    | OrderCommand::Release(ReleaseArgs { whose, .. })) = what;
     let namespace = whose.namespace.clone().unwrap_or(namespace);
     let groups: Api<FailoverGroup> = Api::namespaced(client.clone(), &namespace);
     let identity = groups.get(&whose.group).await?.spec.identity;
@@ -177,11 +196,11 @@ async fn order(whose: &Whose, what: &What<'_>) -> Result<ExitCode, OrderError> {
     if whose.no_wait {
         return Ok(ExitCode::SUCCESS);
     }
-    Ok(follow(&orders, &namespace, &name).await)
+    Ok(follow(&orders, &namespace, &name, say).await)
 }
 
 /// Prints the outcome of an order. The order goes on if this command ends earlier.
-async fn follow(orders: &Api<SigningOrder>, namespace: &str, name: &str) -> ExitCode {
+async fn follow(orders: &Api<SigningOrder>, namespace: &str, name: &str, mut say: impl FnMut(&str)) -> ExitCode {
     let mut said = String::new();
     let ended = tokio::time::timeout(MOST, async {
         loop {
@@ -213,13 +232,8 @@ async fn follow(orders: &Api<SigningOrder>, namespace: &str, name: &str) -> Exit
     })
 }
 
-fn say(text: &str) {
-    // A closed stdout is no error: the order was created.
-    drop(print(text));
-}
-
 fn spec(
-    what: &What<'_>,
+    what: &OrderCommand<'_>,
     object: &SigningIdentity,
     identity: String,
     by: String,
@@ -230,11 +244,11 @@ fn spec(
     let mut spec =
         SigningOrderSpec { identity, epoch, by, init: None, adopt: None, failover: None, release: None };
     match what {
-        What::Init(args) => {
+        OrderCommand::Init(args) => {
             spec.epoch = 0;
             spec.init = Some(InitOrder { assertion: args.assertion.clone() });
         }
-        What::Adopt(args) => {
+        OrderCommand::Adopt(args) => {
             if status.is_some() && args.epoch.is_none() {
                 let stands = record.as_ref().map_or_else(|| "it cannot be read".into(), stands);
                 return Err(OrderError::Epoch { stands, epoch });
@@ -245,7 +259,7 @@ fn spec(
             let (pod_uid, assertion) = (args.pod.clone(), args.assertion.clone());
             spec.adopt = Some(AdoptOrder { floor, pod_uid, assertion });
         }
-        What::Failover(args) => {
+        OrderCommand::Failover(args) => {
             let FailoverArgs { to, reason, ignored_pods, .. } = (*args).clone();
             if let Some(wrong) =
                 ignored_pods.iter().find(|pod| pod.split('/').filter(|part| !part.is_empty()).count() != 2)
@@ -254,7 +268,7 @@ fn spec(
             }
             spec.failover = Some(SwitchOrder { to, reason, ignored_pods });
         }
-        What::Release(args) => {
+        OrderCommand::Release(args) => {
             spec.epoch = args.epoch.unwrap_or(epoch);
             is_waited_for(record.as_ref(), spec.epoch, &args.pod)?;
             let (pod_uid, assertion) = (args.pod.clone(), args.assertion.clone());
@@ -321,7 +335,7 @@ mod tests {
         Whose { group: "val".into(), namespace: None, no_wait: false }
     }
 
-    fn ordered(what: &What<'_>, object: &SigningIdentity) -> Result<SigningOrderSpec, String> {
+    fn ordered(what: &OrderCommand<'_>, object: &SigningIdentity) -> Result<SigningOrderSpec, String> {
         spec(what, object, "hub.k".into(), "ann".into()).map_err(|error| error.to_string())
     }
 
@@ -330,7 +344,7 @@ mod tests {
     fn release_of_another_pod_is_refused() {
         let release = |pod: &str, epoch, phase| {
             let args = ReleaseArgs { whose: whose(), pod: pod.into(), epoch, assertion: "off".into() };
-            ordered(&What::Release(&args), &identity(phase))
+            ordered(&OrderCommand::Release(&args), &identity(phase))
                 .map(|spec| (spec.epoch, spec.release.unwrap().pod_uid))
         };
         assert_eq!(release("u1", None, SigningPhase::Revoking), Ok((4, "u1".into())));
@@ -355,7 +369,7 @@ mod tests {
         let adopt = |epoch, object: &SigningIdentity| {
             let (state, head, assertion) = (Vec::new(), Some(490), "off".to_owned());
             let args = AdoptArgs { whose: whose(), state, head, epoch, pod: None, assertion };
-            ordered(&What::Adopt(&args), object).map(|spec| (spec.epoch, spec.adopt.unwrap().floor))
+            ordered(&OrderCommand::Adopt(&args), object).map(|spec| (spec.epoch, spec.adopt.unwrap().floor))
         };
         let record = identity(SigningPhase::Active);
         let why = adopt(None, &record).unwrap_err();

@@ -14,7 +14,7 @@ use mainstay_core::{
     encoding::{hex, to_hex},
     policy::validate_network,
 };
-use mainstay_net::{Client, SystemClock, address::Reach};
+use mainstay_net::{Client, Environment, address::Reach};
 use mainstay_operator::{
     config::Config,
     notify::{Alert, Notice, Notifier, Severity},
@@ -59,7 +59,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let key =
         key.ok_or_else(|| format!("{} is not the key of a witness: create one with --print-key", args.key))?;
     match args.network.as_ref().zip(args.publish.as_ref()) {
-        Some((network, file)) => block_on(witness(network, &key, file, args.config.as_deref()))??,
+        Some((network, file)) => {
+            log(false);
+            block_on(witness(network, &key, file, args.config.as_deref(), &Environment::system()))??;
+        }
         None => print(&(to_hex(key.public_key().as_ref()) + "\n"))?,
     }
     Ok(ExitCode::SUCCESS)
@@ -71,7 +74,14 @@ fn create_key(file: &str) -> Result<(), CliError> {
     Ok(writeln!(fs::File::options().write(true).create_new(true).mode(0o600).open(file)?, "{}", to_hex(&seed))?)
 }
 
-async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Option<&Path>) -> Result<(), CliError> {
+/// Observes the network of `manifest`, and publishes into `file`, for as long as it is polled.
+pub async fn witness(
+    manifest: &str,
+    key: &Ed25519KeyPair,
+    file: &str,
+    config: Option<&Path>,
+    environment: &Environment,
+) -> Result<(), CliError> {
     let text = terminal::read(manifest)?;
     mainstay_manifests::check::require_valid(manifest, &text)?;
     let networks = mainstay_manifests::networks(&text);
@@ -90,29 +100,29 @@ async fn witness(manifest: &str, key: &Ed25519KeyPair, file: &str, config: Optio
         .name
         .clone();
     let config = config.map_or_else(|| Ok(Config::default()), |file| Config::load(Some(file)))?;
-    let (client, clock) = (Client::new(Reach::Anywhere, &[])?, SystemClock::start());
-    let notifier = Notifier::new(&config, Metrics::default(), &mainstay_net::Environment::system())?;
-    let mut observer = Observer::new(network.clone(), listed, &client, &clock);
+    let (client, clock) =
+        (Client::over(environment.transport.clone(), Reach::Anywhere, &[], &[])?, &*environment.clock);
+    let notifier = Notifier::new(&config, Metrics::default(), environment)?;
+    let mut observer = Observer::new(network.clone(), listed, &client, clock);
     let before = if Path::new(file).exists() { terminal::read(file)? } else { String::new() };
     if !before.is_empty() && !before.contains("\"signature\"") {
         return Err(format!("{file} has other content than statements: name a new file with --publish").into());
     }
     publish(file, &before)?;
-    board.read(&before, Timestamp::now().as_second());
+    board.read(&before, environment.timestamp().as_second());
 
-    log(false);
     let (mut logged, mut rounds) = (Vec::new(), tokio::time::interval(witness::EVERY));
     rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let started = Timestamp::now();
+    let started = environment.timestamp();
     loop {
         rounds.tick().await;
         // Two statements with one time would be a contradiction, also those of a predecessor.
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let begun = Timestamp::now().as_second();
+        let begun = environment.timestamp().as_second();
         witness::collect(&mut board, &client, begun).await;
         let missing = board.absent(begun).into_iter().filter(|absent| *absent != party).count();
-        let own = observer.observe(&clock, missing + 1 < listed.parties.len()).await;
-        let now = Timestamp::now();
+        let own = observer.observe(clock, missing + 1 < listed.parties.len()).await;
+        let now = environment.timestamp();
         board.read(&own.iter().map(|statement| statement.sign(key).line()).collect::<String>(), now.as_second());
         if let Err(error) = publish(file, &board.file(now.as_second())) {
             tracing::warn!("{error}");

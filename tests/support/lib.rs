@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod fleet;
 pub mod own_process;
 pub mod ports;
+pub mod requests;
 pub mod signing_records;
 pub mod wait;
 

@@ -134,3 +134,37 @@ async fn whole(answer: Response<Box<DynBody>>) -> Result<Response<Body>, BoxErro
     }
     Ok(Response::from_parts(head, Body::from(bytes)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Requests to a server that always answers with this status, or never.
+    fn requests(status: Option<StatusCode>, total: Option<Duration>) -> Requests {
+        let answer = move |_: Request<Body>| async move {
+            let Some(status) = status else { return std::future::pending().await };
+            let body = http_body_util::BodyExt::map_err(Body::empty(), BoxError::from);
+            Ok(Response::builder().status(status).body(Box::new(body) as Box<DynBody>)?)
+        };
+        Requests::new(tower::service_fn(answer).boxed(), "http://cluster.test".into(), total)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn all_requests_to_a_silent_server_end_at_one_deadline() {
+        let (began, requests) = (Instant::now(), requests(None, Some(DEADLINE)));
+        for _ in 0..2 {
+            let error = requests.send(Request::new(Body::empty())).await.unwrap_err();
+            assert_eq!(error.to_string(), "no answer from http://cluster.test within 10 s");
+        }
+        assert_eq!(began.elapsed().as_secs(), 10);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn request_to_a_busy_server_is_repeated_until_its_deadline() {
+        let (began, requests) = (Instant::now(), requests(Some(StatusCode::SERVICE_UNAVAILABLE), None));
+        let answer = requests.send(Request::new(Body::empty())).await.unwrap();
+        assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);
+        let waited = began.elapsed();
+        assert!(waited + LONGEST >= DEADLINE && waited < DEADLINE, "{waited:?}");
+    }
+}

@@ -87,6 +87,13 @@ impl VirtualCluster {
         connect(&self.hosts)
     }
 
+    /// The clocks and the network for another process, such as a witness.
+    pub fn environment(&self) -> Environment {
+        let Environment { clock, .. } = &self.hosts.environment;
+        let transport = Transport::InMemory(Arc::new(Link::new(&self.hosts)));
+        Environment::new(Arc::clone(clock), transport, self.hosts.environment.random())
+    }
+
     /// Lets `routes` answer the requests to a host, at every port: a reference, a witness, a sink. It hides a pod of that
     /// address.
     pub fn serve(&self, host: &str, routes: Router) {
