@@ -3,12 +3,12 @@
 // Tests may read the clock.
 #![allow(clippy::disallowed_methods)]
 
-mod api_faults;
 mod api_server;
 mod architecture;
+mod commands;
 mod compatibility;
+mod demo_scenarios;
 mod docs;
 mod operator;
-mod outside;
 mod signer;
 mod telemetry;

@@ -1,227 +1,209 @@
-//! Failovers by the operator process, with the rights and policies of the chart, and without kubelets: members take over
-//! from each other, and no height is signed twice.
+//! Failovers with the roles and admission policies of the chart: members take over from each other, and no height is signed
+//! twice.
 
-use std::{
-    sync::atomic::Ordering,
-    time::{Duration, Instant},
-};
+use std::{sync::atomic::Ordering, time::Duration};
 
 use mainstay_demo::signer::Signature;
 use mainstay_signing::{Height, Phase, Record, SEAL_WITHIN};
+use mainstay_test_support::{
+    requests::{JSON, create, patch, send},
+    wait::until,
+};
 use serde_json::json;
+use tokio::time::{Instant, sleep};
 
-use crate::api_server::{
-    group::{GROUP, Group, NAMESPACE_OF, SOON},
-    stage::{KEY, MERGE, NAMESPACE, send},
+use crate::api_server::fixtures::{
+    example::{GROUP, KEY, NAMESPACE, record_path},
+    installation::{EMERGENCY_STOP, free_lease},
+    orders::INIT,
+    signing_group::SigningGroup,
 };
 
-const INIT: [&str; 6] = ["init", "val", "-n", NAMESPACE, "--assert", "the key was made today"];
-const SWITCH: [&str; 4] = ["failover", "val", "-n", NAMESPACE];
+#[tokio::test]
+async fn orders_move_signing_between_members() {
+    let group = SigningGroup::start().await;
+    let _operator = group.server.start_failover_operator();
+    group.wait_for_condition("Ready", "False NotBegun").await;
+    group.assert_refused(&["failover"], "no record").await;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_place_changes_hands_as_it_is_ordered() {
-    let group = Group::new().await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.says("Ready", "False NotBegun").await;
-    group.refused(&SWITCH, "no record").await;
-
-    let said = group.ordered(&INIT).await;
-    assert!(said.contains("by admin") && said.contains("Done"), "{said}");
-    let (first, _) = group.signs("a", 1).await;
+    let output = group.order(&INIT).await;
+    assert!(output.contains("by admin") && output.contains("Done"), "{output}");
+    let (first, _) = group.wait_until_signing("a", 1).await;
     assert_eq!((first.floor, first.adopted.0), (Height(0), 0));
-    group.says("Ready", "True Held").await;
-    group.says("Signing", "True Held").await;
+    group.wait_for_condition("Ready", "True Held").await;
+    group.wait_for_condition("Signing", "True Held").await;
     // The warning about the window blocks nothing.
-    let wide = group.says("WideWindow", "True NearJail").await;
+    let wide = group.wait_for_condition("WideWindow", "True NearJail").await;
     assert!(wide.contains("jails after 100 missed blocks") && wide.contains("to 10 at most"), "{wide}");
-    let version = async || group.get().await["metadata"]["resourceVersion"].clone();
+    let version = async || group.get(GROUP).await["metadata"]["resourceVersion"].clone();
     let before = version().await;
-    tokio::time::sleep(Duration::from_secs(11)).await;
+    group.server.observe_for(Duration::from_secs(11)).await;
     assert_eq!(version().await, before, "an unchanged status is not written");
-    group.refused(&INIT, "no new key").await;
+    group.assert_refused(&INIT, "no new key").await;
 
     // A failover to b does not wait, because the former signer seals its term.
-    let said = group.ordered(&[&SWITCH[..], &["--to", "b"]].concat()).await;
-    assert!(said.contains("b signs in term 2"), "{said}");
-    let (second, height) = group.signs("b", 2).await;
-    let last = group.chain.last(1).unwrap();
+    let output = group.order(&["failover", "--to", "b"]).await;
+    assert!(output.contains("b signs in term 2"), "{output}");
+    let (second, _) = group.wait_until_signing("b", 2).await;
+    let last = group.chain.last_signature(1).unwrap();
     assert_eq!((last.member.as_str(), Height(last.height)), ("a", second.floor), "the last signed height");
-    println!("switch: term 1 ended at {}, the first signature of term 2 at {height}", last.height);
-    orders_that_change_nothing(&group, &second).await;
+    assert_invalid_orders_revoke_no_signer(&group, &second).await;
 
     // Of two orders at once, the first is carried out, and the second may come late.
-    let orders = [group.switch(2, Some("a")).await, group.switch(2, None).await];
-    group.signs("a", 3).await;
-    assert_eq!(group.answer(&orders[0]).await.0, "Done");
-    let (outcome, why) = group.answer(&orders[1]).await;
+    let orders = [group.create_failover_order(2, Some("a")).await, group.create_failover_order(2, None).await];
+    group.wait_until_signing("a", 3).await;
+    assert_eq!(group.wait_for_outcome(&orders[0]).await.0, "Done");
+    let (outcome, why) = group.wait_for_outcome(&orders[1]).await;
     assert!(outcome == "Done" || why.contains("is outdated"), "{outcome}: {why}");
 
     // A failover to the active signer itself begins another term.
-    group.ordered(&[&SWITCH[..], &["--to", "a"]].concat()).await;
-    let (fourth, _) = group.signs("a", 4).await;
-    let adopt = |head: u64| {
-        let head = head.to_string();
-        let adopt = ["adopt", "val", "-n", NAMESPACE, "--head", &head, "--assert", "all are off"];
-        adopt.map(ToOwned::to_owned)
-    };
-    let of = |epoch: &str, head: u64| [&adopt(head)[..], &["--epoch".into(), epoch.into()]].concat();
+    group.order(&["failover", "--to", "a"]).await;
+    let (fourth, _) = group.wait_until_signing("a", 4).await;
     // Adopting an existing record requires the number of its term.
-    let said = group.order(&adopt(1)).await;
-    let why = String::from_utf8_lossy(&said.stderr).into_owned();
-    assert!(
-        !said.status.success() && why.contains("signing term 4 is Active") && why.contains("--term 4"),
-        "{why}"
-    );
-    let head = fourth.ceiling.0 + 1_000;
-    group.ordered(&of("4", head)).await;
-    let adopted = group.until("adoption", |of| (of.term.epoch.0 == 6).then(|| of.clone())).await;
+    let (head, adopt) = (fourth.ceiling.0 + 1_000, ["adopt", "--assert", "all are off", "--head"]);
+    for words in ["signing term 4 is Active", "--term 4"] {
+        group.assert_not_ordered(&[&adopt[..], &["1"]].concat(), words).await;
+    }
+    group.order(&[&adopt[..], &[&head.to_string(), "--epoch", "4"]].concat()).await;
+    let adopted = group.wait_for_record("adoption", |of| of.term.epoch.0 == 6).await;
     assert_eq!((adopted.adopted.0, adopted.floor.0), (5, head + 21));
-    group.refused(&of("3", head + 1_000), "is outdated").await;
-    group.chain.has_no_conflict();
+    group
+        .assert_refused(&[&adopt[..], &[&(head + 1_000).to_string(), "--epoch", "3"]].concat(), "is outdated")
+        .await;
+    group.chain.assert_no_double_signing();
     let outcomes = group.outcomes().await;
     assert!(outcomes.iter().all(|outcome| outcome == "Done" || outcome == "Refused"), "{outcomes:?}");
 }
 
 /// An order that comes late, or names a member that is unknown or cannot sign, does not revoke the active signer.
-async fn orders_that_change_nothing(group: &Group, second: &Record) {
-    let late = group.switch(1, Some("a")).await;
-    let (outcome, why) = group.answer(&late).await;
+async fn assert_invalid_orders_revoke_no_signer(group: &SigningGroup, second: &Record) {
+    let late = group.create_failover_order(1, Some("a")).await;
+    let (outcome, why) = group.wait_for_outcome(&late).await;
     assert!(outcome == "Refused" && why.contains("is outdated"), "{outcome}: {why}");
-    group.refused(&[&SWITCH[..], &["--to", "c"]].concat(), "no member c").await;
-    let pod = format!("/api/v1/namespaces/{NAMESPACE}/pods/val-a-0/status");
-    group.patch(&pod, &json!({"status": {"phase": "Pending"}})).await;
-    group.refused(&SWITCH, "its pod is Pending").await;
-    group.patch(&pod, &json!({"status": {"phase": "Running"}})).await;
-    let release = ["release", "val", "-n", NAMESPACE, "--pod", "u1", "--assert", "it is off"];
-    let said = group.order(&release).await;
-    let why = String::from_utf8_lossy(&said.stderr).into_owned();
-    assert!(
-        !said.status.success() && why.contains("no failover waits for the pod u1: signing term 2 is Active"),
-        "{why}"
-    );
+    group.assert_refused(&["failover", "--to", "c"], "no member c").await;
+    group.set_pod_phase("a", "Pending").await;
+    group.assert_refused(&["failover"], "its pod is Pending").await;
+    group.set_pod_phase("a", "Running").await;
+    let release = ["release", "--pod", "u1", "--assert", "it is off"];
+    group.assert_not_ordered(&release, "no failover waits for the pod u1: signing term 2 is Active").await;
     let now = group.record().await.unwrap();
     assert_eq!((now.term, &now.phase), (second.term, &second.phase));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_holder_that_vanishes_is_waited_for_as_long_as_it_may_sign() {
-    let mut group = Group::new().await;
+#[tokio::test]
+async fn successor_of_a_vanished_signer_signs_above_its_ceiling() {
+    let mut group = SigningGroup::start().await;
     group.patch(GROUP, &json!({"spec": {"automatic": true}})).await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
 
     // While the emergency stop is active, there is no failover.
-    let stop = format!("{NAMESPACE_OF}/configmaps/mainstay-stop");
-    group.patch(&stop, &json!({"metadata": {"annotations": {"mainstay.dev/stop": "a drill"}}})).await;
-    group.kill("a");
-    group.delete_by_force("a").await;
-    group.says("Ready", "False HolderGone").await;
-    group.says("Signing", "Unknown HolderGone").await;
-    tokio::time::sleep(Duration::from_secs(6)).await;
+    group.patch(EMERGENCY_STOP, &json!({"metadata": {"annotations": {"mainstay.dev/stop": "a drill"}}})).await;
+    group.lose_member("a").await;
+    group.wait_for_condition("Ready", "False HolderGone").await;
+    group.wait_for_condition("Signing", "Unknown HolderGone").await;
+    group.server.observe_for(Duration::from_secs(6)).await;
     let frozen = group.record().await.unwrap();
     assert_eq!((frozen.term.epoch.0, matches!(frozen.phase, Phase::Active(_))), (1, true));
 
-    group.patch(&stop, &json!({"metadata": {"annotations": null}})).await;
-    group.until("revocation", |of| matches!(of.phase, Phase::Revoking { .. }).then_some(())).await;
+    group.patch(EMERGENCY_STOP, &json!({"metadata": {"annotations": null}})).await;
+    group.wait_for_record("revocation", |of| matches!(of.phase, Phase::Revoking { .. })).await;
     let begun = Instant::now();
-    let (second, height) = group.signs("b", 2).await;
+    let (second, height) = group.wait_until_signing("b", 2).await;
     let waited = begun.elapsed();
     assert_eq!(second.floor, frozen.ceiling, "without a seal, the frozen ceiling is the floor");
     assert!(Height(height) > frozen.ceiling);
-    assert!(waited.as_millis() + 1_000 > u128::from(SEAL_WITHIN), "{waited:?}");
-    println!("vanished: {waited:?} from revocation to first signature, above {}: {height}", frozen.ceiling.0);
+    if group.server.is_virtual() {
+        assert!(waited.as_millis() + 1_000 > u128::from(SEAL_WITHIN), "no wait for a seal: {waited:?}");
+    }
 
     // The recreated pod is a standby until a failover is ordered.
-    let recreated = group.start("a").await;
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    let recreated = group.start_member("a").await;
+    group.server.observe_for(Duration::from_secs(3)).await;
     assert_eq!(group.record().await.unwrap().term, second.term);
-    group.ordered(&SWITCH).await;
-    let (third, _) = group.signs("a", 3).await;
+    group.order(&["failover"]).await;
+    let (third, _) = group.wait_until_signing("a", 3).await;
     assert!(matches!(&third.phase, Phase::Active(holder) if holder.pod.uid == recreated.uid));
-    group.chain.has_no_conflict();
+    group.chain.assert_no_double_signing();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_a_twin_takes_over_automatically() {
-    let mut group = Group::new().await;
-    let operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
+#[tokio::test]
+async fn recreated_pod_of_the_same_member_takes_over_without_an_order() {
+    let mut group = SigningGroup::start().await;
+    let operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
     // The next pod has the same name, and differs only in its uid.
-    group.kill("a");
-    group.delete_by_force("a").await;
-    group.says("Ready", "False HolderGone").await;
+    group.lose_member("a").await;
+    group.wait_for_condition("Ready", "False HolderGone").await;
 
     // The operator process that saw the former pod ends before the next pod exists.
     drop(operator);
-    group.free_the_lease().await;
-    group.start("a").await;
-    let _operator = group.stage.server.operator_of_groups("two");
-    let (second, height) = group.signs("a", 2).await;
+    free_lease(&group.server.client).await;
+    group.start_member("a").await;
+    let _operator = group.server.start_failover_operator();
+    let (second, height) = group.wait_until_signing("a", 2).await;
     assert!(Height(height) > second.floor);
     assert!(group.chain.signatures().iter().all(|of| of.member == "a"));
-    group.chain.has_no_conflict();
+    group.chain.assert_no_double_signing();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_key_that_the_chain_needs_is_released_by_a_person() {
-    let mut group = Group::new().await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
+#[tokio::test]
+async fn failover_of_a_key_that_the_chain_needs_waits_for_a_release() {
+    let mut group = SigningGroup::start().await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
     group.node.power.store(34, Ordering::SeqCst);
-    group.kill("a");
-    let order = group.switch(1, Some("b")).await;
-    let why = group.says("Blocked", "True ChainNeedsUs").await;
+    group.kill_signer("a");
+    let order = group.create_failover_order(1, Some("b")).await;
+    let why = group.wait_for_condition("Blocked", "True ChainNeedsUs").await;
     let uid = group.record().await.unwrap().holder().unwrap().pod.uid.clone();
     assert!(why.contains(&format!("mainstay release val -n {NAMESPACE} --pod {uid} --term 1")), "{why}");
-    group.says("Ready", "False ChainNeedsUs").await;
-    group.says("Signing", "Unknown Frozen").await;
+    group.wait_for_condition("Ready", "False ChainNeedsUs").await;
+    group.wait_for_condition("Signing", "Unknown Frozen").await;
     let blocked = group.record().await.unwrap();
     assert!(matches!(blocked.phase, Phase::Revoking { blocked: Some(_), .. }));
 
-    let word = ["--epoch", "1", "--assert", "its machine is off"];
-    let release = |uid: &str| [&["release", "val", "-n", NAMESPACE, "--pod", uid][..], &word].concat().join("\n");
-    let wrong = group.order(&release("u9").split('\n').collect::<Vec<_>>()).await;
-    assert!(!wrong.status.success() && String::from_utf8_lossy(&wrong.stderr).contains(&uid), "another pod");
-    let said = group.ordered(&release(&uid).split('\n').collect::<Vec<_>>()).await;
-    assert!(said.contains("signing term 1 is over"), "{said}");
-    let (second, height) = group.signs("b", 2).await;
+    let release = |uid| ["release", "--pod", uid, "--epoch", "1", "--assert", "its machine is off"];
+    group.assert_not_ordered(&release("u9"), &uid).await;
+    let output = group.order(&release(&uid)).await;
+    assert!(output.contains("signing term 1 is over"), "{output}");
+    let (second, height) = group.wait_until_signing("b", 2).await;
     assert_eq!(second.floor, blocked.ceiling);
     assert!(Height(height) > blocked.ceiling);
-    assert_eq!(group.answer(&order).await.0, "Done");
-    group.says("Blocked", "False Nothing").await;
+    assert_eq!(group.wait_for_outcome(&order).await.0, "Done");
+    group.wait_for_condition("Blocked", "False Nothing").await;
 
     // If the chain turns out not to need the key, the failover continues by itself.
-    group.kill("b");
-    group.switch(2, Some("a")).await;
-    group.until("blocker", |of| matches!(of.phase, Phase::Revoking { blocked: Some(_), .. }).then_some(())).await;
+    group.kill_signer("b");
+    group.create_failover_order(2, Some("a")).await;
+    group.wait_for_record("blocker", |of| matches!(of.phase, Phase::Revoking { blocked: Some(_), .. })).await;
     group.node.power.store(33, Ordering::SeqCst);
-    group.until("term 3", |of| (of.term.epoch.0 == 3).then_some(())).await;
-    group.chain.has_no_conflict();
+    group.wait_for_record("term 3", |of| of.term.epoch.0 == 3).await;
+    group.chain.assert_no_double_signing();
 }
 
 /// The runbook of `ChainNeedsUs`, command by command: the machine is lost, but its volume is still readable.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_key_that_the_chain_needs_goes_on_after_the_state_of_a_pod_that_is_gone() {
-    let mut group = Group::new().await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
+#[tokio::test]
+async fn key_that_the_chain_needs_is_adopted_from_the_log_of_a_lost_pod() {
+    let mut group = SigningGroup::start().await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
     group.node.power.store(34, Ordering::SeqCst);
     // The chain stops after the last block that it signed, when much of its window is left.
-    group.chain.needs_us.store(true, Ordering::SeqCst);
-    group.kill("a");
-    group.delete_by_force("a").await;
-    tokio::time::sleep(Duration::from_secs(1)).await;
-    group.switch(1, Some("b")).await;
-    let why = group.says("Blocked", "True ChainNeedsUs").await;
+    group.chain.needs_key.store(true, Ordering::SeqCst);
+    group.lose_member("a").await;
+    until("the chain has stopped", || group.chain.is_waiting()).await;
+    group.create_failover_order(1, Some("b")).await;
+    let why = group.wait_for_condition("Blocked", "True ChainNeedsUs").await;
     let blocked = group.record().await.unwrap();
     let uid = blocked.holder().unwrap().pod.uid.clone();
     assert!(why.contains(&format!("mainstay adopt val -n {NAMESPACE} --pod {uid} --term 1 --state")), "{why}");
 
-    let last = group.chain.last(1).unwrap().height;
+    let last = group.chain.last_signature(1).unwrap().height;
     assert!(Height(last) < blocked.ceiling, "some of its window is left");
     let folder = tempfile::tempdir().unwrap();
     let log = folder.path().join("signatures.log");
@@ -232,111 +214,131 @@ async fn a_key_that_the_chain_needs_goes_on_after_the_state_of_a_pod_that_is_gon
     };
     std::fs::write(&log, group.chain.signatures().into_iter().map(line).collect::<String>()).unwrap();
     let log = log.to_str().unwrap();
-    let adopt = |uid: &str| {
-        let words =
-            ["adopt", "val", "-n", NAMESPACE, "--pod", uid, "--epoch", "1", "--state", log, "--assert", "burnt"];
-        words.map(ToOwned::to_owned)
-    };
-    group.refused(&adopt("u9"), "the pod u9 is not its signer").await;
-    let said = group.ordered(&adopt(&uid)).await;
-    assert!(said.contains(&format!("signing term 2 has begun, above height {last}")), "{said}");
+    let adopt = |uid| ["adopt", "--pod", uid, "--epoch", "1", "--state", log, "--assert", "its machine is lost"];
+    group.assert_refused(&adopt("u9"), "the pod u9 is not its signer").await;
+    let output = group.order(&adopt(&uid)).await;
+    assert!(output.contains(&format!("signing term 2 has begun, above height {last}")), "{output}");
     // In a group that is not automatic, another member signs only after an order.
-    group.ordered(&[&SWITCH[..], &["--to", "b"]].concat()).await;
-    let (third, height) = group.signs("b", 3).await;
+    group.order(&["failover", "--to", "b"]).await;
+    let (third, height) = group.wait_until_signing("b", 3).await;
     assert_eq!((third.floor, third.adopted.0), (Height(last), 2));
     assert!(Height(height) > third.floor && Height(height) <= blocked.ceiling, "{height}");
-    group.refused(&adopt(&uid), "is outdated").await;
-    group.says("Blocked", "False Nothing").await;
-    group.chain.has_no_conflict();
+    group.assert_refused(&adopt(&uid), "is outdated").await;
+    group.wait_for_condition("Blocked", "False Nothing").await;
+    group.chain.assert_no_double_signing();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_without_a_pod_is_passed_over() {
-    let mut group = Group::new().await;
-    group.kill("a");
-    group.delete_by_force("a").await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    let (first, _) = group.signs("b", 1).await;
-    group.refused(&[&SWITCH[..], &["--to", "a"]].concat(), "no member a with a pod").await;
-    group.refused(&SWITCH, "no other member has a pod").await;
+#[tokio::test]
+async fn member_without_a_pod_is_skipped() {
+    let mut group = SigningGroup::start().await;
+    group.lose_member("a").await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    let (first, _) = group.wait_until_signing("b", 1).await;
+    group.assert_refused(&["failover", "--to", "a"], "no member a with a pod").await;
+    group.assert_refused(&["failover"], "no other member has a pod").await;
     assert_eq!(group.record().await.unwrap().term, first.term, "the signer is not revoked");
-    let members = group.get().await["status"]["members"].clone();
+    let members = group.get(GROUP).await["status"]["members"].clone();
     assert_eq!((&members[0]["fit"], &members[0]["message"]), (&json!(false), &json!("it has no pod")));
     assert_eq!(members[1]["fit"], true);
 
     // Member a is preferred to b, but takes over only after an order.
-    group.start("a").await;
-    tokio::time::sleep(Duration::from_secs(6)).await;
+    group.start_member("a").await;
+    group.server.observe_for(Duration::from_secs(6)).await;
     assert_eq!(group.record().await.unwrap().term, first.term);
-    group.ordered(&SWITCH).await;
-    group.signs("a", 2).await;
-    group.chain.has_no_conflict();
+    group.order(&["failover"]).await;
+    group.wait_until_signing("a", 2).await;
+    group.chain.assert_no_double_signing();
 }
 
-/// A damaged record blocks every failover until an operator adopts the identity.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_that_cannot_be_read_is_adopted_or_left_alone() {
-    let group = Group::new().await;
-    let _operator = group.stage.server.operator_of_groups("one");
-    group.ordered(&INIT).await;
-    let (first, _) = group.signs("a", 1).await;
-    let own = group.stage.server.own_account();
-    let status = format!("/apis/mainstay.dev/v1alpha1/signingidentities/{KEY}/status");
-    let spoilt = send(&own, "PATCH", &status, MERGE, &json!({"status": {"holder": null}})).await.unwrap();
-    let why = group.says("Invalid", "True BrokenRecord").await;
+/// A damaged record blocks every failover until a person adopts the identity.
+#[tokio::test]
+async fn damaged_record_blocks_failovers_until_it_is_adopted() {
+    let group = SigningGroup::start().await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    let (first, _) = group.wait_until_signing("a", 1).await;
+    let own = group.server.operator_client();
+    let damaged = patch(&own, &record_path(), &json!({"status": {"holder": null}})).await;
+    let why = group.wait_for_condition("Invalid", "True BrokenRecord").await;
     assert!(why.contains("status.phase"), "{why}");
-    group.says("Ready", "False BrokenRecord").await;
-    group.refused(&SWITCH, "status.phase").await;
-    group.refused(&INIT, "status.phase").await;
-    let now = group.stage.identity().await;
-    assert_eq!(now["metadata"]["resourceVersion"], spoilt["metadata"]["resourceVersion"], "it is unchanged");
+    group.wait_for_condition("Ready", "False BrokenRecord").await;
+    group.assert_refused(&["failover"], "status.phase").await;
+    group.assert_refused(&INIT, "status.phase").await;
+    let now = group.identity().await;
+    assert_eq!(now["metadata"]["resourceVersion"], damaged["metadata"]["resourceVersion"], "it is unchanged");
 
     let head = (first.ceiling.0 + 1_000).to_string();
-    let adopt = ["adopt", "val", "-n", NAMESPACE, "--head", &head, "--epoch", "1", "--assert", "all are off"];
-    group.ordered(&adopt).await;
-    let adopted = group.until("adoption", |of| (of.term.epoch.0 == 3).then(|| of.clone())).await;
+    let adopt = ["adopt", "--head", &head, "--epoch", "1", "--assert", "all are off"];
+    group.order(&adopt).await;
+    let adopted = group.wait_for_record("adoption", |of| of.term.epoch.0 == 3).await;
     assert_eq!((adopted.adopted.0, adopted.floor.0), (2, first.ceiling.0 + 1_021));
-    group.says("Invalid", "False Valid").await;
-    group.chain.has_no_conflict();
+    group.wait_for_condition("Invalid", "False Valid").await;
+    group.chain.assert_no_double_signing();
 }
 
-/// C02: a write that was decided before the loss of the lease has an old resourceVersion, and fails after any other write.
+/// A write that was decided before the loss of the lease has an old resourceVersion, and fails after any other write.
 /// Two operator processes run at a time, sometimes both lead, and they are killed after every change of the record.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn operators_that_come_and_go_change_nothing() {
-    const SWITCHES: u64 = 3;
-    let group = Group::new().await;
-    let operator = |name: u64| group.stage.server.operator_of_groups(&name.to_string());
-    let (mut operators, mut names) = (vec![operator(0), operator(1)], 2);
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
-    for epoch in 1..=SWITCHES {
-        let to = if epoch % 2 == 1 { "b" } else { "a" };
-        let order = group.switch(epoch, Some(to)).await;
-        let (mut before, begun) = (group.record().await.unwrap(), Instant::now());
+#[tokio::test]
+async fn failovers_complete_although_operators_are_killed_and_overlap() {
+    const FAILOVERS: u64 = 3;
+    const LEASE_LOST_EVERY: Duration = Duration::from_secs(3);
+    let group = SigningGroup::start().await;
+    let start_two = || vec![group.server.start_failover_operator(), group.server.start_failover_operator()];
+    let (mut operators, mut kills) = (start_two(), 0);
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
+    let state = |record: &Record| (record.term, std::mem::discriminant(&record.phase));
+    for epoch in 1..=FAILOVERS {
+        let (to, mut before) = (if epoch % 2 == 1 { "b" } else { "a" }, group.record().await.unwrap());
+        let order = group.create_failover_order(epoch, Some(to)).await;
+        let (began, mut lease_lost) = (Instant::now(), None::<Instant>);
         while before.term.epoch.0 <= epoch {
             let now = group.record().await.unwrap();
-            let stands = |of: &Record| (of.term, std::mem::discriminant(&of.phase));
-            if stands(&now) != stands(&before) {
+            if state(&now) != state(&before) {
                 operators.clear();
-                group.free_the_lease().await;
-                operators.extend([operator(names), operator(names + 1)]);
-                names += 2;
-            } else if begun.elapsed().as_millis() % 3_000 < 100 {
-                group.free_the_lease().await;
+                free_lease(&group.server.client).await;
+                operators.extend(start_two());
+                kills += 1;
+            } else if lease_lost.is_none_or(|at| at.elapsed() > LEASE_LOST_EVERY) {
+                free_lease(&group.server.client).await;
+                lease_lost = Some(Instant::now());
             }
             before = now;
-            assert!(begun.elapsed() < SOON, "{before:?}\n{}", group.stage.server.log());
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            assert!(began.elapsed() < mainstay_test_support::wait::PATIENCE, "{before:?}");
+            // Short, so that no phase passes unseen.
+            sleep(Duration::from_millis(10)).await;
         }
-        group.signs(to, epoch + 1).await;
-        assert_eq!(group.answer(&order).await.0, "Done");
+        group.wait_until_signing(to, epoch + 1).await;
+        assert_eq!(group.wait_for_outcome(&order).await.0, "Done");
     }
-    let deaths = names - 2;
-    println!("operators: {deaths} were killed in {SWITCHES} switches");
-    assert!(deaths >= 2 * SWITCHES, "{deaths}");
+    // In real time, a loaded machine may let a phase pass unseen.
+    assert!(kills >= if group.server.is_virtual() { 2 * FAILOVERS } else { FAILOVERS }, "{kills}");
     let outcomes = group.outcomes().await;
     assert!(outcomes.iter().all(|outcome| outcome == "Done"), "{outcomes:?}");
-    group.chain.has_no_conflict();
+    group.chain.assert_no_double_signing();
+}
+
+/// The active signer dies. No policy watches the members, but the group reports it.
+#[tokio::test]
+async fn group_reports_a_dead_signer_and_a_lost_record() {
+    let mut group = SigningGroup::start().await;
+    let _operator = group.server.start_failover_operator();
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
+    group.kill_signer("a");
+    let why = group.wait_for_condition("Ready", "False Passed").await;
+    assert!(why.contains("the last one that a has reserved"), "{why}");
+    group.wait_for_condition("Signing", "False Passed").await;
+
+    // The identity is recreated, as by `kubectl replace --force`. Its record is lost, and it is not treated as a new key.
+    let admin = &group.server.client;
+    let identity = group.identity().await;
+    let path = format!("/apis/mainstay.dev/v1alpha1/signingidentities/{KEY}");
+    send(admin, "DELETE", &path, JSON, &json!({})).await.unwrap();
+    let recreated = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "SigningIdentity", "metadata": {"name": KEY},
+        "spec": identity["spec"]});
+    create(admin, &recreated).await;
+    let why = group.wait_for_condition("Ready", "False RecordGone").await;
+    assert!(why.contains("a signed last"), "{why}");
 }

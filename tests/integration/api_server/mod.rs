@@ -1,40 +1,31 @@
-//! Tests of the custom resources, the admission policies and the operator process at an API server.
+//! The custom resources, the admission policies and the operator at an API server without kubelets or controllers.
 //!
-//! They use the API server in memory. With `KUBEBUILDER_ASSETS` set to a directory with `etcd` and `kube-apiserver`, they
-//! use the real one, and `--include-ignored` adds the tests of roles and admission policies. `HELM` is the path of Helm.
+//! By default a test runs in virtual time, with the API server in memory and the operator in this process. With
+//! `KUBEBUILDER_ASSETS` set to a folder with `etcd` and `kube-apiserver`, the same test runs in real time with those and the
+//! `mainstay` binary, which compares the two servers. Only the real one enforces roles and admission policies: their tests
+//! are ignored. `HELM` is the path of Helm.
 
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod alerts;
-mod apiserver;
-mod busy;
-mod crds;
-mod duplicates;
+mod admission;
+mod alertmanager;
+mod definitions;
+mod duplicate_keys;
+mod emergency_stop;
 mod failover;
-mod gate;
-mod group;
-mod groups;
+mod fencing_proofs;
+mod fixtures;
+mod foreign_objects;
 mod handovers;
-mod launchers;
-mod leaders;
+mod invalid_orders;
 mod load;
-mod offline;
-mod online;
-mod operator;
-mod proofs;
-mod readiness;
-mod refusals;
+mod readiness_gate;
 #[cfg(target_os = "linux")]
 mod scale;
 mod shards;
-mod signers;
-mod signing;
-mod stage;
-mod stop;
-mod strangers;
-mod strays;
 mod tenants;
-mod unreadable;
+mod unknown_record_fields;
+mod unreadable_objects;
+mod unreadable_signing_objects;
 mod upgrade;
-mod validator;
-mod versions;
+mod validation;

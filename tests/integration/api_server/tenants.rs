@@ -3,29 +3,32 @@
 
 use std::{
     collections::BTreeSet,
-    fs,
+    net::SocketAddr,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use mainstay_demo::serve_node;
+use axum::{Json, Router};
+use mainstay_test_support::{
+    requests::{create, get, path_of, wait_for_condition},
+    wait::eventually,
+};
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 
-use crate::api_server::{
-    alerts::{Heard, create_signers, listen, set_ready},
-    group::{GROUP, Group, SOON},
-    operator::Cluster,
-    stage::{NAMESPACE, create, get},
-    validator::address,
+use crate::api_server::fixtures::{
+    example::{GROUP, NAMESPACE, NETWORK},
+    installation::create_namespace,
+    operator::Flags,
+    orders::INIT,
+    pods::{self, ALERTING_POLICY, run_pod, run_pods_with_alerts, set_ready},
+    process::resident_mebibytes,
+    signing_group::SigningGroup,
+    webhook::Webhook,
 };
 
-const INIT: [&str; 6] = ["init", "val", "-n", NAMESPACE, "--assert", "the key was made today"];
-const NETWORK: &str = "/apis/mainstay.dev/v1alpha1/networks/demo";
-const SIGNERS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthpolicies/signers";
 const POLICIES: usize = 50;
 const PODS: usize = 100;
 
@@ -36,50 +39,36 @@ fn policy(namespace: &str, name: &str, role: &str, labels: &Value) -> Value {
             "notify": ["team"], "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]}})
 }
 
-async fn pod(group: &Group, namespace: &str, name: &str, port: u16) {
-    let object = json!({"apiVersion": "v1", "kind": "Pod",
-        "metadata": {"name": name, "namespace": namespace, "labels": {"app": "node"}},
-        "spec": {"nodeName": "none", "containers": [
-            {"name": "node", "image": "node", "ports": [{"name": "rpc", "containerPort": port}]}]}});
-    create(&group.stage.server.client, &object).await;
-    let ip = address().to_string();
-    let status = json!({"status": {"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}]}});
-    group.patch(&format!("/api/v1/namespaces/{namespace}/pods/{name}/status"), &status).await;
-}
-
-/// Resident memory in MiB.
-fn resident(pid: u32) -> u64 {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
-    line.split_whitespace().next().unwrap().parse::<u64>().unwrap() / 1024
-}
-
-/// Waits until a policy is not evaluated, and returns why.
-async fn excluded(group: &Group, namespace: &str, name: &str) -> String {
-    let path = format!("/apis/mainstay.dev/v1alpha1/namespaces/{namespace}/nodehealthpolicies/{name}");
-    let begun = Instant::now();
-    loop {
-        let object = get(&group.stage.server.client, &path).await.unwrap();
-        let conditions = object["status"]["conditions"].as_array().cloned().unwrap_or_default();
-        let found = conditions.iter().find(|of| of["type"] == "Ready" && of["reason"] == "NotAllowed");
-        if let Some(found) = found {
-            return found["message"].as_str().unwrap().to_owned();
-        }
-        assert!(begun.elapsed() < SOON, "{object}\n{}", group.stage.server.log());
-        tokio::time::sleep(Duration::from_millis(200)).await;
+/// Creates a namespace with these numbers of pods and policies. Returns the path of the last policy.
+async fn create_tenant(
+    group: &SigningGroup,
+    namespace: &str,
+    role: &str,
+    (pod_count, policies): (usize, usize),
+    node: SocketAddr,
+) -> String {
+    let (admin, mut last) = (&group.server.client, String::new());
+    create_namespace(admin, namespace).await;
+    for index in 0..pod_count {
+        run_pod(admin, &pods::pod(namespace, &format!("node-{index}"), "node", node), node).await;
     }
+    for index in 0..policies {
+        last =
+            path_of(&create(admin, &policy(namespace, &format!("p{index}"), role, &json!({"app": "node"}))).await);
+    }
+    last
 }
 
 /// Whether the second allowed team has two healthy targets and an unhealthy one.
-async fn one_is_unhealthy(group: &Group) -> bool {
-    let counts = get(&group.stage.server.client, SIGNERS).await.unwrap()["status"]["counts"].take();
+async fn one_is_unhealthy(group: &SigningGroup) -> bool {
+    let counts = get(&group.server.client, ALERTING_POLICY).await.unwrap()["status"]["counts"].take();
     counts["targets"] == 3 && counts["healthy"] == 2 && counts["unhealthy"] == 1
 }
 
 /// The pod and the state of the alerts so far; an active alert may be repeated.
-fn alerts(heard: &Heard) -> BTreeSet<String> {
-    let heard = heard.lock().unwrap();
-    let pages = heard.iter().filter(|body| body["severity"] == "page");
+fn alerts(webhook: &Webhook) -> BTreeSet<String> {
+    let bodies = webhook.bodies();
+    let pages = bodies.iter().filter(|body| body["severity"] == "page");
     let text = |body: &Value| {
         let about = body["labels"]["pod"].as_str().or(body["title"].as_str());
         format!("{} {}", about.unwrap(), body["state"].as_str().unwrap())
@@ -88,86 +77,74 @@ fn alerts(heard: &Heard) -> BTreeSet<String> {
 }
 
 /// Waits for an alert, and for the health that goes with it.
-async fn until_alert(group: &Group, heard: &Heard, wanted: &str) {
-    let begun = Instant::now();
-    while !alerts(heard).contains(wanted) || !one_is_unhealthy(group).await {
-        assert!(begun.elapsed() < SOON, "no {wanted}: {heard:?}\n{}", group.stage.server.log());
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
+async fn wait_for_alert(group: &SigningGroup, webhook: &Webhook, wanted: &str) {
+    eventually(wanted, async || {
+        let sent = alerts(webhook);
+        if sent.contains(wanted) && one_is_unhealthy(group).await { Ok(()) } else { Err(format!("{sent:?}")) }
+    })
+    .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn teams_that_a_network_does_not_allow_change_nothing_for_others() {
-    let mut group = Group::new().await;
+    let mut group = SigningGroup::start().await;
     group.patch(GROUP, &json!({"spec": {"automatic": true}})).await;
-    let admin = group.stage.server.client.clone();
-    // A second allowed team, with an active alert. The strangers name its sink too; the group does not.
-    let cluster = Cluster(&group.stage.server);
+    let admin = group.server.client.clone();
+    // A second allowed team, with an active alert. The other teams name its sink too; the group does not.
     group.patch(NETWORK, &json!({"spec": {"allowedNamespaces": [NAMESPACE, "default"]}})).await;
-    create_signers(&cluster, "demo", &["team"]).await;
-    set_ready(&cluster, "signer-0", false).await;
-    let (url, heard) = listen().await;
-    let config = json!({"sinks": {"team": {"webhook": {"url": url}}}});
-    let operator = group.stage.server.operator_of_groups_with(&config);
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
-    group.says("DuplicateKey", "False OnlyHere").await;
-    until_alert(&group, &heard, "signer-0 firing").await;
-    let before = resident(operator.pid());
+    let allowed_pods = run_pods_with_alerts(&admin, "demo", &["team"]).await;
+    set_ready(&admin, &allowed_pods[0], false).await;
+    let webhook = Webhook::start(&group.server).await;
+    let config = json!({"sinks": {"team": {"webhook": {"url": webhook.url}}}});
+    let operator =
+        group.server.start_operator_with(Flags { failover: true, config: Some(&config), ..Flags::default() });
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
+    group.wait_for_condition("DuplicateKey", "False OnlyHere").await;
+    wait_for_alert(&group, &webhook, "signer-0 firing").await;
 
-    // Counts the probes of the strangers' pods.
-    let listener = TcpListener::bind((address(), 0)).await.unwrap();
-    let (port, asked) = (listener.local_addr().unwrap().port(), Arc::new(AtomicUsize::new(0)));
+    // Their nodes report a height of this chain, which would be the only vote.
+    let asked = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&asked);
-    tokio::spawn(async move {
-        while listener.accept().await.is_ok() {
-            counted.fetch_add(1, Ordering::SeqCst);
-        }
-    });
-    for namespace in ["crowd", "voter", "copier"] {
-        let object = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}});
-        create(&admin, &object).await;
-    }
-    for index in 0..PODS {
-        pod(&group, "crowd", &format!("node-{index}"), port).await;
-    }
-    for index in 0..POLICIES {
-        create(&admin, &policy("crowd", &format!("p{index}"), "FullNode", &json!({"app": "node"}))).await;
-    }
-    // Its node reports a height of this chain, and would be the only vote.
-    let listener = TcpListener::bind((address(), 0)).await.unwrap();
-    pod(&group, "voter", "node", listener.local_addr().unwrap().port()).await;
-    tokio::spawn(serve_node(listener));
-    create(&admin, &policy("voter", "p", "FullNode", &json!({"app": "node"}))).await;
-    // Its node reports the key of the group.
-    pod(&group, "copier", "node", group.node.port).await;
-    create(&admin, &policy("copier", "p", "Validator", &json!({"app": "node"}))).await;
-
-    for (namespace, name) in [("crowd", "p49"), ("voter", "p"), ("copier", "p")] {
-        let why = excluded(&group, namespace, name).await;
-        assert!(why.contains(&format!("network demo does not allow namespace {namespace}")), "{why}");
+    let answer = async move || {
+        counted.fetch_add(1, Ordering::SeqCst);
+        let sync = json!({"latest_block_height": "1000", "latest_block_hash": "AB", "catching_up": false,
+            "latest_block_time": "2026-01-01T00:00:00Z"});
+        Json(json!({"result": {"node_info": {"network": "demo-1"}, "sync_info": sync}}))
+    };
+    let node = group.server.serve(Router::new().fallback(answer)).await;
+    let tenants = [
+        ("crowd", "FullNode", (PODS, POLICIES), node),
+        ("voter", "FullNode", (1, 1), node),
+        // Its node reports the key of the group.
+        ("copier", "Validator", (1, 1), group.node.address),
+    ];
+    for (namespace, role, size, node) in tenants {
+        let policy = create_tenant(&group, namespace, role, size, node).await;
+        let why = format!("network demo does not allow namespace {namespace}");
+        wait_for_condition(&admin, &policy, "Ready", "False NotAllowed", &why).await;
     }
     // Longer than the interval at which signers are asked for their keys.
-    tokio::time::sleep(Duration::from_secs(20)).await;
+    group.server.observe_for(Duration::from_secs(20)).await;
     assert_eq!(asked.load(Ordering::SeqCst), 0, "no pod of theirs is polled");
-    group.says("DuplicateKey", "False OnlyHere").await;
-    group.says("Ready", "True Held").await;
+    group.wait_for_condition("DuplicateKey", "False OnlyHere").await;
+    group.wait_for_condition("Ready", "True Held").await;
     let network = get(&admin, NETWORK).await.unwrap();
     assert!(network["status"]["referenceHead"].is_null(), "{network}");
-    let after = resident(operator.pid());
-    assert!(after < 128, "{before} MiB before, {after} MiB after");
+    if let Some(resident) = operator.pid().map(resident_mebibytes) {
+        assert!(resident < 128, "{resident} MiB");
+    }
 
-    assert!(one_is_unhealthy(&group).await, "{:?}", get(&admin, SIGNERS).await);
-    assert_eq!(alerts(&heard), BTreeSet::from(["signer-0 firing".to_owned()]));
+    assert!(one_is_unhealthy(&group).await, "{:?}", get(&admin, ALERTING_POLICY).await);
+    assert_eq!(alerts(&webhook), BTreeSet::from(["signer-0 firing".to_owned()]));
     // Alerts still end and begin.
-    set_ready(&cluster, "signer-0", true).await;
-    set_ready(&cluster, "signer-1", false).await;
+    set_ready(&admin, &allowed_pods[0], true).await;
+    set_ready(&admin, &allowed_pods[1], false).await;
 
     // The failover of the group still works.
-    group.kill("a");
-    group.delete_by_force("a").await;
-    group.signs("b", 2).await;
-    group.chain.has_no_conflict();
-    until_alert(&group, &heard, "signer-0 resolved").await;
-    until_alert(&group, &heard, "signer-1 firing").await;
+    group.lose_member("a").await;
+    group.wait_until_signing("b", 2).await;
+    group.chain.assert_no_double_signing();
+    wait_for_alert(&group, &webhook, "signer-0 resolved").await;
+    wait_for_alert(&group, &webhook, "signer-1 firing").await;
 }

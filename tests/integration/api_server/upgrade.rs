@@ -1,40 +1,67 @@
-//! The released version and this one take over from each other in the middle of a remediation and of a failover:
-//! `make upgrade` builds the released program.
+//! A released version and this one take over from each other in the middle of a remediation and of a failover.
+//!
+//! `MAINSTAY_RELEASED` is a folder with the binary `mainstay-COMMIT` of each release.
 
-use std::{
-    collections::BTreeMap,
-    env,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, env, net::SocketAddr, path::PathBuf, time::Duration};
 
 use mainstay_demo::serve_node;
-use mainstay_signing::Phase;
+use mainstay_signing::{Phase, Record};
+use mainstay_test_support::requests::{create, delete_by_force, get, patch, wait_for_object};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::api_server::{
-    apiserver::{ApiServer, Operator},
-    group::{Group, SOON},
-    operator::Cluster,
-    refusals,
-    stage::{JSON, NAMESPACE, create, get, send},
-    validator::address,
+use crate::api_server::fixtures::{
+    installation::{free_lease, install, install_emergency_stop},
+    manifests::{self, merge},
+    operator::Flags,
+    orders::INIT,
+    pods::{self, run_pod, set_ready},
+    server::{ApiServer, machine_address},
+    signing_group::SigningGroup,
 };
 
-const INIT: [&str; 6] = ["init", "val", "-n", NAMESPACE, "--assert", "the key was made today"];
 const PODS: &str = "/api/v1/namespaces/default/pods";
-const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/mainstay-system/leases/mainstay";
 const LEDGER: &str = "/apis/mainstay.dev/v1alpha1/networkledgers/hub";
 const POLICY: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthpolicies/full";
 const REMEDIATIONS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/noderemediations";
 
-/// The released program, and this one.
-fn programs() -> [String; 2] {
-    [env::var("MAINSTAY_RELEASED").expect("make upgrade sets it"), env!("CARGO_BIN_EXE_mainstay").into()]
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn remediation_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
+    switch_versions_during_remediations("439a1b0").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn remediation_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
+    switch_versions_during_remediations("042b77b").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
+    switch_versions_during_failovers("439a1b0").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn failover_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
+    switch_versions_during_failovers("042b77b").await;
+}
+
+/// The flags of a released version, and those of this one.
+fn versions(released: &std::path::Path, failover: bool) -> [Flags<'_>; 2] {
+    [Some(released), None].map(|program| Flags { failover, program, ..Flags::default() })
+}
+
+fn released_binary(commit: &str) -> PathBuf {
+    let folder =
+        env::var_os("MAINSTAY_RELEASED").expect("set MAINSTAY_RELEASED to the folder of the released binaries");
+    PathBuf::from(folder).join(format!("mainstay-{commit}"))
 }
 
 /// What no version may change in objects of these kinds: specs, labels, and the status of a finished remediation or order.
-async fn settled(server: &ApiServer, plurals: &[&str]) -> BTreeMap<String, Value> {
+async fn immutable_parts(server: &ApiServer, plurals: &[&str]) -> BTreeMap<String, Value> {
     let mut parts = BTreeMap::new();
     for plural in plurals {
         let list = get(&server.client, &format!("/apis/mainstay.dev/v1alpha1/{plural}")).await.unwrap();
@@ -67,90 +94,54 @@ async fn ledger_entries(server: &ApiServer) -> BTreeMap<String, Value> {
     entries("actions").chain(entries("slots")).collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the released program: make upgrade"]
-async fn failover_continues_across_an_upgrade_and_a_rollback() {
-    let [released, this] = programs();
-    let group = Group::new().await;
+async fn switch_versions_during_failovers(commit: &str) {
+    let binary = released_binary(commit);
+    let [released, this] = versions(&binary, true);
+    let group = SigningGroup::start().await;
     let kinds = ["networks", "failovergroups", "signingidentities", "signingorders"];
-    let groups = ["--failover", "--node-off"];
-    let mut operator = group.stage.server.operator_of(&released, &groups);
-    group.ordered(&INIT).await;
-    group.signs("a", 1).await;
-    for (program, member, epoch) in [(&this, "b", 2), (&released, "a", 3), (&this, "b", 4)] {
-        group.ordered(&["failover", "val", "-n", NAMESPACE, "--to", member, "--no-wait"]).await;
-        let begun = |record: &mainstay_signing::Record| {
+    let mut operator = group.server.start_operator_with(released);
+    group.order(&INIT).await;
+    group.wait_until_signing("a", 1).await;
+    for (version, member, epoch) in [(this, "b", 2), (released, "a", 3), (this, "b", 4)] {
+        group.order(&["failover", "--to", member, "--no-wait"]).await;
+        let begun = |record: &Record| {
             let moves = matches!(record.phase, Phase::Revoking { .. } | Phase::Fenced(_));
-            (moves || record.term.epoch.0 == epoch).then_some(())
+            moves || record.term.epoch.0 == epoch
         };
-        group.until("failover", begun).await;
+        group.wait_for_record("the failover has begun", begun).await;
         drop(operator);
-        let before = settled(&group.stage.server, &kinds).await;
-        group.free_the_lease().await;
-        operator = group.stage.server.operator_of(program, &groups);
-        group.signs(member, epoch).await;
-        assert_kept(&before, &settled(&group.stage.server, &kinds).await);
+        let before = immutable_parts(&group.server, &kinds).await;
+        free_lease(&group.server.client).await;
+        operator = group.server.start_operator_with(version);
+        group.wait_until_signing(member, epoch).await;
+        assert_kept(&before, &immutable_parts(&group.server, &kinds).await);
     }
-    group.chain.has_no_conflict();
-    let sid = group.stage.identity().await;
+    group.chain.assert_no_double_signing();
+    let sid = group.identity().await;
     assert_eq!(sid["status"]["epoch"], 4, "{sid}");
     drop(operator);
 }
 
 /// A pod of the `StatefulSet`, as its controller creates it and a kubelet starts it.
-async fn pod(cluster: &Cluster<'_>, index: usize, set: &str, port: u16) {
-    let name = format!("full-{index}");
+async fn run_full_node(server: &ApiServer, index: usize, set: &str, node: SocketAddr) {
+    let mut pod = pods::pod("default", &format!("full-{index}"), "full", node);
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "full", "uid": set, "controller": true});
-    let object = json!({"apiVersion": "v1", "kind": "Pod",
-        "metadata": {"name": name, "namespace": "default", "ownerReferences": [owner],
-            "labels": {"app": "full", "controller-revision-hash": "full-1"}},
-        "spec": {"nodeName": "machine", "terminationGracePeriodSeconds": 1, "containers": [
-            {"name": "node", "image": "node", "ports": [{"name": "rpc", "containerPort": port}]}]}});
-    cluster.create("pods", &object).await;
-    let ip = address().to_string();
-    let status = json!({"status": {"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}],
-        "startTime": "2026-01-01T00:00:00Z", "conditions": [{"type": "Ready", "status": "True"}]}});
-    cluster.merge(&format!("{PODS}/{name}/status"), &status).await;
+    let metadata = json!({"ownerReferences": [owner], "labels": {"controller-revision-hash": "full-1"}});
+    merge(
+        &mut pod,
+        &json!({"metadata": metadata, "spec": {"nodeName": "machine", "terminationGracePeriodSeconds": 1}}),
+    );
+    run_pod(&server.client, &pod, node).await;
 }
 
-async fn until(server: &ApiServer, what: &str, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
-    let begun = Instant::now();
-    loop {
-        let found = get(&server.client, path).await.unwrap_or_default();
-        if wanted(&found) {
-            return found;
-        }
-        if begun.elapsed() > SOON {
-            let policy = get(&server.client, POLICY).await.unwrap_or_default();
-            panic!("no {what}: {found}\n{}\n{}", policy["status"], server.log());
-        }
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
-}
-
-fn replace(server: &ApiServer, operator: Operator, program: &str) -> Operator {
-    drop(operator);
-    server.operator_of(program, &[])
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the released program: make upgrade"]
-async fn remediation_continues_across_an_upgrade_and_a_rollback() {
-    let [released, this] = programs();
-    let server = ApiServer::start().await;
-    let cluster = Cluster(&server);
-    cluster.prepare().await;
+/// Creates three full nodes under a policy whose times suit real time. Returns the uid of their `StatefulSet`.
+async fn create_fleet(server: &ApiServer, node: SocketAddr) -> String {
     let admin = &server.client;
-    let listener = TcpListener::bind((address(), 0)).await.unwrap();
-    let port = listener.local_addr().unwrap().port();
-    tokio::spawn(serve_node(listener));
     let ready = json!({"conditions": [{"type": "Ready", "status": "True"}]});
     let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "machine"}, "status": ready});
-    send(admin, "POST", "/api/v1/nodes", JSON, &machine).await.unwrap();
-    let stop = json!({"apiVersion": "v1", "kind": "ConfigMap",
-        "metadata": {"name": "mainstay-stop", "namespace": "mainstay-system"}});
-    create(admin, &stop).await;
+    create(admin, &machine).await;
+    install_emergency_stop(admin).await;
     let labels = json!({"app": "full"});
     let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "full", "namespace": "default"},
         "spec": {"replicas": 3, "serviceName": "full", "selector": {"matchLabels": labels}, "template": {
@@ -158,10 +149,10 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
     let set = create(admin, &set).await["metadata"]["uid"].as_str().unwrap().to_owned();
     let status = json!({"status": {"observedGeneration": 1, "replicas": 3, "updatedReplicas": 3,
         "currentRevision": "full-1", "updateRevision": "full-1"}});
-    cluster.merge("/apis/apps/v1/namespaces/default/statefulsets/full/status", &status).await;
-    let mut network = refusals::network();
+    patch(&server.client, "/apis/apps/v1/namespaces/default/statefulsets/full/status", &status).await;
+    let mut network = manifests::network();
     network["spec"]["chainId"] = json!("demo-1");
-    cluster.create("networks", &network).await;
+    create(&server.client, &network).await;
     let policy = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
         "metadata": {"name": "full", "namespace": "default"},
         "spec": {"network": "hub", "role": "FullNode", "selector": {"matchLabels": labels}, "mode": "Enforce",
@@ -169,40 +160,59 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
             "remediation": {"restart": {"within": "5m"}},
             "guard": {"warmUp": "1s", "progress": {"within": "1s"}, "budget": [{"actions": 9, "per": "1h"}]},
             "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]}});
-    cluster.create("nodehealthpolicies", &policy).await;
+    create(&server.client, &policy).await;
     for index in 0..3 {
-        pod(&cluster, index, &set, port).await;
+        run_full_node(server, index, &set, node).await;
     }
+    set
+}
+
+async fn switch_versions_during_remediations(commit: &str) {
+    let binary = released_binary(commit);
+    let [released, this] = versions(&binary, false);
+    let server = ApiServer::real().await;
+    let admin = &server.client;
+    install(admin).await;
+    let listener = TcpListener::bind((machine_address(), 0)).await.unwrap();
+    let node = listener.local_addr().unwrap();
+    tokio::spawn(serve_node(listener));
+    let set = create_fleet(&server, node).await;
     let healthy = |object: &Value| object["status"]["counts"]["healthy"] == 3;
     let kinds = ["networks", "nodehealthpolicies", "noderemediations"];
-    let (created, mut entries) = (settled(&server, &kinds).await, BTreeMap::new());
-    let mut operator = server.operator_of(&released, &[]);
-    for (index, program) in [&this, &released, &this].into_iter().enumerate() {
-        until(&server, "health", POLICY, healthy).await;
+    let (created, mut entries) = (immutable_parts(&server, &kinds).await, BTreeMap::new());
+    let mut operator = server.start_operator_with(released);
+    for (index, version) in [this, released, this].into_iter().enumerate() {
+        wait_for_object(admin, "all pods are healthy", POLICY, healthy).await;
         let name = format!("full-{index}");
         let path = format!("{PODS}/{name}");
-        let unready = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
-        cluster.merge(&format!("{path}/status"), &unready).await;
-        let old = until(&server, "eviction", &path, |pod| pod["metadata"]["deletionTimestamp"].is_string()).await;
-        let before = settled(&server, &kinds).await;
+        set_ready(admin, &path, false).await;
+        let old = wait_for_object(admin, "the pod is evicted", &path, |pod| {
+            pod["metadata"]["deletionTimestamp"].is_string()
+        })
+        .await;
+        let before = immutable_parts(&server, &kinds).await;
         // The other version takes over while the replacement does not exist yet.
-        operator = replace(&server, operator, program);
-        cluster.merge(LEASES, &json!({"spec": null})).await;
-        send(admin, "DELETE", &path, JSON, &json!({"gracePeriodSeconds": 0})).await.unwrap();
-        pod(&cluster, index, &set, port).await;
+        drop(operator);
+        free_lease(admin).await;
+        operator = server.start_operator_with(version);
+        delete_by_force(admin, &path).await;
+        run_full_node(&server, index, &set, node).await;
         let ended = |list: &Value| {
             let of = list["items"].as_array().into_iter().flatten();
             let mut of = of.filter(|of| of["spec"]["target"]["uid"] == old["metadata"]["uid"]);
             of.any(|of| of["status"]["phase"] == "Succeeded" && of["metadata"]["finalizers"].is_null())
         };
-        until(&server, "end", REMEDIATIONS, ended).await;
-        assert_kept(&before, &settled(&server, &kinds).await);
+        wait_for_object(admin, "the remediation has succeeded", REMEDIATIONS, ended).await;
+        assert_kept(&before, &immutable_parts(&server, &kinds).await);
         let written = ledger_entries(&server).await;
         assert_kept(&entries, &written);
         entries = written;
     }
-    // A second restart of any pod would happen soon.
-    tokio::time::sleep(Duration::from_secs(10)).await;
+    // No pod is restarted a second time.
+    wait_for_object(admin, "all pods are healthy", POLICY, healthy).await;
+    let is_unlocked = |ledger: &Value| ledger["spec"]["seats"][0].is_null();
+    wait_for_object(admin, "no concurrency lock is held", LEDGER, is_unlocked).await;
+    server.observe_for(Duration::from_secs(2)).await;
     let pods = get(admin, PODS).await.unwrap();
     assert!(pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null()));
     let list = get(admin, REMEDIATIONS).await.unwrap();
@@ -210,6 +220,6 @@ async fn remediation_continues_across_an_upgrade_and_a_rollback() {
     let ledger = get(admin, LEDGER).await.unwrap();
     let (seats, actions) = (&ledger["spec"]["seats"], ledger["spec"]["actions"].as_array().unwrap());
     assert!(seats.as_array().is_none_or(Vec::is_empty) && actions.len() == 3, "{ledger}");
-    assert_kept(&created, &settled(&server, &kinds).await);
+    assert_kept(&created, &immutable_parts(&server, &kinds).await);
     drop(operator);
 }

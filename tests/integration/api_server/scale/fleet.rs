@@ -5,21 +5,23 @@ use std::{
     net::Ipv4Addr,
     ops::Range,
     sync::{Arc, Mutex},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use futures::{StreamExt, stream};
 use kube::Client;
+use mainstay_test_support::requests::create;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpSocket, TcpStream},
-    time::sleep,
+    time::{Instant, sleep},
 };
 
-use crate::api_server::{
-    apiserver::{ApiServer, Operator, free_ports},
-    operator::Cluster,
+use crate::api_server::fixtures::{
+    installation::{install, install_emergency_stop},
+    operator::{Flags, Operator},
+    server::ApiServer,
 };
 
 pub const NETWORKS: u32 = 50;
@@ -46,9 +48,8 @@ pub fn address(pod: u32) -> Ipv4Addr {
 
 impl Fleet {
     pub async fn start(server: &ApiServer) -> Self {
-        assert!(server.is_real(), "set KUBEBUILDER_ASSETS");
-        let (cluster, socket) = (Cluster(server), TcpSocket::new_v4().unwrap());
-        cluster.prepare().await;
+        let socket = TcpSocket::new_v4().unwrap();
+        install(&server.client).await;
         socket.bind_device(Some(b"lo")).unwrap();
         socket.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();
         let fleet = Self {
@@ -62,9 +63,7 @@ impl Fleet {
                 tokio::spawn(answer(listener.accept().await.unwrap().0, Arc::clone(&silent), began));
             }
         });
-        cluster
-            .create("configmaps", &json!({"metadata": {"name": "mainstay-stop", "namespace": "mainstay-system"}}))
-            .await;
+        install_emergency_stop(&server.client).await;
         for machine in 0..MACHINES {
             fleet.send("POST", "/api/v1/nodes", json!({"metadata": {"name": format!("m-{machine}")}})).await;
             fleet.machine(machine, "True").await;
@@ -72,7 +71,11 @@ impl Fleet {
         for network in 0..NETWORKS {
             let spec = json!({"family": "CometBFT", "chainId": "x", "allowedNamespaces": ["default"], "maxConcurrent": AT_ONCE});
             let name = json!({"name": format!("n-{network}")});
-            cluster.create("networks", &json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": name, "spec": spec})).await;
+            create(
+                &server.client,
+                &json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": name, "spec": spec}),
+            )
+            .await;
         }
         for policy in 0..POLICIES {
             let name = format!("p-{policy}");
@@ -89,7 +92,7 @@ impl Fleet {
                         "storm": {"targets": 10, "per": "10m", "cooldown": "10m"}},
                 },
             });
-            cluster.create("nodehealthpolicies", &policy).await;
+            create(&server.client, &policy).await;
         }
         fleet
     }
@@ -167,24 +170,20 @@ async fn answer(mut socket: TcpStream, silent: Arc<Mutex<BTreeSet<u32>>>, began:
     Ok(())
 }
 
-pub struct Replica {
-    pub process: Operator,
-    port: u16,
-}
+pub struct Replica(pub Operator);
 
 impl Replica {
-    pub fn start(server: &ApiServer, name: &str) -> Self {
-        let [port] = free_ports();
-        Self {
-            process: server.replica(name, &["--probe-loopback", "--listen", &format!("127.0.0.1:{port}")]),
-            port,
-        }
+    pub fn start(server: &ApiServer) -> Self {
+        Self(server.start_operator_with(Flags { probe_loopback: true, metrics: true, ..Flags::default() }))
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.0.pid().unwrap()
     }
 
     /// The sum of the series that begin like this.
     pub async fn metric(&self, start: &str) -> u32 {
-        let Ok(answer) = reqwest::get(format!("http://127.0.0.1:{}/metrics", self.port)).await else { return 0 };
-        let page = answer.text().await.unwrap_or_default();
+        let page = self.0.metrics().await;
         page.lines()
             .filter(|line| line.starts_with(start))
             .filter_map(|line| line.rsplit(' ').next()?.parse::<u32>().ok())
@@ -192,15 +191,8 @@ impl Replica {
     }
 }
 
-/// The highest resident memory of a process so far (MB).
-pub fn peak(pid: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-    line.split_whitespace().next().unwrap().parse::<u64>().unwrap() * 1024 / 1_000_000
-}
-
 /// Returns after how many seconds the condition held.
-pub async fn until(what: &str, every: u64, holds: impl AsyncFn() -> bool) -> f64 {
+pub async fn seconds_until(what: &str, every: u64, holds: impl AsyncFn() -> bool) -> f64 {
     let begun = Instant::now();
     while !holds().await {
         assert!(begun.elapsed().as_secs() < 300, "timed out: {what}");

@@ -1,22 +1,20 @@
 //! How CPU, memory and requests grow with the fleet, beside Prometheus scraping the same targets as often.
 
-use std::{
-    fs,
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path, time::Duration};
 
 use kube::{
     api::{ListParams, ObjectList},
     core::Request,
 };
+use mainstay_test_support::ports::free_port;
 use serde::de::IgnoredAny;
 use serde_json::json;
+use tokio::time::Instant;
 
-use super::fleet::{Fleet, PODS, Replica, address, peak, until};
-use crate::api_server::{
-    apiserver::{ApiServer, Process, free_ports, spawn},
-    load::used,
+use super::fleet::{Fleet, PODS, Replica, address, seconds_until};
+use crate::api_server::fixtures::{
+    process::{Process, cpu_seconds, peak_megabytes},
+    server::ApiServer,
 };
 
 /// Seconds: the longest period of the operator's requests.
@@ -27,9 +25,9 @@ const COLD_START: f64 = 1.5;
 const LINEAR: f64 = 1.25;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "measures for seven minutes: make bench-scale"]
+#[ignore = "a measurement of seven minutes; needs the real API server (KUBEBUILDER_ASSETS) and Prometheus"]
 async fn growth() {
-    let server = ApiServer::start().await;
+    let server = ApiServer::real().await;
     let fleet = Fleet::start(&server).await;
     println!(
         "| pods | CPU | memory | requests/s | five cold starts without listing (s) | with it | Prometheus CPU | memory |"
@@ -40,28 +38,29 @@ async fn growth() {
         let (mut starts, mut whole) = (Vec::new(), Vec::new());
         for _ in 0..5 {
             let listing = listing(&fleet).await;
-            let replica = Replica::start(&server, "a");
-            let cold = until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
+            let replica = Replica::start(&server);
+            let cold =
+                seconds_until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
             starts.push(cold - listing);
             whole.push(cold);
         }
         starts.sort_by(f64::total_cmp);
         whole.sort_by(f64::total_cmp);
-        let replica = Replica::start(&server, "a");
+        let replica = Replica::start(&server);
         let folder = tempfile::tempdir().unwrap();
-        let [rival] = free_ports();
+        let rival = free_port();
         let prometheus = prometheus(folder.path(), pods, fleet.port, rival);
-        until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
-        let pids = [replica.process.pid(), prometheus.pid()];
-        let (cpu, requests) = (pids.map(|pid| used(pid).0), server.audit().lines().count());
+        seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
+        let pids = [replica.pid(), prometheus.pid()];
+        let (cpu, requests) = (pids.map(cpu_seconds), server.audit_log().lines().count());
         for _ in 0..2 {
             tokio::time::sleep(Duration::from_secs(MEASURED.into()) / 2).await;
             assert_eq!(replica.metric("mainstay_targets{verdict=\"Healthy\"").await, pods);
         }
-        let requests =
-            mainstay_analysis::foresight::float(server.audit().lines().count() - requests) / f64::from(MEASURED);
-        let cpu = [0, 1].map(|of| (used(pids[of]).0 - cpu[of]) * 100.0 / f64::from(MEASURED));
-        let memory = pids.map(|pid| f64::from(u32::try_from(peak(pid)).unwrap()));
+        let requests = mainstay_analysis::foresight::float(server.audit_log().lines().count() - requests)
+            / f64::from(MEASURED);
+        let cpu = [0, 1].map(|of| (cpu_seconds(pids[of]) - cpu[of]) * 100.0 / f64::from(MEASURED));
+        let memory = pids.map(|pid| f64::from(u32::try_from(peak_megabytes(pid)).unwrap()));
         let [ours, theirs] = [0, 1].map(|of| format!("{:.1} % | {} MB", cpu[of], memory[of]));
         println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {:.2} | {theirs} |", whole[2]);
         assert_eq!(scraped(rival).await, pods.to_string(), "targets that Prometheus scrapes");
@@ -100,14 +99,10 @@ fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
     let job = json!({"job_name": "nodes", "scrape_interval": "15s", "static_configs": [{"targets": targets}]});
     fs::write(folder.join("config.yaml"), json!({"scrape_configs": [job]}).to_string()).unwrap();
     let at = folder.display();
-    spawn(
-        folder,
-        folder,
-        "prometheus",
-        &[
-            &format!("--config.file={at}/config.yaml"),
-            &format!("--storage.tsdb.path={at}/data"),
-            &format!("--web.listen-address=127.0.0.1:{listen}"),
-        ],
-    )
+    let arguments = [
+        format!("--config.file={at}/config.yaml"),
+        format!("--storage.tsdb.path={at}/data"),
+        format!("--web.listen-address=127.0.0.1:{listen}"),
+    ];
+    Process::start_program("prometheus", &arguments, folder)
 }

@@ -1,4 +1,4 @@
-//! Ten thousand pods in fifty networks on the real API server: `make bench-scale` and `make soak`.
+//! Ten thousand pods in fifty networks on the real API server.
 
 mod fleet;
 mod growth;

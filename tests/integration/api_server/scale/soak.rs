@@ -19,8 +19,8 @@ use mainstay_resources::{NetworkLedger, NodeRemediation, Phase};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::fleet::{AT_ONCE, BUDGET, Fleet, MACHINES, NETWORKS, PODS, POLICIES, Replica, peak, until};
-use crate::api_server::apiserver::ApiServer;
+use super::fleet::{AT_ONCE, BUDGET, Fleet, MACHINES, NETWORKS, PODS, POLICIES, Replica, seconds_until};
+use crate::api_server::fixtures::{process::peak_megabytes, server::ApiServer};
 
 const SIZE: u32 = 10_000;
 const ROUND: Duration = Duration::from_secs(200);
@@ -28,14 +28,14 @@ const ROUND: Duration = Duration::from_secs(200);
 const TOO_MANY: [u32; BUDGET + 2] = [9_849, 9_649, 9_449, 9_249, 9_049, 8_849];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes an hour: make soak"]
+#[ignore = "takes an hour; needs the real API server (KUBEBUILDER_ASSETS)"]
 async fn soak() {
     let rounds: u32 = std::env::var("ROUNDS").map_or(18, |rounds| rounds.parse().unwrap());
-    let mut server = ApiServer::start().await;
+    let mut server = ApiServer::real().await;
     let fleet = Fleet::start(&server).await;
     fleet.add(0..SIZE).await;
-    let mut replicas = ["a", "b"].map(|name| Replica::start(&server, name));
-    until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
+    let mut replicas = [(); 2].map(|()| Replica::start(&server));
+    seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
     let mut hung: BTreeMap<_, _> = TOO_MANY.map(|pod| (pod, tokio::spawn(hang(fleet.clone(), pod)))).into();
     let mut memory = 0;
     for round in 0..rounds {
@@ -56,9 +56,9 @@ async fn soak() {
         let leading = join_all(replicas.iter().map(|replica| replica.metric("mainstay_leader "))).await;
         announced(&fleet, 1 + round as usize % 5 * 5).await;
         for (replica, leads) in replicas.iter_mut().zip(leading) {
-            memory = memory.max(peak(replica.process.pid()));
+            memory = memory.max(peak_megabytes(replica.pid()));
             if fault == "both replicas" || (leads == 1 && fault.contains("leader")) {
-                replica.process.restart();
+                replica.0.process().restart();
             }
         }
         if fault.contains("API server") {
@@ -66,7 +66,7 @@ async fn soak() {
         }
         fleet.silent.lock().unwrap().retain(|pod| pod % MACHINES != machine);
         let report = tokio::spawn(explain_backlog(fleet.clone()));
-        let cleared = until("the backlog", 3_000, async || {
+        let cleared = seconds_until("the backlog", 3_000, async || {
             let left = TOO_MANY.iter().filter(|pod| !hung[pod].is_finished()).count() as u64;
             pods.iter().all(|pod| hung[pod].is_finished()) && fleet.healthy().await + left >= u64::from(SIZE)
         })
@@ -81,7 +81,7 @@ async fn soak() {
         assert!(removed.keys().all(|pod| hung.contains_key(pod)), "a pod was restarted that did not hang");
         assert!(cleared <= 120.0, "the backlog lasted too long");
         sleep_until(begun + ROUND).await;
-        memory = replicas.iter().map(|replica| peak(replica.process.pid())).fold(memory, u64::max);
+        memory = replicas.iter().map(|replica| peak_megabytes(replica.pid())).fold(memory, u64::max);
         let restarted = hung.values().filter(|task| task.is_finished()).count();
         assert_eq!(spent_budget(&fleet).await, restarted, "the ledgers must count each restart once");
     }
@@ -157,8 +157,10 @@ async fn hang(fleet: Fleet, pod: u32) -> (Timestamp, Timestamp) {
 /// When each pod was removed. Fails if one was removed twice.
 fn removals(server: &ApiServer) -> BTreeMap<u32, Timestamp> {
     let mut removed = BTreeMap::new();
-    for line in
-        server.audit().lines().filter(|line| line.contains("/eviction") || line.contains("\"verb\":\"delete\""))
+    for line in server
+        .audit_log()
+        .lines()
+        .filter(|line| line.contains("/eviction") || line.contains("\"verb\":\"delete\""))
     {
         let request: Value = serde_json::from_str(line).unwrap();
         if request["objectRef"]["resource"] == "pods" && request["responseStatus"]["code"].as_u64() < Some(300) {

@@ -1,0 +1,9 @@
+//! Commands as processes, in real time. Their tests wait for conditions and assert no speed.
+
+#![allow(clippy::unwrap_used)]
+
+mod canary;
+mod orders;
+pub mod runner;
+mod unavailable_api_server;
+mod witness;

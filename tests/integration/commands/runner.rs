@@ -1,0 +1,59 @@
+//! Runs the `mainstay` binary against an API server on a socket.
+
+use std::{fs, path::Path, process::Stdio};
+
+use mainstay_apiserver::ApiServer;
+use mainstay_test_support::wait::PATIENCE;
+use serde_json::json;
+use tempfile::TempDir;
+use tokio::{net::TcpListener, process::Command, time::timeout};
+
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_mainstay");
+
+#[derive(Debug)]
+pub struct Output {
+    pub code: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
+}
+
+/// The binary with a kubeconfig.
+pub struct Cli {
+    folder: TempDir,
+    /// The value of `MAINSTAY_INSTALLATION`.
+    pub installation: &'static str,
+}
+
+impl Cli {
+    pub fn new(url: &str, token: &str) -> Self {
+        let folder = TempDir::new().unwrap();
+        write_kubeconfig(&folder.path().join("kubeconfig"), url, token);
+        Self { folder, installation: "" }
+    }
+
+    pub async fn run(&self, arguments: &[&str]) -> Output {
+        let mut command = Command::new(PROGRAM);
+        command.args(arguments).env("KUBECONFIG", self.folder.path().join("kubeconfig"));
+        command.env("MAINSTAY_INSTALLATION", self.installation).stdin(Stdio::null()).kill_on_drop(true);
+        let output = timeout(PATIENCE, command.output()).await;
+        let output = output.unwrap_or_else(|_| panic!("mainstay {arguments:?} does not end")).unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        Output { code: output.status.code(), stdout: text(output.stdout), stderr: text(output.stderr) }
+    }
+}
+
+/// Serves an API server in memory on loopback until the test ends, and returns its URL.
+pub async fn listen(server: ApiServer) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(server.serve(listener));
+    url
+}
+
+pub fn write_kubeconfig(path: &Path, url: &str, token: &str) {
+    let kubeconfig = json!({"apiVersion": "v1", "kind": "Config", "current-context": "test",
+        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+        "clusters": [{"name": "test", "cluster": {"server": url, "insecure-skip-tls-verify": true}}],
+        "users": [{"name": "test", "user": {"token": token}}]});
+    fs::write(path, kubeconfig.to_string()).unwrap();
+}
