@@ -59,7 +59,8 @@ pub struct Report {
 
 /// Checks pairs of file name and text. Networks and policies may be in different files.
 pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
-    let kinds = Kinds::new();
+    // Built once: compiling the rules of the definitions takes far longer than checking an object.
+    static KINDS: std::sync::LazyLock<Kinds> = std::sync::LazyLock::new(Kinds::new);
     let mut findings = Vec::new();
     let mut objects: Vec<Object> = Vec::new();
     for (file, text) in files {
@@ -101,7 +102,7 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
         others: family.unwrap_or(Family::CometBFT),
     };
     for object in &mut objects {
-        findings.extend(object.check(&kinds, &families));
+        findings.extend(object.check(&KINDS, &families));
     }
     findings.extend(warnings::find(&objects));
     let order = |finding: &Finding| files.iter().position(|(name, _)| *name == finding.file);
