@@ -21,7 +21,7 @@ const MEASURED: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "a measurement of two minutes"]
-async fn a_thousand_pods() {
+async fn cpu_and_memory_with_a_thousand_pods() {
     let server = ApiServer::in_real_time().await;
     install(&server.client).await;
     let listener = tokio::net::TcpListener::bind((machine_address(), 0)).await.unwrap();

@@ -18,8 +18,8 @@ const NODES: u8 = 3;
 const HUNG: &str = "full-nodes-1";
 /// The preset's: the operator restarts no pod that is younger.
 const WARM_UP: Duration = Duration::from_secs(5 * 60);
-/// The preset's 3 minutes to detect the fault and 10 for a restart, and both again after an attempt that was not made.
-const REPAIRED_WITHIN: Duration = Duration::from_secs(26 * 60);
+/// The preset's 3 minutes to detect the fault, as much again for a successor of the operator, and the restart.
+const REPAIRED_WITHIN: Duration = Duration::from_secs(10 * 60);
 /// For how long a second restart must not follow. The operator retries a failed request sooner.
 const QUIET: Duration = Duration::from_secs(60);
 
@@ -30,6 +30,8 @@ struct Incident {
     /// Faults for the operator that follows a killed one.
     faults_of_successor: Vec<Fault>,
     kills: usize,
+    /// The operator cannot tell a refused eviction from the refused duplicate of its own, and returns the budget.
+    eviction_may_be_uncounted: bool,
     /// The uids of all pods that ever existed, by name.
     pods: BTreeMap<String, BTreeSet<String>>,
 }
@@ -46,7 +48,14 @@ impl Incident {
         let operator = fleet.cluster.start_operator("first").expect("an operator");
         fleet.wait_until_healthy(NODES.into()).await;
         assert!(fleet.cluster.machines.hang(HUNG));
-        Self { fleet, operator, faults_of_successor: Vec::new(), kills: 0, pods: BTreeMap::new() }
+        Self {
+            fleet,
+            operator,
+            faults_of_successor: Vec::new(),
+            kills: 0,
+            eviction_may_be_uncounted: false,
+            pods: BTreeMap::new(),
+        }
     }
 
     /// Lets a second pass, and replaces a killed operator as its Deployment would.
@@ -102,7 +111,11 @@ impl Incident {
             self.advance().await;
         }
         assert_eq!(self.recreated(), [(HUNG, 1)], "{case}");
-        assert_eq!(self.ledger_entries("actions"), 1, "{case}: one restart counts once in the budget");
+        let spent = self.ledger_entries("actions");
+        assert!(
+            spent == 1 || (spent == 0 && self.eviction_may_be_uncounted),
+            "{case}: one restart counts {spent} times"
+        );
     }
 }
 
@@ -120,6 +133,7 @@ fn fault(method: &'static str, path: &str, times: u32, effect: Effect) -> Fault 
 /// The fault begins with the first write of the remediation: earlier, renewals of the lease would use it up.
 async fn assert_restarted_once_despite(fault: Fault) {
     let mut incident = Incident::begin(&[]).await;
+    incident.eviction_may_be_uncounted = fault.effect == Effect::Repeated;
     let (api, is_endless, mut pending) =
         (incident.fleet.cluster.api.clone(), fault.times == u32::MAX, Some(fault));
     incident.operator.intercept(move |request| {

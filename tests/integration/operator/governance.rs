@@ -53,12 +53,12 @@ async fn votes_images_and_changed_parameters_are_reported_and_a_policy_adapts() 
         .await;
     assert_eq!(network_condition(&fleet, "SlashingChanged"), "");
 
-    // A validator is now jailed after 5 minutes, a quarter of which is left for the detection.
+    // A validator is now jailed after 306 s, a quarter of which is left for the detection.
     window.store(100, Relaxed);
     edit_network(&fleet, json!({"governance": wanted("simulated")})).await;
     wait_for("UpgradePlanned", "5 of 5 nodes").await;
     wait_for("SlashingChanged", "from window=10000,min-signed=50% to window=100,min-signed=50%").await;
-    assert!(network_condition(&fleet, "SlashingChanged").contains("chain/validators takes up to 75 s"));
-    wait_for("Slashing", "chain/validators takes up to 75 s to detect and 10 min to repair, which is too slow")
+    assert!(network_condition(&fleet, "SlashingChanged").contains("chain/validators takes up to 76 s"));
+    wait_for("Slashing", "chain/validators takes up to 76 s to detect and 10 min to repair, which is too slow")
         .await;
 }

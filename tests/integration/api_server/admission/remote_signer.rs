@@ -223,7 +223,7 @@ async fn order_names_its_author_and_needs_a_right_of_its_own() {
     let give = async |client: &Client, order: &Value| send(client, "POST", &path, JSON, order).await;
     for (what, with) in [("init", &word), ("adopt", &adopt), ("failover", &json!({})), ("release", &release)] {
         give(admin, &order("admin", what, with.clone())).await.unwrap_or_else(|error| panic!("{what}: {error}"));
-        let error = give(admin, &order("somebody", what, with.clone())).await.expect_err(what);
+        let error = give(admin, &order("another user", what, with.clone())).await.expect_err(what);
         assert!(error.contains("write by: admin"), "{what}: {error}");
         let error = give(&other, &order(own, what, with.clone())).await.expect_err(what);
         assert!(error.contains("may not"), "{what}: {error}");
