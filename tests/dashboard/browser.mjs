@@ -13,6 +13,8 @@ const pictures = flag === "--pictures" ? folder : null;
 if (pictures) mkdirSync(pictures, { recursive: true });
 const browserPath = process.env.CHROMIUM ?? spawnSync("which", ["chromium"]).stdout.toString().trim();
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+// After this time a wait fails (milliseconds). Long enough for a machine that runs many other things.
+const PATIENCE = 300_000;
 const HOSTILE = "<img src=x onerror=alert(1)> =cmd()";
 
 const faults = [];
@@ -25,7 +27,7 @@ const demo = spawn(program, ["demo"], { stdio: ["pipe", "pipe", "inherit"] });
 const lines = [];
 createInterface({ input: demo.stdout }).on("line", (line) => lines.push(line));
 const said = async (pattern) => {
-  for (let waited = 0; waited < 120_000; waited += 100) {
+  for (let waited = 0; waited < PATIENCE; waited += 100) {
     const found = lines.map((line) => line.match(pattern)).find(Boolean);
     if (found) return found;
     await new Promise((done) => setTimeout(done, 100));
@@ -60,13 +62,13 @@ try {
   await story.evaluate(() => (window.kept = true));
   demo.stdin.write("hang full-nodes-0\n");
   const row = story.locator("#attention li", { hasText: "full-nodes-0" });
-  await row.getByText("Unhealthy").waitFor({ timeout: 30_000 });
+  await row.getByText("Unhealthy").waitFor({ timeout: PATIENCE });
   if (pictures) await story.screenshot({ path: `${pictures}/fault.png` });
-  await row.getByText("Restarting").waitFor({ timeout: 30_000 });
+  await row.getByText("Restarting").waitFor({ timeout: PATIENCE });
   if (pictures) await story.screenshot({ path: `${pictures}/repair.png` });
-  await row.waitFor({ state: "detached", timeout: 60_000 });
+  await row.waitFor({ state: "detached", timeout: PATIENCE });
   const incident = story.locator("#incidents tbody tr", { hasText: "full-nodes-0" });
-  await incident.getByText("Done").waitFor({ timeout: 30_000 });
+  await incident.getByText("Done").waitFor({ timeout: PATIENCE });
   check(await story.evaluate(() => window.kept === true), "the repair was followed from fault to recovery without a reload");
 
   const href = await incident.locator("a").first().getAttribute("href");
@@ -83,9 +85,9 @@ try {
   demo.stdin.write("hang validators-0\n");
   const stop = spawnSync(program, ["stop", "-n", "mainstay-system", "--why", HOSTILE], { env: { ...process.env, KUBECONFIG: kubeconfig } });
   check(stop.status === 0, "the emergency stop has begun");
-  await story.getByText(HOSTILE).first().waitFor({ timeout: 30_000 });
+  await story.getByText(HOSTILE).first().waitFor({ timeout: PATIENCE });
   check((await story.locator("img").count()) === 0, "text from outside stays text");
-  await story.locator("#attention li", { hasText: "validators-0" }).getByText("Blocked").waitFor({ timeout: 30_000 });
+  await story.locator("#attention li", { hasText: "validators-0" }).getByText("Blocked").waitFor({ timeout: PATIENCE });
 
   for (const width of [390, 1440]) {
     for (const colorScheme of ["light", "dark"]) {

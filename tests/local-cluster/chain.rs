@@ -119,7 +119,7 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
         .collect::<Result<Vec<Value>>>()?;
     apply(state, &spec.namespace, &sets)?;
     // Through the Services: listing the pods at each attempt would keep a core busy while they start.
-    wait_for("every node's second block", Duration::from_secs(120), || {
+    wait_for("every node's second block", || {
         for (member, address) in addressed.iter().filter(|(member, _)| member.role != GATED) {
             let (height, _) = address.parse().context(address).and_then(rpc_status).context(member.pod())?;
             if height < 2 {

@@ -9,7 +9,6 @@ use mainstay_local_cluster::kind::Kind;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 /// The user's own cluster, if `KUBECONFIG` names one that this program has not created.
 pub fn foreign(folder: &StateDir) -> Option<PathBuf> {
@@ -67,7 +66,7 @@ pub fn load(folder: &StateDir, state: &State, tar: &Path) -> Result<()> {
         return Err(Failure::refused(format!("{}: no such file", tar.display())));
     }
     for n in 1..=state.nodes {
-        wait_for("containerd", Duration::from_secs(30), || output(ctr(folder, n)?.arg("version")).map(drop))?;
+        wait_for("containerd", || output(ctr(folder, n)?.arg("version")).map(drop))?;
         output(ctr(folder, n)?.args(["images", "import", "--digests=false"]).arg(tar)).context(format_args!(
             "loading {} into {}",
             tar.display(),

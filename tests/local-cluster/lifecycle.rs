@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs::{self, File};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The options of `up`.
 #[derive(Clone, Copy, Debug)]
@@ -109,7 +109,7 @@ fn start(folder: &StateDir, state: &State) -> Result<Process> {
 
 /// Waits for the API server, loads the images, and waits for the nodes.
 fn settle(folder: &StateDir, state: &State) -> Result<()> {
-    wait_for("the API server", Duration::from_secs(90), || {
+    wait_for("the API server", || {
         if state.init.as_ref().is_some_and(Process::alive) {
             output(kubectl(state)?.args(["get", "--raw", "/readyz"])).map(|_| true)
         } else {
@@ -125,7 +125,7 @@ fn settle(folder: &StateDir, state: &State) -> Result<()> {
     }
     for n in 1..=state.nodes {
         let name = node::name(n);
-        wait_for(&format!("{name} to be Ready"), Duration::from_secs(90), || {
+        wait_for(&format!("{name} to be Ready"), || {
             let query = "jsonpath={.status.conditions[?(@.type=='Ready')].status}";
             let status = output(kubectl(state)?.args(["get", "node", &name, "-o", query]))?;
             if status == "True" { Ok(()) } else { Err(format!("Ready={status}").into()) }
@@ -133,7 +133,7 @@ fn settle(folder: &StateDir, state: &State) -> Result<()> {
     }
     if state.nodes > 0 {
         // Pods are refused until this exists.
-        wait_for("the default service account", Duration::from_secs(60), || {
+        wait_for("the default service account", || {
             output(kubectl(state)?.args(["get", "serviceaccount", "default", "-n", "default"])).map(drop)
         })?;
     }

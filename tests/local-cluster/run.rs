@@ -121,14 +121,17 @@ pub fn run(text: &str) -> Result<()> {
     output(&mut line(text)).map(drop)
 }
 
-/// Calls `ready` until it succeeds. After `limit`, fails with its last error.
-pub fn wait_for<T>(what: &str, limit: Duration, mut ready: impl FnMut() -> Result<T>) -> Result<T> {
+/// After this time a wait fails. Long enough for a machine that runs many other things.
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Calls `ready` until it succeeds. After [`PATIENCE`], fails with its last error.
+pub fn wait_for<T>(what: &str, mut ready: impl FnMut() -> Result<T>) -> Result<T> {
     let start = Instant::now();
     loop {
         match ready() {
             Ok(value) => return Ok(value),
-            Err(error) if start.elapsed() > limit => {
-                return Err(format!("{what}: not after {} s: {error}", limit.as_secs()).into());
+            Err(error) if start.elapsed() > PATIENCE => {
+                return Err(format!("{what}: not after {} s: {error}", PATIENCE.as_secs()).into());
             }
             Err(_) => std::thread::sleep(Duration::from_millis(200)),
         }

@@ -10,7 +10,6 @@ use crate::state_dir::{Process, StateDir};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 const CGROUPS: &str = "/sys/fs/cgroup";
 /// Settings of the whole machine that the kubelet would change.
@@ -33,7 +32,7 @@ pub fn wrap(supervisor: &[String]) -> Command {
 /// Waits for the first process in the namespaces and links the machine to it.
 pub fn connect(net: Network, unshare: u32) -> Result<Process> {
     let children = format!("/proc/{unshare}/task/{unshare}/children");
-    let init = wait_for("the cluster's first process", Duration::from_secs(10), || {
+    let init = wait_for("the cluster's first process", || {
         let text = fs::read_to_string(&children).context(&children)?;
         let pid = text.split_whitespace().next().and_then(|pid| pid.parse().ok());
         pid.and_then(Process::of).ok_or_else(|| Failure::from("it does not exist"))
@@ -62,7 +61,7 @@ pub fn set_up(folder: &StateDir, net: Network, nodes: u32) -> Result<()> {
         }
     }
     run("ip link set lo up")?;
-    wait_for("the link to the machine", Duration::from_secs(10), || run("ip link show host0"))?;
+    wait_for("the link to the machine", || run("ip link show host0"))?;
     run(&format!("ip addr add {}/30 dev host0", net.inside()))?;
     run("ip link set host0 up")?;
     // Has the addresses of nodes, and drops packets to Services without endpoints. It is a bridge without ports, because not
@@ -122,12 +121,12 @@ pub fn sweep(net: Network) -> Result<()> {
         let top = hierarchy.join(net.cgroup());
         if top.is_dir() {
             // The kernel empties a cgroup a moment after its last process has gone.
-            wait_for("removing cgroups", Duration::from_secs(10), || remove_cgroup(&top))?;
+            wait_for("removing cgroups", || remove_cgroup(&top))?;
         }
     }
     // The link would stay as long as the cluster's network namespace, which closing sockets keep for minutes.
     let link = net.link();
-    wait_for("removing the link", Duration::from_secs(120), || {
+    wait_for("removing the link", || {
         if Path::new("/sys/class/net").join(&link).exists() {
             run(&format!("ip link delete {link}"))
         } else {

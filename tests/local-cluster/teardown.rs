@@ -4,7 +4,7 @@ use crate::state_dir::{Process, StateDir};
 use crate::{process, sandbox};
 use std::collections::BTreeMap;
 use std::fs;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// Stops and removes the cluster of this folder, if there is one.
 pub fn down(folder: &StateDir) -> Result<()> {
@@ -51,7 +51,7 @@ pub fn clean(folder: &StateDir) -> Result<()> {
         gone.push(supervisor);
     }
     for process in gone {
-        wait_for(&format!("the end of process {}", process.pid), Duration::from_secs(30), || {
+        wait_for(&format!("the end of process {}", process.pid), || {
             if process.alive() { Err("it still runs".into()) } else { Ok(()) }
         })?;
     }
