@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_test_support::cluster::rig::{
+use mainstay_test_support::cluster::control::{
     all_healthy, apply, cluster, get, install, kubectl, now, pid, remediations, removals, signal, uninstall,
     wait_at_most,
 };

@@ -7,9 +7,11 @@
 
 use std::{env, net::SocketAddr, process::ExitCode, thread, time::Duration};
 
-use mainstay_test_support::cluster::rig::{kubectl, now, wait_for};
-use mainstay_test_support::cluster::stage::Stage;
-use mainstay_test_support::cluster::traffic::{Client, LABEL, all_three, peers, rotated, service};
+use mainstay_test_support::cluster::control::{kubectl, now, wait_for};
+use mainstay_test_support::cluster::scenario::Scenario;
+use mainstay_test_support::cluster::traffic::{
+    Client, LABEL, cut_off_peers, service, wait_for_rotation, wait_until_all_serve,
+};
 use serde_json::{Value, json};
 
 /// The interval between polls, and the delay of the cluster's controllers and of kube-proxy, which updates its rules once a
@@ -63,10 +65,10 @@ fn main() -> ExitCode {
 /// All rounds of one chain, and all answers to its client.
 fn measure(chain: usize, rounds: usize) -> (Vec<Round>, Vec<mainstay_test_support::cluster::traffic::Seen>) {
     let name = format!("measure-{chain}");
-    let stage = Stage::with(&name, &["--validators", "2", "--block-time", "500"], &[]);
+    let scenario = Scenario::with(&name, &["--validators", "2", "--block-time", "500"], &[]);
     let template = json!({"metadata": {"labels": {LABEL: "true"}}});
-    let address = service(&stage, &template, &json!({"app": "cometbft", "role": "full", LABEL: "true"}));
-    stage.policy_on(
+    let address = service(&scenario, &template, &json!({"app": "cometbft", "role": "full", LABEL: "true"}));
+    scenario.policy_on(
         "full-nodes",
         "FullNode",
         "Enforce",
@@ -75,13 +77,13 @@ fn measure(chain: usize, rounds: usize) -> (Vec<Round>, Vec<mainstay_test_suppor
         "{reroute: {within: 10m, stay: 5s}, page: {}}",
         "{minHealthy: 1, warmUp: 1s, newIncidentAfter: 4s}",
     );
-    stage.healthy("full-nodes", 3);
-    all_three(address);
+    scenario.wait_until_healthy("full-nodes", 3);
+    wait_until_all_serve(address);
     let client = Client::of(address);
     let mut done = Vec::new();
     for index in 0..rounds {
         let node = format!("full-{}", index % 3);
-        let round = round(&stage, &client, address, &node);
+        let round = round(&scenario, &client, address, &node);
         println!(
             "{name} {:>3}  {node}  rule after {:>6} ms   last connection {:>5} ms later   back after {:>6} ms",
             index + 1,
@@ -95,20 +97,20 @@ fn measure(chain: usize, rounds: usize) -> (Vec<Round>, Vec<mainstay_test_suppor
     (done, seen)
 }
 
-fn round(stage: &Stage, client: &Client, address: SocketAddr, node: &str) -> Round {
-    stage.healthy("full-nodes", 3);
-    all_three(address);
+fn round(scenario: &Scenario, client: &Client, address: SocketAddr, node: &str) -> Round {
+    scenario.wait_until_healthy("full-nodes", 3);
+    wait_until_all_serve(address);
     // Start a new incident, and vary the offset to the polls.
     thread::sleep(Duration::from_millis(6_000 + u64::try_from(now()).unwrap_or(0) * 7 % 2_000));
     let cut = now();
-    peers(stage, node, true);
-    let out = rotated(stage, node, "reroute", cut);
+    cut_off_peers(scenario, node, true);
+    let out = wait_for_rotation(scenario, node, "reroute", cut);
     let fired = out["spec"]["detectedAt"].as_i64().expect("a time");
     thread::sleep(Duration::from_secs(5));
     let (last, _) = client.answered(node, 0);
     let healed = now();
-    peers(stage, node, false);
-    rotated(stage, node, "rejoin", healed);
+    cut_off_peers(scenario, node, false);
+    wait_for_rotation(scenario, node, "rejoin", healed);
     let back = wait_for("it to serve again", || client.answered(node, healed).1);
     Round { noticed: fired - cut, late: last.expect("it served before") - fired, back: back - healed }
 }

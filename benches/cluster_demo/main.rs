@@ -8,7 +8,7 @@ mod picture;
 
 use std::{path::Path, process::ExitCode, time::Duration};
 
-use mainstay_test_support::cluster::rig::{
+use mainstay_test_support::cluster::control::{
     all_healthy, apply, cluster, get, install, launcher, now, pid, remediations, signal, wait_at_most,
 };
 use picture::{Healing, draw};

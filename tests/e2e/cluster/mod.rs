@@ -2,9 +2,9 @@
 //! and installation, so that scenarios run in parallel. `scripts/suites` starts the cluster first.
 
 mod admission;
+mod chart_lifecycle;
 mod failover;
 mod jobs;
-mod life;
 mod permissions;
 mod readiness;
 mod removals;

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mainstay_test_support::{chart as render, cluster::rig};
+use mainstay_test_support::{chart as render, cluster::control};
 use serde_json::{Value, json};
 
 use crate::chart::grants::{Grant, grants};
@@ -81,7 +81,7 @@ fn granted() -> BTreeSet<Grant> {
 
 /// The permissions that the requests of an audit log need.
 fn requested(log: &Path, granted: &BTreeSet<Grant>) -> BTreeSet<Grant> {
-    let lines = rig::audit_of(log, "e2e-");
+    let lines = control::audit_of(log, "e2e-");
     assert!(!lines.is_empty(), "{} has no request of Mainstay", log.display());
     lines.iter().filter_map(|line| needed(line, granted)).collect()
 }

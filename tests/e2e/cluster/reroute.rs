@@ -3,39 +3,39 @@
 use std::collections::BTreeMap;
 
 use mainstay_test_support::cluster::{
-    rig::{get, now, uninstall, wait_for},
-    stage::Stage,
-    traffic::{Client, LABEL, all_three, peers, policy, rotated, service},
+    control::{get, now, uninstall, wait_for},
+    scenario::Scenario,
+    traffic::{Client, LABEL, cut_off_peers, policy, service, wait_for_rotation, wait_until_all_serve},
 };
 use serde_json::json;
 
-fn label(stage: &Stage, pod: &str) -> String {
-    let pod = get(&["-n", &stage.namespace, "pod", pod]);
+fn label(scenario: &Scenario, pod: &str) -> String {
+    let pod = get(&["-n", &scenario.namespace, "pod", pod]);
     pod["metadata"]["labels"][LABEL].as_str().unwrap_or_default().to_owned()
 }
 
 #[test]
 #[ignore = "needs the local cluster"]
 fn label_reroutes_a_lagging_node_without_a_failed_request() {
-    let stage = Stage::with("reroute", &["--validators", "2", "--block-time", "500"], &[]);
+    let scenario = Scenario::with("reroute", &["--validators", "2", "--block-time", "500"], &[]);
     // The Service selects pods by the label.
     let template = json!({"metadata": {"labels": {LABEL: "true"}}});
-    let address = service(&stage, &template, &json!({"app": "cometbft", "role": "full", LABEL: "true"}));
-    policy(&stage);
-    stage.healthy("full-nodes", 3);
-    all_three(address);
+    let address = service(&scenario, &template, &json!({"app": "cometbft", "role": "full", LABEL: "true"}));
+    policy(&scenario);
+    scenario.wait_until_healthy("full-nodes", 3);
+    wait_until_all_serve(address);
 
     let client = Client::of(address);
     let begun = now();
-    peers(&stage, "full-1", true);
-    rotated(&stage, "full-1", "reroute", begun);
+    cut_off_peers(&scenario, "full-1", true);
+    wait_for_rotation(&scenario, "full-1", "reroute", begun);
     let last = client.wait_until_avoided("full-1");
-    assert_eq!(label(&stage, "full-1"), "false");
+    assert_eq!(label(&scenario, "full-1"), "false");
     assert_eq!(client.answered("full-1", last).1, None, "it got a request while out of rotation");
 
     let back = now();
-    peers(&stage, "full-1", false);
-    rotated(&stage, "full-1", "rejoin", back);
+    cut_off_peers(&scenario, "full-1", false);
+    wait_for_rotation(&scenario, "full-1", "rejoin", back);
     let again = wait_for("it to serve again", || client.answered("full-1", back).1);
     println!("it answered again {} ms after its peers came back", again - back);
     let failed: Vec<_> = client.seen().into_iter().filter(|(_, who)| who.is_err()).collect();
@@ -46,19 +46,19 @@ fn label_reroutes_a_lagging_node_without_a_failed_request() {
     }
     println!("answers: {shares:?}");
     drop(client);
-    assert_eq!(stage.removals(), Vec::new());
-    assert_eq!(stage.seats(), 0);
-    assert_eq!(stage.forbidden(), Vec::<String>::new());
+    assert_eq!(scenario.removals(), Vec::new());
+    assert_eq!(scenario.concurrency_locks(), 0);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
 
     // The label is restored when the policy is deleted, and when Mainstay is uninstalled.
     let begun = now();
-    peers(&stage, "full-1", true);
-    rotated(&stage, "full-1", "reroute", begun);
-    stage.kubectl(&["delete", "nhp", "full-nodes"]);
-    wait_for("the label to be restored", || (label(&stage, "full-1") == "true").then_some(()));
-    policy(&stage);
+    cut_off_peers(&scenario, "full-1", true);
+    wait_for_rotation(&scenario, "full-1", "reroute", begun);
+    scenario.kubectl(&["delete", "nhp", "full-nodes"]);
+    wait_for("the label to be restored", || (label(&scenario, "full-1") == "true").then_some(()));
+    policy(&scenario);
     let begun = now();
-    rotated(&stage, "full-1", "reroute", begun);
-    uninstall(&stage.system).expect("an uninstall");
-    assert_eq!(label(&stage, "full-1"), "true", "no process could restore it later");
+    wait_for_rotation(&scenario, "full-1", "reroute", begun);
+    uninstall(&scenario.system).expect("an uninstall");
+    assert_eq!(label(&scenario, "full-1"), "true", "no process could restore it later");
 }

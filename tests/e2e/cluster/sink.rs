@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use mainstay_test_support::cluster::rig::server;
+use mainstay_test_support::cluster::control::server;
 use serde_json::Value;
 
 /// The webhook's server. It runs until the test's process ends.

@@ -10,9 +10,9 @@ use std::{
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, get, run, state, wait_at_most, wait_for},
-    stage::Stage,
-    traffic::{LABEL, rotated},
+    control::{apply, get, run, state, wait_at_most, wait_for},
+    scenario::Scenario,
+    traffic::{LABEL, wait_for_rotation},
 };
 use serde_json::{Value, json};
 
@@ -86,9 +86,9 @@ fn service(name: &str, selector: &Value) -> Value {
 }
 
 /// Applies objects in the scenario's namespace.
-fn bring(stage: &Stage, mut items: Vec<Value>) {
+fn bring(scenario: &Scenario, mut items: Vec<Value>) {
     for item in &mut items {
-        item["metadata"]["namespace"] = stage.namespace.clone().into();
+        item["metadata"]["namespace"] = scenario.namespace.clone().into();
     }
     apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()).expect("objects");
 }
@@ -125,11 +125,11 @@ fn address(host: &Value) -> Option<SocketAddr> {
 }
 
 /// Creates the miner, its chain, and the Service of all nodes. Returns the miner's address.
-fn chain(stage: &Stage) -> SocketAddr {
+fn chain(scenario: &Scenario) -> SocketAddr {
     let coinbase = format!("--minerCoinbase=0x{SIGNER}");
     let files = json!({"genesis.json": genesis().to_string(), "key.txt": KEY});
     bring(
-        stage,
+        scenario,
         vec![
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "chain"}, "data": files}),
             service("rpc", &json!({"app": "ethereumjs", LABEL: "true"})),
@@ -137,13 +137,13 @@ fn chain(stage: &Stage) -> SocketAddr {
             node("miner", &["--mine", "--isSingleNode", "--unlock=/chain/key.txt", &coinbase]),
         ],
     );
-    let of_service = get(&["-n", &stage.namespace, "service", "miner"])["spec"]["clusterIP"].clone();
+    let of_service = get(&["-n", &scenario.namespace, "service", "miner"])["spec"]["clusterIP"].clone();
     address(&of_service).expect("the address of a Service")
 }
 
 /// Creates the network, with the miner as its reference, and the policy of the follower.
-fn rules(stage: &Stage, miner: SocketAddr) {
-    let namespace = &stage.namespace;
+fn rules(scenario: &Scenario, miner: SocketAddr) {
+    let namespace = &scenario.namespace;
     let network = json!({
         "apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": namespace},
         "spec": {
@@ -174,72 +174,72 @@ fn rules(stage: &Stage, miner: SocketAddr) {
             },
         },
     });
-    bring(stage, vec![policy]);
+    bring(scenario, vec![policy]);
 }
 
 /// The actions on the follower, in order.
-fn steps(stage: &Stage) -> Vec<String> {
-    let actions = stage.journal("follower-0").into_iter().map(|of| of["spec"]["action"].clone());
+fn steps(scenario: &Scenario) -> Vec<String> {
+    let actions = scenario.journal("follower-0").into_iter().map(|of| of["spec"]["action"].clone());
     let names = actions.filter_map(|action| Some(action.as_object()?.keys().next()?.clone()));
     names.collect()
 }
 
 /// The output of `mainstay explain` for the policy.
-fn explained(stage: &Stage) -> String {
+fn explained(scenario: &Scenario) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
     command.env("KUBECONFIG", state().join("kubeconfig"));
-    run(command.args(["explain", "nhp/follower", "-n", &stage.namespace]), None).expect("an explanation")
+    run(command.args(["explain", "nhp/follower", "-n", &scenario.namespace]), None).expect("an explanation")
 }
 
 #[test]
 #[ignore = "needs the local cluster with the image of EthereumJS"]
 fn node_that_stalls_after_every_restart_ends_in_a_page() {
     let sink = Sink::listen();
-    let stage = Stage::bare("ethereumjs", &["--set-json", &sink.values()]);
-    let miner = chain(&stage);
+    let scenario = Scenario::without_chain("ethereumjs", &["--set-json", &sink.values()]);
+    let miner = chain(&scenario);
     // Blocks for the follower to catch up with.
     wait_for_height(miner, 16);
-    rules(&stage, miner);
+    rules(&scenario, miner);
     let enode = ask(miner, "admin_nodeInfo").expect("an answer")["enode"].clone();
     let bootnodes = format!("--bootnodes={}", enode.as_str().expect("the miner's address among nodes"));
-    bring(&stage, vec![node("follower", &[&bootnodes])]);
+    bring(&scenario, vec![node("follower", &[&bootnodes])]);
 
     // While it imports its first blocks, Mainstay takes no action.
-    let pod = || get(&["-n", &stage.namespace, "pod", "follower-0"]);
+    let pod = || get(&["-n", &scenario.namespace, "pod", "follower-0"]);
     let follower = wait_for("an address", || address(&pod()["status"]["podIP"]));
     wait_for_height(follower, 1);
-    assert_eq!(steps(&stage), Vec::<String>::new());
+    assert_eq!(steps(&scenario), Vec::<String>::new());
 
     // It stalls: first it leaves the rotation, then it is restarted.
-    rotated(&stage, "follower-0", "reroute", 0);
+    wait_for_rotation(&scenario, "follower-0", "reroute", 0);
     assert_eq!(pod()["metadata"]["labels"][LABEL], "false");
-    assert_eq!(stage.removals(), Vec::new());
+    assert_eq!(scenario.removals(), Vec::new());
     let explanation = wait_for("a cooldown", || {
-        Some(explained(&stage)).filter(|explanation| explanation.contains("cooldown after restart 1 of 2"))
+        Some(explained(&scenario)).filter(|explanation| explanation.contains("cooldown after restart 1 of 2"))
     });
     assert!(explanation.contains("next: restart"), "{explanation}");
     println!("{explanation}");
     wait_at_most("a page", TIMEOUT, || (!sink.alerts().is_empty()).then_some(())).expect("a page");
     let escalation = ["reroute", "restart", "restart", "page"];
-    assert_eq!(steps(&stage), escalation);
-    let removed: Vec<_> = stage.removals().into_iter().map(|(_, at)| at).collect();
+    assert_eq!(steps(&scenario), escalation);
+    let removed: Vec<_> = scenario.removals().into_iter().map(|(_, at)| at).collect();
     assert_eq!(removed.len(), 2, "exactly the configured attempts: {removed:?}");
     let cooldown = removed[1] - removed[0];
     println!("the second restart came {cooldown} ms after the first");
     // The cooldown begins when the operator process has seen the removal.
     assert!(cooldown >= COOLDOWN - 2_000, "{cooldown} ms");
     let pods: BTreeSet<_> =
-        stage.journal("follower-0").iter().map(|of| of["spec"]["target"]["uid"].to_string()).collect();
+        scenario.journal("follower-0").iter().map(|of| of["spec"]["target"]["uid"].to_string()).collect();
     assert_eq!(pods.len(), 3, "it stalled in each of its pods: {pods:?}");
 
     // The escalation ends there: no further restart, and no second page.
     wait_for_height(miner, head(miner).expect("the head of the chain") + 40);
-    assert_eq!(steps(&stage), escalation);
-    assert_eq!(stage.removals().len(), 2);
+    assert_eq!(steps(&scenario), escalation);
+    assert_eq!(scenario.removals().len(), 2);
     assert_eq!(sink.alerts().len(), 1, "one page: {:?}", sink.received("page"));
-    assert_eq!(stage.seats(), 0);
-    assert_eq!(stage.forbidden(), Vec::<String>::new());
-    let explanation = explained(&stage);
+    assert_eq!(scenario.concurrency_locks(), 0);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
+    let explanation = explained(&scenario);
     println!("{explanation}");
     for words in [
         "follower-0  Unhealthy",

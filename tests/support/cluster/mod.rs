@@ -1,6 +1,6 @@
 //! Scenarios on the local cluster.
 
+pub mod control;
 mod reader;
-pub mod rig;
-pub mod stage;
+pub mod scenario;
 pub mod traffic;

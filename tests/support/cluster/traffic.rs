@@ -15,8 +15,8 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::cluster::{
-    rig::{apply, block, get, now, remediations, wait_for},
-    stage::Stage,
+    control::{apply, block, get, now, remediations, wait_for},
+    scenario::Scenario,
 };
 
 /// The label by which the Service selects its pods.
@@ -89,31 +89,31 @@ pub fn moniker(at: SocketAddr) -> io::Result<String> {
 }
 
 /// Cuts a node off from its peers, or reconnects it. Its RPC stays reachable.
-pub fn peers(stage: &Stage, pod: &str, cut: bool) {
+pub fn cut_off_peers(scenario: &Scenario, pod: &str, cut: bool) {
     for side in ["--dport", "--sport"] {
-        block(&stage.namespace, pod, side, "26656", cut).expect("iptables");
+        block(&scenario.namespace, pod, side, "26656", cut).expect("iptables");
     }
 }
 
 /// Rolls out a change of the full nodes' template, and creates a Service with this selector. Returns its address.
-pub fn service(stage: &Stage, template: &Value, selector: &Value) -> SocketAddr {
+pub fn service(scenario: &Scenario, template: &Value, selector: &Value) -> SocketAddr {
     let change = json!({"spec": {"template": template}});
-    stage.kubectl(&["patch", "statefulset", "full", "-p", &change.to_string()]);
-    stage.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=300s"]);
+    scenario.kubectl(&["patch", "statefulset", "full", "-p", &change.to_string()]);
+    scenario.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=300s"]);
     let service = json!({
-        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": stage.namespace},
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": scenario.namespace},
         "spec": {
             "selector": selector,
             "ports": [{"name": "rpc", "port": 26657, "targetPort": "rpc"}],
         },
     });
     apply(&service.to_string()).expect("a Service");
-    let address = get(&["-n", &stage.namespace, "service", "rpc"])["spec"]["clusterIP"].clone();
+    let address = get(&["-n", &scenario.namespace, "service", "rpc"])["spec"]["clusterIP"].clone();
     format!("{}:26657", address.as_str().unwrap_or_default()).parse().expect("an address")
 }
 
-pub fn policy(stage: &Stage) {
-    stage.policy_on(
+pub fn policy(scenario: &Scenario) {
+    scenario.policy_on(
         "full-nodes",
         "FullNode",
         "Enforce",
@@ -125,7 +125,7 @@ pub fn policy(stage: &Stage) {
 }
 
 /// Waits until all three nodes answer at this address.
-pub fn all_three(address: SocketAddr) {
+pub fn wait_until_all_serve(address: SocketAddr) {
     wait_for("all three to serve", || {
         let who: BTreeSet<_> = (0..40).filter_map(|_| moniker(address).ok()).collect();
         (who.len() == 3).then_some(())
@@ -133,9 +133,9 @@ pub fn all_three(address: SocketAddr) {
 }
 
 /// Waits until a `reroute` or `rejoin` of a pod, detected after `since`, has succeeded. Returns its remediation.
-pub fn rotated(stage: &Stage, pod: &str, action: &str, since: i64) -> Value {
+pub fn wait_for_rotation(scenario: &Scenario, pod: &str, action: &str, since: i64) -> Value {
     wait_for(&format!("{action} of {pod}"), || {
-        remediations(&stage.namespace).into_iter().find(|remediation| {
+        remediations(&scenario.namespace).into_iter().find(|remediation| {
             remediation["spec"]["target"]["pod"] == pod
                 && !remediation["spec"]["action"][action].is_null()
                 && remediation["status"]["phase"] == "Succeeded"

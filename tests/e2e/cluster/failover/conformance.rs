@@ -9,7 +9,7 @@ use mainstay_signing::{
     signing::{self, Act, Content, Disk, Entry, Gate, Hold, Hrs, Launcher, Limits, Me, Part, Step},
     step,
 };
-use mainstay_test_support::cluster::rig::{state, time};
+use mainstay_test_support::cluster::control::{state, time};
 use serde_json::Value;
 
 /// The audit log's key for the pod that a token is bound to.

@@ -5,8 +5,8 @@ use std::{fs, path::Path};
 
 use mainstay_signing::Phase;
 use mainstay_test_support::cluster::{
-    rig::{block, block_to, kubectl, launcher, now, pid_component, remediations, wait_at_most},
-    stage::SILENT,
+    control::{block, block_to, component_pid, kubectl, launcher, now, remediations, wait_at_most},
+    scenario::SILENT,
 };
 use mainstay_test_support::wait::PATIENCE;
 
@@ -30,17 +30,25 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
         "five validators on a chain{punishes}; the fifth has failover: one key, two members on two nodes"
     ));
     group.begin();
-    group.stage.kubectl(&["patch", "fog", "val", "--type=merge", "-p", r#"{"spec":{"automatic":true}}"#]);
+    group.scenario.kubectl(&["patch", "fog", "val", "--type=merge", "-p", r#"{"spec":{"automatic":true}}"#]);
     let escalation = "{failover: {group: val, within: 3m}, page: {}}";
-    group.stage.policy_on("members", "Validator", "Enforce", "{role: gated}", SILENT, escalation, "{warmUp: 1s}");
-    group.stage.healthy("members", 2);
-    group.blocks(8);
+    group.scenario.policy_on(
+        "members",
+        "Validator",
+        "Enforce",
+        "{role: gated}",
+        SILENT,
+        escalation,
+        "{warmUp: 1s}",
+    );
+    group.scenario.wait_until_healthy("members", 2);
+    group.wait_for_blocks(8);
 
     say(
         "the machine of a is lost: its kubelet hangs, its RPC is unreachable, and its signer cannot reach the API server;",
     );
     say("but its node still has its peers, and continues to sign");
-    let (kubelet, lost) = (Frozen::process(pid_component("kubelet-1")), now());
+    let (kubelet, lost) = (Frozen::process(component_pid("kubelet-1")), now());
     cut(&group, true);
     report_progress(&group, lost);
     let handover = group.wait_for_handover("b", 1);
@@ -52,7 +60,7 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
         handover.head,
         handover.floor,
     ));
-    group.blocks(10);
+    group.wait_for_blocks(10);
 
     say("the machine comes back: its signer reads that its term is over");
     cut(&group, false);
@@ -113,7 +121,7 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
 
 /// Cuts the pod of `a` off from the network except for its node's peers, or reconnects it.
 fn cut(group: &Group, cut: bool) {
-    let namespace = &group.stage.namespace;
+    let namespace = &group.scenario.namespace;
     block(namespace, "a-0", "--dport", "26657", cut).expect("iptables");
     for port in ["443", "6443"] {
         block_to(namespace, "a-0", port, cut).expect("iptables");
@@ -126,7 +134,7 @@ fn report_progress(group: &Group, since: i64) {
     wait_at_most("the next term", PATIENCE, || {
         let record = group.record().expect("a record");
         let (epoch, signed) = (record.term.epoch.0, group.signatures().iter().map(|line| line.height).max());
-        let ordered = remediations(&group.stage.namespace).len();
+        let ordered = remediations(&group.scenario.namespace).len();
         let place = match &record.phase {
             Phase::Active(holder) => format!("in term {epoch} the signer is {}", holder.pod.member),
             Phase::Revoking { .. } => {

@@ -1,6 +1,6 @@
 //! The most common cases: an ordered switch, a killed signer, and a frozen machine.
 
-use mainstay_test_support::cluster::rig::signal;
+use mainstay_test_support::cluster::control::signal;
 
 use super::{frozen::Frozen, group::Group};
 
@@ -9,7 +9,7 @@ use super::{frozen::Frozen, group::Group};
 fn planned_switch_continues_above_the_last_signed_height() {
     let group = Group::new("switch", "planned switch");
     for (member, epoch) in [("b", 1), ("a", 2)] {
-        group.blocks(4);
+        group.wait_for_blocks(4);
         assert_eq!(group.epoch(), epoch);
         group.order(&["failover", "val", "--to", member]).expect("a switch");
         let handover = group.wait_for_handover(member, epoch);
@@ -22,11 +22,11 @@ fn planned_switch_continues_above_the_last_signed_height() {
 #[ignore = "needs the local cluster of two nodes"]
 fn killed_signer_restarts_above_its_reserved_heights() {
     let group = Group::new("killed", "signer killed");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let before = group.signatures();
     let ceiling = group.record().expect("a record").ceiling.0;
     signal(group.pid("a", "gate"), "KILL").expect("a signal");
-    let first = group.new_process_signs(&before);
+    let first = group.wait_for_signature_of_new_process(&before);
     assert_eq!((first.epoch, &first.pod_uid), (1, &before[0].pod_uid), "the same pod continues in the same term");
     assert!(first.height > ceiling, "{} is not above the killed process's ceiling {ceiling}", first.height);
     let last =
@@ -39,7 +39,7 @@ fn killed_signer_restarts_above_its_reserved_heights() {
 #[ignore = "needs the local cluster of two nodes"]
 fn frozen_machine_cannot_sign_after_it_resumes() {
     let group = Group::new("frozen", "node frozen");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let machine = Frozen::machine(&group, "a", 1);
     let ceiling = group.record().expect("a record").ceiling.0;
     group.order(&["failover", "val", "--to", "b"]).expect("a failover");

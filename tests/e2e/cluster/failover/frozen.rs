@@ -2,7 +2,7 @@
 
 use std::{fs, thread, time::Duration};
 
-use mainstay_test_support::cluster::rig::{now, pid_component, signal};
+use mainstay_test_support::cluster::control::{component_pid, now, signal};
 
 use super::group::Group;
 
@@ -24,7 +24,7 @@ impl Frozen {
     /// The machine of a member: its kubelet, and the member's containers.
     pub fn machine(group: &Group, member: &str, node: u32) -> Self {
         let pids = ["gate", "node"].map(|container| group.pid(member, container));
-        let pids = [&pids[..], &[pid_component(&format!("kubelet-{node}"))]].concat();
+        let pids = [&pids[..], &[component_pid(&format!("kubelet-{node}"))]].concat();
         for pid in &pids {
             signal(*pid, "STOP").expect("a signal");
         }

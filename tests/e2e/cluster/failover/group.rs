@@ -11,16 +11,16 @@ use mainstay_local_cluster::kind::Kind;
 use mainstay_resources::SigningIdentityStatus;
 use mainstay_signing::{Phase, Record};
 use mainstay_test_support::cluster::{
-    rig::{apply, cluster, get, kubectl, pid_of, run, state, wait_for},
-    stage::Stage,
+    control::{apply, cluster, container_pid, get, kubectl, run, state, wait_for},
+    scenario::Scenario,
 };
 
 use super::{
+    chain,
     conformance::{self, Write, written},
     keys,
     oracle::{Line, Violation, read, violations},
     shape::Shape,
-    view,
 };
 
 /// Heights that a signer reserves ahead of the chain.
@@ -30,7 +30,7 @@ pub const BLOCK: u64 = 500;
 
 /// A chain of four validators, and a fifth one with failover.
 pub struct Group {
-    pub stage: Stage,
+    pub scenario: Scenario,
     pub identity: String,
     /// The address of a validator that is not a member. It is known even while the API server is down.
     pub validator: String,
@@ -86,21 +86,21 @@ impl Group {
         let kind = Kind::wanted();
         let chain = ["--kind", kind.program(), "--gated", "--full-nodes", "0", "--block-time", &block];
         let helm = [&["--set", "failover.enabled=true"], helm].concat();
-        let stage = Stage::with(name, &chain, &helm);
-        let homes = state().join("chains").join(&stage.namespace);
+        let scenario = Scenario::with(name, &chain, &helm);
+        let homes = state().join("chains").join(&scenario.namespace);
         let key = homes.join("signer/priv_validator_key.json").display().to_string();
         let identity =
-            mainstay(&["identity", &key, "--chain", &stage.namespace]).expect("a name").trim().to_owned();
-        let validator = view::validator(&stage.namespace);
-        let group = Self { stage, identity, validator, homes, window: WINDOW, kind, shape, label };
-        group.stage.kubectl(&["create", "secret", "generic", "signer", "--from-file", &key]);
+            mainstay(&["identity", &key, "--chain", &scenario.namespace]).expect("a name").trim().to_owned();
+        let validator = chain::validator(&scenario.namespace);
+        let group = Self { scenario, identity, validator, homes, window: WINDOW, kind, shape, label };
+        group.scenario.kubectl(&["create", "secret", "generic", "signer", "--from-file", &key]);
         for member in ["a", "b"] {
             let folder = group.state(member);
             fs::create_dir_all(&folder).expect("a folder");
             std::os::unix::fs::chown(&folder, Some(65532), Some(65532)).expect("a folder of the pods' user");
         }
         apply(&group.objects()).expect("a group");
-        prepare(&group.homes, &group.stage.namespace);
+        prepare(&group.homes, &group.scenario.namespace);
         for (member, node) in [("a", "node1"), ("b", "node2")] {
             apply(&group.member(member, node)).expect("a member");
         }
@@ -121,7 +121,7 @@ impl Group {
     /// Initializes the signing record, and waits until `a` signs.
     pub fn begin(&self) {
         self.init();
-        self.signs("a", 0);
+        self.wait_for_signature("a", 0);
     }
 
     /// Initializes the signing record.
@@ -136,7 +136,7 @@ impl Group {
 
     /// Runs a command of `mainstay` as the administrator.
     pub fn order(&self, args: &[&str]) -> Result<String, String> {
-        mainstay(&[args, &["--namespace", &self.stage.namespace]].concat())
+        mainstay(&[args, &["--namespace", &self.scenario.namespace]].concat())
     }
 
     /// The current signing record.
@@ -153,7 +153,7 @@ impl Group {
 
     /// The process ID of a member's container.
     pub fn pid(&self, member: &str, container: &str) -> u32 {
-        pid_of(&self.stage.namespace, &format!("{member}-0"), container).expect("a process")
+        container_pid(&self.scenario.namespace, &format!("{member}-0"), container).expect("a process")
     }
 
     /// The folder that the members share if their nodes have the key.
@@ -179,14 +179,14 @@ impl Group {
     }
 
     /// Waits for a signature of a member in a term after this one.
-    pub fn signs(&self, member: &str, epoch: u64) -> Line {
+    pub fn wait_for_signature(&self, member: &str, epoch: u64) -> Line {
         wait_for(&format!("{member} to sign after term {epoch}"), || {
             self.signatures().into_iter().find(|line| line.member == member && line.epoch > epoch)
         })
     }
 
     /// Waits for a signature of a process that has none in `before`.
-    pub fn new_process_signs(&self, before: &[Line]) -> Line {
+    pub fn wait_for_signature_of_new_process(&self, before: &[Line]) -> Line {
         wait_for("a new process to sign", || {
             let known = |line: &Line| before.iter().any(|of| of.boot == line.boot);
             self.signatures().into_iter().find(|line| !known(line))
@@ -195,7 +195,7 @@ impl Group {
 
     /// Waits until a member signs in a term after this one, and prints the duration.
     pub fn wait_for_handover(&self, member: &str, epoch: u64) -> Handover {
-        let first = self.signs(member, epoch);
+        let first = self.wait_for_signature(member, epoch);
         let writes = self.writes();
         let revoked = |write: &&Write| {
             write.record.term.epoch.0 == epoch && matches!(write.record.phase, Phase::Revoking { .. })
@@ -227,7 +227,7 @@ impl Group {
 
     /// The writes of the signing record that violate the protocol.
     pub fn illegal_writes(&self) -> Vec<String> {
-        conformance::illegal_writes(&self.writes(), &conformance::operator(&self.stage.system), self.window)
+        conformance::illegal_writes(&self.writes(), &conformance::operator(&self.scenario.system), self.window)
     }
 
     /// The signatures that violate the protocol.
@@ -241,7 +241,7 @@ impl Group {
         let writes = self.writes().len();
         let found = self.illegal_writes();
         assert_eq!(found.len(), illegal, "{found:#?}");
-        assert_eq!(self.stage.forbidden(), Vec::<String>::new());
+        assert_eq!(self.scenario.forbidden(), Vec::<String>::new());
         assert_eq!(self.evidence(), 0, "the chain has evidence");
         writes
     }
@@ -254,7 +254,7 @@ impl Group {
     /// The same with this number of illegal writes by the test.
     pub fn check_except(&self, illegal: usize) {
         // Include signatures in progress.
-        self.blocks(3);
+        self.wait_for_blocks(3);
         let signatures = self.signatures().len();
         assert_eq!(self.violations(), []);
         let writes = self.check_writes(illegal);
@@ -270,21 +270,21 @@ impl Drop for Group {
         if std::thread::panicking() {
             for member in ["a-0", "b-0"] {
                 let container = self.shape.container();
-                let log = kubectl(&["-n", &self.stage.namespace, "logs", member, "-c", container, "--tail=30"]);
+                let log = kubectl(&["-n", &self.scenario.namespace, "logs", member, "-c", container, "--tail=30"]);
                 eprintln!("{member}: {}", log.unwrap_or_else(|why| why));
             }
             let journal = fs::read_to_string(self.shared().join("journal"));
             drop(journal.map(|text| eprintln!("{text}")));
             drop(kubectl(&["get", "sid", &self.identity, "-o", "yaml"]).map(|text| eprintln!("{text}")));
             drop(
-                kubectl(&["-n", &self.stage.namespace, "get", "sord,fog", "-o", "yaml"])
+                kubectl(&["-n", &self.scenario.namespace, "get", "sord,fog", "-o", "yaml"])
                     .map(|text| eprintln!("{text}")),
             );
         }
         if self.shape == Shape::Launched {
             self.remove_finalizer();
         }
-        let name = format!("{}-gate", self.stage.namespace);
+        let name = format!("{}-gate", self.scenario.namespace);
         drop(kubectl(&["delete", "clusterrole,clusterrolebinding", &name, "--wait=false"]));
         drop(kubectl(&["delete", "sid", &self.identity, "--wait=false"]));
     }

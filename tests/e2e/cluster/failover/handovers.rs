@@ -6,7 +6,7 @@ mod launcher;
 mod owner;
 
 use mainstay_signing::{Phase, Proof};
-use mainstay_test_support::cluster::rig::{get, wait_at_most, wait_for};
+use mainstay_test_support::cluster::control::{get, wait_at_most, wait_for};
 use mainstay_test_support::wait::PATIENCE;
 use serde_json::Value;
 
@@ -17,14 +17,14 @@ use super::group::Group;
 impl Group {
     /// Status, reason and message of a condition of the group.
     fn condition(&self, kind: &str) -> [String; 3] {
-        let conditions = get(&["-n", &self.stage.namespace, "fog", "val"])["status"]["conditions"].clone();
+        let conditions = get(&["-n", &self.scenario.namespace, "fog", "val"])["status"]["conditions"].clone();
         let conditions = conditions.as_array().cloned().unwrap_or_default();
         let found = conditions.into_iter().find(|one| one["type"] == kind).unwrap_or_default();
         ["status", "reason", "message"].map(|field| found[field].as_str().unwrap_or_default().to_owned())
     }
 
     /// Waits until the group is blocked because of a missing proof, and returns its message.
-    fn blocked(&self) -> String {
+    fn wait_until_blocked(&self) -> String {
         wait_for("the group to be blocked", || {
             let [status, reason, _] = self.condition("Blocked");
             (status == "True" && reason == "Proof").then_some(())
@@ -46,6 +46,6 @@ impl Group {
 
     /// The pod of a member.
     fn pod(&self, member: &str) -> Value {
-        get(&["-n", &self.stage.namespace, "pod", &format!("{member}-0")])
+        get(&["-n", &self.scenario.namespace, "pod", &format!("{member}-0")])
     }
 }

@@ -15,8 +15,8 @@ use std::{
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, wait_for},
-    stage::ask,
+    control::{apply, wait_for},
+    scenario::http_get,
 };
 use serde_json::{Value, json};
 
@@ -226,9 +226,9 @@ impl Group {
     fn committed(&self, above: u64) -> BTreeSet<u64> {
         let key = fs::read_to_string(self.homes.join("signer/priv_validator_key.json")).expect("a key");
         let key: Value = serde_json::from_str(&key).expect("a key");
-        let top = self.blocks(0);
+        let top = self.wait_for_blocks(0);
         let signed = |height: &u64| {
-            let text = ask((&self.validator, 26657), &format!("/commit?height={height}")).expect("an answer");
+            let text = http_get((&self.validator, 26657), &format!("/commit?height={height}")).expect("an answer");
             let commit: Value = serde_json::from_str(&text).expect("a commit");
             let signatures = commit["result"]["signed_header"]["commit"]["signatures"].clone();
             let signatures = signatures.as_array().expect("signatures").clone();
@@ -245,7 +245,7 @@ impl Group {
 
     /// Checks all rules at the end of a scenario in which nodes have the key.
     pub fn check_with(&self, watch: &Watch) {
-        self.blocks(3);
+        self.wait_for_blocks(3);
         // Read the chain before the logs: signatures in a block are already logged, and new ones may follow meanwhile.
         let committed = self.committed(0);
         let (lines, journal) = (self.signatures(), journal(&self.shared()));

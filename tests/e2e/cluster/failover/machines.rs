@@ -3,7 +3,7 @@
 use std::fs;
 
 use mainstay_signing::Phase;
-use mainstay_test_support::cluster::rig::{now, pid_component, signal, wait_for};
+use mainstay_test_support::cluster::control::{component_pid, now, signal, wait_for};
 
 use super::{
     frozen::{Frozen, keep_fault},
@@ -24,7 +24,7 @@ fn revoked_while_frozen(group: &Group) -> Frozen {
 #[ignore = "needs the local cluster of two nodes"]
 fn signer_that_resumes_during_a_failover_seals_its_term() {
     let group = Group::new("thawed", "signer thawed during the handover");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let signer = revoked_while_frozen(&group);
     signer.thaw();
     let handover = group.wait_for_handover("b", 1);
@@ -36,7 +36,7 @@ fn signer_that_resumes_during_a_failover_seals_its_term() {
 #[ignore = "needs the local cluster of two nodes"]
 fn signer_frozen_for_a_minute_signs_nothing_of_the_next_term() {
     let group = Group::new("minute", "signer frozen for a minute");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let signer = Frozen::signer(&group, "a");
     keep_fault(20);
     group.order(&["failover", "val", "--to", "b"]).expect("a failover");
@@ -53,9 +53,9 @@ fn signer_frozen_for_a_minute_signs_nothing_of_the_next_term() {
 #[ignore = "needs the local cluster of two nodes"]
 fn killed_kubelet_does_not_interrupt_signing() {
     let group = Group::new("kubelet", "kubelet killed");
-    group.blocks(4);
-    signal(pid_component("kubelet-1"), "KILL").expect("a signal");
-    group.blocks(10);
+    group.wait_for_blocks(4);
+    signal(component_pid("kubelet-1"), "KILL").expect("a signal");
+    group.wait_for_blocks(10);
     let lines = group.signatures();
     assert!(lines.iter().all(|line| line.epoch == 1 && line.boot == lines[0].boot), "the same process signs all");
     assert_eq!(group.holes(), Vec::<u64>::new());
@@ -68,13 +68,13 @@ fn killed_kubelet_does_not_interrupt_signing() {
 #[ignore = "needs the local cluster of two nodes"]
 fn signer_uses_its_reserved_heights_during_an_api_outage_and_resumes() {
     let group = Group::new("outage", "API server away");
-    group.blocks(4);
-    let server = Frozen::process(pid_component("kube-apiserver"));
+    group.wait_for_blocks(4);
+    let server = Frozen::process(component_pid("kube-apiserver"));
     let gone = now();
     keep_fault(120);
     wait_for("the signer to stop at the end of its window", || {
         let last = group.signatures().iter().map(|line| line.height).max()?;
-        (group.blocks(0) > last + WINDOW).then_some(())
+        (group.wait_for_blocks(0) > last + WINDOW).then_some(())
     });
     let lines = group.signatures();
     let last = lines.iter().max_by_key(|line| line.height).expect("a signature").clone();
@@ -99,15 +99,15 @@ fn signer_uses_its_reserved_heights_during_an_api_outage_and_resumes() {
 #[ignore = "needs the local cluster of two nodes"]
 fn signer_restarts_in_the_same_term_after_containerd_is_killed() {
     let group = Group::new("runtime", "containerd killed");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let (before, signer) = (group.signatures(), group.pid("a", "gate"));
     let ceiling = group.record().expect("a record").ceiling.0;
     // The shim of the pod's containers is killed, too, so that no part of the runtime knows of them.
     let shim = parent(signer);
-    for pid in [pid_component("containerd-1"), shim] {
+    for pid in [component_pid("containerd-1"), shim] {
         signal(pid, "KILL").expect("a signal");
     }
-    let first = group.new_process_signs(&before);
+    let first = group.wait_for_signature_of_new_process(&before);
     let last = group.signatures().iter().filter(|line| line.boot == before[0].boot).map(|line| line.height).max();
     println!(
         "containerd killed: another process signs at {}, the last one was {last:?}, the ceiling then {ceiling}",
@@ -130,9 +130,9 @@ fn parent(pid: u32) -> u32 {
 #[ignore = "needs the local cluster of two nodes"]
 fn revoked_signer_stays_within_its_reserved_heights_during_an_api_outage() {
     let group = Group::new("middle", "API server away during the handover");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let signer = revoked_while_frozen(&group);
-    let server = Frozen::process(pid_component("kube-apiserver"));
+    let server = Frozen::process(component_pid("kube-apiserver"));
     // It resumes, and cannot read that it was revoked.
     let thawed = signer.thaw();
     keep_fault(120);
@@ -156,10 +156,10 @@ fn revoked_signer_stays_within_its_reserved_heights_during_an_api_outage() {
 #[ignore = "needs the local cluster of two nodes"]
 fn orphaned_signer_of_a_force_deleted_pod_seals_its_term() {
     let group = Group::new("orphan", "pod deleted by force");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let before = group.signatures();
-    let kubelet = Frozen::process(pid_component("kubelet-1"));
-    group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
+    let kubelet = Frozen::process(component_pid("kubelet-1"));
+    group.scenario.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
     wait_for("the orphaned signer's term to end", || {
         group.record().filter(|record| record.term.epoch.0 > 1 || matches!(record.phase, Phase::Fenced(_)))
     });
@@ -173,7 +173,7 @@ fn orphaned_signer_of_a_force_deleted_pod_seals_its_term() {
 #[ignore = "needs the local cluster of two nodes"]
 fn signer_that_lost_its_state_restarts_above_its_reserved_heights() {
     let group = Group::new("lost", "state volume lost");
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let signer = Frozen::signer(&group, "a");
     let before = group.signatures();
     let ceiling = group.record().expect("a record").ceiling.0;
@@ -189,7 +189,7 @@ fn signer_that_lost_its_state_restarts_above_its_reserved_heights() {
         }
     }
     signer.kill();
-    let first = group.new_process_signs(&before);
+    let first = group.wait_for_signature_of_new_process(&before);
     let last = before.iter().map(|line| line.height).max();
     println!(
         "state volume lost: signs again at {}, the last one was {last:?}, the ceiling {ceiling}",

@@ -10,16 +10,16 @@ use std::{
 
 use mainstay_local_cluster::kind::Kind;
 use mainstay_test_support::cluster::{
-    rig::{apply, get, run, state, wait_at_most, wait_for},
-    stage::Stage,
+    control::{apply, get, run, state, wait_at_most, wait_for},
+    scenario::Scenario,
 };
 use mainstay_test_support::wait::PATIENCE;
 use serde_json::{Value, json};
 
 use super::{
+    chain,
     conformance::{illegal_writes, operator, written},
     oracle::{self, Line},
-    view,
 };
 
 /// The user of every pod.
@@ -31,7 +31,7 @@ pub const WINDOW: u64 = 20;
 
 /// The members of one group.
 pub struct Members {
-    pub stage: Stage,
+    pub scenario: Scenario,
     pub identity: String,
     kind: Kind,
     /// The folder with the homes, the key and the signing states.
@@ -48,18 +48,18 @@ impl Members {
     pub fn with(name: &str, helm: &[&str]) -> Self {
         let kind = Kind::wanted();
         let chain = ["--kind", kind.program(), "--full-nodes", "1", "--block-time", "700"];
-        let stage = Stage::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
-        let homes = state().join("chains").join(&stage.namespace);
-        stage.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
-        stage.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
+        let scenario = Scenario::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
+        let homes = state().join("chains").join(&scenario.namespace);
+        scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
+        scenario.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
         let key = homes.join("key");
         fs::create_dir_all(&key).expect("a folder");
         fs::copy(homes.join(FORMER).join("config/priv_validator_key.json"), key.join("key.json")).expect("a key");
         sh(&format!("chmod 700 {0} && chmod 600 {0}/key.json && chown -R {USER} {0}", key.display()));
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
-        command.arg("identity").arg(key.join("key.json")).args(["--chain", &stage.namespace]);
+        command.arg("identity").arg(key.join("key.json")).args(["--chain", &scenario.namespace]);
         let identity = run(&mut command, None).expect("a name").trim().to_owned();
-        let members = Self { stage, identity, kind, homes };
+        let members = Self { scenario, identity, kind, homes };
         members.objects();
         for member in ["a", "b"] {
             members.home(member);
@@ -67,7 +67,7 @@ impl Members {
         }
         wait_for("both members to be fit", || ["a", "b"].iter().all(|member| members.fit(member)).then_some(()));
         let former = members.homes.join(FORMER).join("data/priv_validator_state.json");
-        let head = wait_for("a head", || view::head((&view::validator(&members.stage.namespace), 26657)));
+        let head = wait_for("a head", || chain::head((&chain::validator(&members.scenario.namespace), 26657)));
         let (former, head) = (former.to_str().expect("a path"), head.to_string());
         let adopted = members.order(&["adopt", "--state", former, "--head", &head, "--assert", "scaled to 3"]);
         println!("{adopted}");
@@ -90,7 +90,7 @@ impl Members {
 
     /// Creates the objects of the administrators and of the owner.
     fn objects(&self) {
-        let (namespace, identity) = (&self.stage.namespace, &self.identity);
+        let (namespace, identity) = (&self.scenario.namespace, &self.identity);
         let mut items = vec![
             json!({
                 "apiVersion": "mainstay.dev/v1alpha1", "kind": "SigningIdentity", "metadata": {"name": identity},
@@ -138,19 +138,19 @@ impl Members {
     pub fn policy(&self, mode: &str, escalation: &str) {
         // Several failovers per hour, so that the budget is not what prevents a needless one.
         let guard = "{warmUp: 1s, budget: [{actions: 5, per: 1h}]}";
-        self.stage.policy_on(
+        self.scenario.policy_on(
             "members",
             "Validator",
             mode,
             "{app: gated}",
-            mainstay_test_support::cluster::stage::SILENT,
+            mainstay_test_support::cluster::scenario::SILENT,
             escalation,
             guard,
         );
     }
 
     /// Waits for signatures at this number of new heights.
-    pub fn blocks(&self, more: u64) {
+    pub fn wait_for_blocks(&self, more: u64) {
         let top = || self.lines().iter().map(|line| line.height).max().unwrap_or_default();
         let begun = top();
         wait_for(&format!("{more} heights"), || (top() >= begun + more).then_some(()));
@@ -164,7 +164,7 @@ impl Members {
         let at = |name: &str, path: &str| json!({"name": name, "mountPath": path});
         let closed = json!({"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
                             "capabilities": {"drop": ["ALL"]}});
-        let set = get(&["-n", &self.stage.namespace, "statefulset", "val"]);
+        let set = get(&["-n", &self.scenario.namespace, "statefulset", "val"]);
         let image = set["spec"]["template"]["spec"]["containers"][0]["image"].clone();
         let gate = json!({
             "name": "gate", "image": "mainstay:dev", "imagePullPolicy": "Never", "restartPolicy": "Always",
@@ -187,7 +187,7 @@ impl Members {
         let labels = json!({"app": "gated", "member": member, "mainstay.dev/signer": "gated"});
         let object = json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet",
-            "metadata": {"name": format!("member-{member}"), "namespace": self.stage.namespace},
+            "metadata": {"name": format!("member-{member}"), "namespace": self.scenario.namespace},
             "spec": {
                 "replicas": 1, "serviceName": "gated", "selector": {"matchLabels": {"app": "gated", "member": member}},
                 "template": {"metadata": {"labels": labels}, "spec": {
@@ -210,7 +210,7 @@ impl Members {
 
     /// Whether a member can take over, according to the group's status.
     pub fn fit(&self, member: &str) -> bool {
-        let status = get(&["-n", &self.stage.namespace, "fog", "gated"])["status"].clone();
+        let status = get(&["-n", &self.scenario.namespace, "fog", "gated"])["status"].clone();
         let members = status["members"].as_array().cloned().unwrap_or_default();
         members.iter().any(|one| one["name"] == member && one["fit"] == true && one["message"].is_null())
     }
@@ -224,7 +224,7 @@ impl Members {
     pub fn order(&self, args: &[&str]) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
         command.env("KUBECONFIG", state().join("kubeconfig")).arg(args[0]).arg("gated").args(&args[1..]);
-        run(command.args(["-n", &self.stage.namespace]), None).expect("an order")
+        run(command.args(["-n", &self.scenario.namespace]), None).expect("an order")
     }
 
     /// All signatures of all members.
@@ -254,9 +254,9 @@ impl Members {
     pub fn logs(&self) -> String {
         let logs = ["a", "b"].map(|member| {
             let pod = format!("member-{member}-0");
-            mainstay_test_support::cluster::rig::kubectl(&[
+            mainstay_test_support::cluster::control::kubectl(&[
                 "-n",
-                &self.stage.namespace,
+                &self.scenario.namespace,
                 "logs",
                 &pod,
                 "-c",
@@ -273,7 +273,7 @@ impl Members {
         let writes = written(&self.identity);
         let violations = oracle::violations(&lines, &writes);
         assert!(violations.is_empty(), "{violations:#?}");
-        let illegal = illegal_writes(&writes, &operator(&self.stage.system), WINDOW);
+        let illegal = illegal_writes(&writes, &operator(&self.scenario.system), WINDOW);
         assert!(illegal.is_empty(), "{illegal:#?}");
         println!(
             "{} signatures, no height signed by two processes, {} writes of the record: {:?}",
@@ -289,9 +289,9 @@ impl Drop for Members {
         if thread::panicking() {
             eprintln!("{}\n{}", self.record(), self.logs());
         }
-        let namespace = &self.stage.namespace;
+        let namespace = &self.scenario.namespace;
         for set in ["member-a", "member-b"] {
-            drop(mainstay_test_support::cluster::rig::kubectl(&[
+            drop(mainstay_test_support::cluster::control::kubectl(&[
                 "-n",
                 namespace,
                 "delete",
@@ -301,11 +301,11 @@ impl Drop for Members {
             ]));
         }
         for object in [format!("clusterrole/gate-{namespace}"), format!("signingidentity/{}", self.identity)] {
-            drop(mainstay_test_support::cluster::rig::kubectl(&["delete", &object, "--wait=false"]));
+            drop(mainstay_test_support::cluster::control::kubectl(&["delete", &object, "--wait=false"]));
         }
         for member in ["a", "b"] {
             let binding = format!("clusterrolebinding/gate-{member}-{namespace}");
-            drop(mainstay_test_support::cluster::rig::kubectl(&["delete", &binding, "--wait=false"]));
+            drop(mainstay_test_support::cluster::control::kubectl(&["delete", &binding, "--wait=false"]));
         }
     }
 }

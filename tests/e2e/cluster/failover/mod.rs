@@ -14,6 +14,7 @@ mod oracle;
 mod shape;
 mod switch;
 
+mod chain;
 mod demo;
 mod everyday;
 mod handovers;
@@ -22,4 +23,3 @@ mod picture;
 mod records;
 mod times;
 mod unprotected;
-mod view;

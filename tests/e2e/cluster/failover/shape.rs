@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mainstay_test_support::cluster::rig::{get, kubectl};
+use mainstay_test_support::cluster::control::{get, kubectl};
 
 use super::group::{Group, WINDOW};
 
@@ -62,8 +62,8 @@ impl Shape {
 impl Group {
     /// The objects of an administrator, and the group.
     pub(super) fn objects(&self) -> String {
-        let Self { identity, stage, shape, .. } = self;
-        let (namespace, name) = (&stage.namespace, format!("{}-gate", stage.namespace));
+        let Self { identity, scenario, shape, .. } = self;
+        let (namespace, name) = (&scenario.namespace, format!("{}-gate", scenario.namespace));
         let handover = shape.handover();
         format!(
             "apiVersion: mainstay.dev/v1alpha1
@@ -100,12 +100,12 @@ subjects:
 
     /// A member on a node.
     pub(super) fn member(&self, member: &str, node: &str) -> String {
-        let Self { identity, stage, homes, kind, shape, .. } = self;
+        let Self { identity, scenario, homes, kind, shape, .. } = self;
         let place = |path: &Path| path.display().to_string();
         self.filled(shape.manifest())
             .replace("@member", member)
             .replace("@node", node)
-            .replace("@namespace", &stage.namespace)
+            .replace("@namespace", &scenario.namespace)
             .replace("@identity", identity)
             .replace("@start", &[&[kind.program()], kind.start()].concat().join(" "))
             .replace("@home", &place(&homes.join(format!("{member}-0"))))
@@ -115,7 +115,7 @@ subjects:
     /// Fills in what is the same for all members.
     pub(super) fn filled(&self, manifest: &str) -> String {
         manifest
-            .replace("@image", &image(&self.stage.namespace))
+            .replace("@image", &image(&self.scenario.namespace))
             .replace("@shared", &self.shared().display().to_string())
     }
 
@@ -123,7 +123,7 @@ subjects:
     pub(super) fn stands_by(&self, member: &str) -> bool {
         if self.shape.has_key() {
             // Its node does not run before it is the active signer.
-            let pod = get(&["-n", &self.stage.namespace, "pod", &format!("{member}-0")]);
+            let pod = get(&["-n", &self.scenario.namespace, "pod", &format!("{member}-0")]);
             return pod["status"]["phase"] == "Running";
         }
         self.height(member) > Some(2)
@@ -131,7 +131,7 @@ subjects:
 
     /// Removes the finalizers of launchers' pods, because Mainstay is about to be uninstalled.
     pub(super) fn remove_finalizer(&self) {
-        let kubectl = |args: &[&str]| drop(kubectl(&[&["-n", &self.stage.namespace], args].concat()));
+        let kubectl = |args: &[&str]| drop(kubectl(&[&["-n", &self.scenario.namespace], args].concat()));
         kubectl(&["delete", "statefulset", "a", "b", "--wait=false"]);
         let remove = r#"[{"op": "remove", "path": "/metadata/finalizers"}]"#;
         for pod in ["a-0", "b-0"] {

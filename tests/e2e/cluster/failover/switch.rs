@@ -1,6 +1,6 @@
 //! Handovers between the members of a validator.
 
-use mainstay_test_support::cluster::rig::{now, pid, signal, wait_at_most};
+use mainstay_test_support::cluster::control::{now, pid, signal, wait_at_most};
 use mainstay_test_support::wait::PATIENCE;
 
 use super::members::Members;
@@ -9,7 +9,7 @@ use super::members::Members;
 #[ignore = "needs the local cluster"]
 fn adopted_validator_survives_a_switch_a_killed_signer_and_a_forced_deletion() {
     let members = Members::new("failover");
-    let stage = &members.stage;
+    let scenario = &members.scenario;
 
     // A planned switch: the former signer seals its term, and the next one signs.
     let begun = now();
@@ -21,7 +21,7 @@ fn adopted_validator_survives_a_switch_a_killed_signer_and_a_forced_deletion() {
     members.check();
 
     // The signer is killed: the next process in the same pod signs above all heights that may have been signed.
-    let (before, signer) = (members.record(), pid_of_signer(stage, "member-b-0"));
+    let (before, signer) = (members.record(), pid_of_signer(scenario, "member-b-0"));
     let begun = now();
     signal(signer, "KILL").expect("a signal");
     let again = members.signing_by_another(&first, begun);
@@ -31,7 +31,7 @@ fn adopted_validator_survives_a_switch_a_killed_signer_and_a_forced_deletion() {
 
     // The pod is deleted by force: its replacement needs a new term, because the former pod may still run.
     let begun = now();
-    stage.kubectl(&["delete", "pod", "member-b-0", "--force", "--grace-period=0"]);
+    scenario.kubectl(&["delete", "pod", "member-b-0", "--force", "--grace-period=0"]);
     let next = wait_at_most("a signature in a new term", PATIENCE, || {
         let lines = members.lines().into_iter().filter(|line| line.at > begun && line.epoch > again.epoch);
         lines.min_by_key(|line| line.at)
@@ -39,14 +39,14 @@ fn adopted_validator_survives_a_switch_a_killed_signer_and_a_forced_deletion() {
     .unwrap_or_else(|why| panic!("{why}: {}\n{}", members.record(), members.logs()));
     println!("pod deleted by force: {} signed height {} after {} ms", next.member, next.height, next.at - begun);
     members.check();
-    assert_eq!(stage.forbidden(), Vec::<String>::new());
-    members.blocks(5);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
+    members.wait_for_blocks(5);
     members.check();
 }
 
 /// The process ID of a remote signer on this machine.
-fn pid_of_signer(stage: &mainstay_test_support::cluster::stage::Stage, pod: &str) -> u32 {
-    let node = pid(&stage.namespace, pod).expect("a process");
+fn pid_of_signer(scenario: &mainstay_test_support::cluster::scenario::Scenario, pod: &str) -> u32 {
+    let node = pid(&scenario.namespace, pod).expect("a process");
     let own = std::fs::read_to_string(format!("/proc/{node}/cgroup")).unwrap_or_default();
     // The signer is the other container of the pod: its cgroup has the same parent.
     let parent =

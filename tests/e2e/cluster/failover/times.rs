@@ -1,7 +1,7 @@
 //! Measures the time until the next member signs, over many handovers of one validator.
 
 use mainstay_signing::SEAL_WITHIN;
-use mainstay_test_support::cluster::stage::ask;
+use mainstay_test_support::cluster::scenario::http_get;
 
 use super::{
     frozen::Frozen,
@@ -35,7 +35,7 @@ fn measure_the_time_from_decision_to_next_signature() {
         }
         report(what, &mut taken);
     }
-    let version = ask((&group.validator, 26657), "/status").unwrap_or_default();
+    let version = http_get((&group.validator, 26657), "/status").unwrap_or_default();
     let version =
         version.split("\"version\":\"").nth(1).and_then(|rest| rest.split('"').next()).unwrap_or("unknown");
     println!("CometBFT {version}, a block each {BLOCK} ms; load at the beginning {}", load.trim());
@@ -44,7 +44,7 @@ fn measure_the_time_from_decision_to_next_signature() {
 
 /// A handover to the other member.
 fn round(group: &Group, what: Fault) -> (i64, u64) {
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let record = group.record().expect("a record");
     let (epoch, holder) = (record.term.epoch.0, record.holder().expect("a holder").pod.member.clone());
     let (from, to) = if holder == "a" { ("a", "b") } else { ("b", "a") };

@@ -18,7 +18,7 @@ use mainstay_signer::{
     privval::{BlockId, Place, Step, Timestamp},
     signature_log::SignatureLog,
 };
-use mainstay_test_support::cluster::rig::{apply, now, pid_component, wait_for};
+use mainstay_test_support::cluster::control::{apply, component_pid, now, wait_for};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -204,7 +204,7 @@ impl UnprotectedPair {
 
     /// Waits until the signing record disables the key, because the members' nodes report that the chain has punished it.
     fn is_disabled(&self) {
-        let namespace = &self.group.stage.namespace;
+        let namespace = &self.group.scenario.namespace;
         self.group.order(&["init", "val", "--assert", "for this test"]).expect("a record");
         apply(&format!(
             "apiVersion: mainstay.dev/v1alpha1
@@ -228,10 +228,10 @@ spec:
 /// The active signer's machine does not respond. Its pod is deleted by force, and the standby starts to sign.
 pub fn by_hand(name: &str) -> Outcome {
     let pair = UnprotectedPair::new(name, "by-hand");
-    let kubelet = Frozen::process(pid_component("kubelet-1"));
-    let deleted = pair.group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
+    let kubelet = Frozen::process(component_pid("kubelet-1"));
+    let deleted = pair.group.scenario.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
     println!("by hand: {}", deleted.trim());
-    let start = pair.group.blocks(0);
+    let start = pair.group.wait_for_blocks(0);
     let decided = now();
     pair.second.allow(0);
     let (blocks, owners) = wait_for("violations", || {
@@ -257,7 +257,7 @@ pub fn by_hand(name: &str) -> Outcome {
         owners.len()
     );
     // Include evidence in progress, because the chain detects only few double signatures.
-    pair.group.blocks(10);
+    pair.group.wait_for_blocks(10);
     let evidence = pair.group.evidence();
     println!("by hand: the chain itself has {evidence} pieces of evidence");
     Outcome {
@@ -285,16 +285,16 @@ fn oracle_finds_double_signatures_without_fence_and_floor() {
 fn oracle_finds_heights_signed_twice_without_a_floor() {
     let pair = UnprotectedPair::new("floorless", "no floor");
     let standby = Frozen::process(pair.group.pid("b", "node"));
-    pair.group.blocks(20);
+    pair.group.wait_for_blocks(20);
     pair.first.stop();
     // Earlier requests are completed.
-    pair.group.blocks(2);
+    pair.group.wait_for_blocks(2);
     let head = pair.group.signatures().last().map(|line| line.height);
     assert_eq!(conflicts(&pair.group.signatures()), []);
     pair.second.allow(0);
     standby.thaw();
     let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
-    pair.group.blocks(6);
+    pair.group.wait_for_blocks(6);
     let violations = conflicts(&pair.group.signatures());
     println!(
         "no floor: the former signer had signed up to {head:?}; violations such as {:?}, {} in total",
@@ -308,10 +308,10 @@ fn oracle_finds_heights_signed_twice_without_a_floor() {
 #[ignore = "needs the local cluster of two nodes"]
 fn oracle_finds_heights_signed_twice_without_a_fence() {
     let pair = UnprotectedPair::new("fenceless", "no fence");
-    let floor = pair.group.blocks(4);
+    let floor = pair.group.wait_for_blocks(4);
     pair.second.allow(floor);
     let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
-    pair.group.blocks(6);
+    pair.group.wait_for_blocks(6);
     let (blocks, lines) = (pair.violations().0, pair.group.signatures());
     let lowest = lines.iter().filter(|line| line.member == "b").map(|line| line.height).min();
     println!("no fence: floor {floor}, violations such as {:?}; {} double signatures", owners[0], blocks.len());

@@ -10,7 +10,7 @@ use std::{
 };
 
 use mainstay_test_support::cluster::{
-    rig::{apply, cluster, get, now, pid_component, wait_for},
+    control::{apply, cluster, component_pid, get, now, wait_for},
     traffic::{Client, moniker},
 };
 use serde_json::{Value, json};
@@ -84,7 +84,7 @@ fn served(name: &str, label: &'static str) -> (Group, SocketAddr) {
         });
         apply(&service.to_string()).expect("a Service");
     });
-    let address = get(&["-n", &group.stage.namespace, "service", "signer"])["spec"]["clusterIP"].clone();
+    let address = get(&["-n", &group.scenario.namespace, "service", "signer"])["spec"]["clusterIP"].clone();
     let address = format!("{}:26657", address.as_str().unwrap_or_default()).parse().expect("an address");
     assert!(moniker(address).is_err(), "there is no endpoint without an active signer");
     group.init();
@@ -112,7 +112,7 @@ fn moved(group: &Group, client: &Client, from: &str, to: &str, since: i64) {
 #[ignore = "needs the local cluster of two nodes"]
 fn service_has_only_the_active_signer_as_its_endpoint() {
     let (group, address) = served("served", "endpoint");
-    let (endpoints, client) = (Endpoints::watch(&group.stage.namespace), Client::of(address));
+    let (endpoints, client) = (Endpoints::watch(&group.scenario.namespace), Client::of(address));
     wait_for("the watch and the client to start", || {
         client.answered("a-0", 0).0.filter(|_| !endpoints.history().is_empty())
     });
@@ -123,7 +123,7 @@ fn service_has_only_the_active_signer_as_its_endpoint() {
 
     // The signer's machine is frozen. The endpoint moves all the same, because it depends only on the API server.
     let machine = Frozen::process(group.pid("b", "node"));
-    let kubelet = Frozen::process(pid_component("kubelet-2"));
+    let kubelet = Frozen::process(component_pid("kubelet-2"));
     let begun = now();
     group.order(&["failover", "val", "--to", "a"]).expect("a switch");
     moved(&group, &client, "b", "a", begun);
@@ -133,7 +133,7 @@ fn service_has_only_the_active_signer_as_its_endpoint() {
     // The replacement of a pod gets the label only in a new signing term.
     let epoch = group.epoch();
     let begun = now();
-    group.stage.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
+    group.scenario.kubectl(&["delete", "pod", "a-0", "--force", "--grace-period=0"]);
     wait_for("another term", || (group.epoch() > epoch).then_some(()));
     let uid = wait_for("its signer", || Some(group.record()?.holder()?.pod.uid.clone()));
     wait_for("the signer's pod to be the only endpoint", || {

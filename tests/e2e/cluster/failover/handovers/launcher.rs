@@ -1,7 +1,7 @@
 //! A launcher starts a real validator with its key, and stops it.
 
 use mainstay_signing::{Phase, Proof};
-use mainstay_test_support::cluster::rig::{pid_component, signal, wait_for};
+use mainstay_test_support::cluster::control::{component_pid, signal, wait_for};
 
 use super::super::{
     frozen::{Frozen, keep_fault},
@@ -42,7 +42,7 @@ fn wait_for_page(sink: &Sink, group: &Group, reason: &str) {
 fn launcher_moves_a_validator_to_the_standby_and_back() {
     let (group, watch) = launched("launched", "launcher", &[]);
     for (member, epoch) in [("b", 1), ("a", 2)] {
-        group.blocks(4);
+        group.wait_for_blocks(4);
         wait_for("the signing term", || (group.epoch() == epoch).then_some(()));
         order(&group, member);
         group.wait_for_handover(member, epoch);
@@ -57,11 +57,11 @@ fn launcher_moves_a_validator_to_the_standby_and_back() {
 fn frozen_machine_blocks_failover_until_its_launcher_has_stopped_the_node() {
     let sink = Sink::listen();
     let (group, watch) = launched("unproven", "launcher frozen", &["--set-json", &sink.values()]);
-    group.blocks(4);
-    let kubelet = Frozen::process(pid_component("kubelet-1"));
+    group.wait_for_blocks(4);
+    let kubelet = Frozen::process(component_pid("kubelet-1"));
     let machine = Frozen::container(&group, "a", "node");
     order(&group, "b");
-    let missing = group.blocked();
+    let missing = group.wait_until_blocked();
     println!("launcher frozen: {missing}");
     assert!(missing.contains("its pod is not being deleted"), "{missing}");
     wait_for_page(&sink, &group, "Proof");
@@ -87,17 +87,17 @@ fn frozen_machine_blocks_failover_until_its_launcher_has_stopped_the_node() {
 #[ignore = "needs the local cluster of two nodes"]
 fn finalizer_keeps_a_force_deleted_pod_until_its_end_is_proven() {
     let (group, watch) = launched("latched", "launcher deleted by force", &[]);
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let uid = |member: &str| group.pod(member)["metadata"]["uid"].clone();
     let delete = |member: &str| {
         let (former, pod) = (uid(member), format!("{member}-0"));
         // Without `--wait=false`, kubectl waits for the finalizer.
-        group.stage.kubectl(&["delete", "pod", &pod, "--force", "--grace-period=0", "--wait=false"]);
+        group.scenario.kubectl(&["delete", "pod", &pod, "--force", "--grace-period=0", "--wait=false"]);
         former
     };
 
     // The kubelet hangs, and does not stop the orphaned signer. Its launcher reads the record, and seals the term.
-    let kubelet = Frozen::process(pid_component("kubelet-1"));
+    let kubelet = Frozen::process(component_pid("kubelet-1"));
     let former = delete("a");
     wait_for("the end of the orphan's term", || (group.proof(1) == Some(Proof::SignerRefuses)).then_some(()));
     let replacement = wait_for("the replacement", || {
@@ -120,10 +120,10 @@ fn finalizer_keeps_a_force_deleted_pod_until_its_end_is_proven() {
     println!("launcher deleted by force: the orphan sealed; its replacement signs after {} ms", handover.after);
 
     // The container is frozen, but its kubelet runs: the proof is the kubelet's report, after the wait.
-    group.blocks(4);
+    group.wait_for_blocks(4);
     order(&group, "b");
     group.wait_for_handover("b", 2);
-    group.blocks(4);
+    group.wait_for_blocks(4);
     let machine = Frozen::container(&group, "b", "node");
     let former = delete("b");
     let kept = group.pod("b")["metadata"].clone();
@@ -146,7 +146,7 @@ fn finalizer_keeps_a_force_deleted_pod_until_its_end_is_proven() {
 fn killed_launcher_is_reported_and_replaced_after_its_pod_ends() {
     let sink = Sink::listen();
     let (group, watch) = launched("lost", "launcher killed", &["--set-json", &sink.values()]);
-    group.blocks(4);
+    group.wait_for_blocks(4);
     signal(group.pid("a", "node"), "KILL").expect("a signal");
     let why = wait_for("the group to report it", || {
         let [_, reason, message] = group.condition("Ready");
@@ -156,7 +156,7 @@ fn killed_launcher_is_reported_and_replaced_after_its_pod_ends() {
     wait_for_page(&sink, &group, "Silent");
     assert_eq!((group.epoch(), group.proof(1)), (1, None), "no failover without a proof");
 
-    group.stage.kubectl(&["delete", "pod", "a-0", "--wait=false"]);
+    group.scenario.kubectl(&["delete", "pod", "a-0", "--wait=false"]);
     let handover = group.wait_for_handover("a", 1);
     let found = group.proof(1);
     assert!(matches!(&found, Some(Proof::KubeletConfirmed(_))), "{found:?}");

@@ -3,7 +3,7 @@
 use std::fs;
 
 use mainstay_signing::Proof;
-use mainstay_test_support::cluster::rig::{apply, wait_for};
+use mainstay_test_support::cluster::control::{apply, wait_for};
 
 use super::super::{
     frozen::Frozen,
@@ -20,26 +20,26 @@ fn handover_job_moves_a_validator_and_its_failure_blocks_failover() {
     let helm = ["--set", "jobs.enabled=true", "--set-json", &sink.values()];
     let watch = Watch::over("e2e-owned");
     let group = Group::shaped("owned", "job", &helm, Shape::Owned, prepare);
-    let cron_job = group.filled(include_str!("job.yaml")).replace("@namespace", &group.stage.namespace);
+    let cron_job = group.filled(include_str!("job.yaml")).replace("@namespace", &group.scenario.namespace);
     apply(&cron_job).expect("a CronJob");
     group.begin();
-    group.blocks(4);
+    group.wait_for_blocks(4);
 
     // The job succeeds, which is the owner's confirmation.
     group.order(&["failover", "val", "--to", "b"]).expect("a switch");
     group.wait_for_handover("b", 1);
     assert_eq!(group.proof(1), Some(Proof::JobSucceeded), "its success is the proof");
-    group.blocks(4);
+    group.wait_for_blocks(4);
 
     // The active signer hangs. Its end cannot be confirmed, so the job fails, and an operator is paged.
     let machine = Frozen::container(&group, "b", "node");
     group.order(&["failover", "val", "--to", "a", "--no-wait"]).expect("an order");
-    let missing = group.blocked();
+    let missing = group.wait_until_blocked();
     println!("job: {missing}");
     assert!(missing.contains("the owner's job does not confirm it"), "{missing}");
     let alert = format!("\"failover/{}/2/Proof\"", group.identity);
     wait_for("a page", || sink.alerts().contains(&alert).then_some(()));
-    group.blocks(20);
+    group.wait_for_blocks(20);
     assert_eq!(group.epoch(), 2, "no other member signs");
 
     // The operator sees that the node has ended, and confirms it.

@@ -8,20 +8,20 @@ use std::{
 
 use serde_json::Value;
 
-use crate::cluster::rig::{
+use crate::cluster::control::{
     all_healthy, apply, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals, signal,
     uninstall, wait_for,
 };
 
 /// The environment of a scenario.
-pub struct Stage {
+pub struct Scenario {
     pub namespace: String,
     pub system: String,
     /// Older lines of the audit log may be from an earlier run with the same names.
     begun: i64,
 }
 
-impl Stage {
+impl Scenario {
     /// A chain of 4 validators and 3 full nodes with its own installation.
     pub fn new(name: &str) -> Self {
         Self::with(name, &[], &[])
@@ -29,11 +29,11 @@ impl Stage {
 
     /// The same with additional arguments for the chain and for Helm.
     pub fn with(name: &str, chain: &[&str], helm: &[&str]) -> Self {
-        let stage = Self::named(name);
-        let up = ["chain", "up", "--namespace", &stage.namespace, "--chain-id", &stage.namespace];
+        let scenario = Self::named(name);
+        let up = ["chain", "up", "--namespace", &scenario.namespace, "--chain-id", &scenario.namespace];
         cluster(&[&up, chain].concat()).expect("a chain");
-        install(&stage.system, &[&stage.namespace], false, helm).expect("an installation");
-        let namespace = &stage.namespace;
+        install(&scenario.system, &[&scenario.namespace], false, helm).expect("an installation");
+        let namespace = &scenario.namespace;
         apply(&format!(
             "apiVersion: mainstay.dev/v1alpha1
 kind: Network
@@ -41,18 +41,18 @@ metadata: {{name: {namespace}}}
 spec: {{family: CometBFT, chainId: {namespace}, blockTime: 1s, stalledAfter: 20s, allowedNamespaces: [{namespace}]}}"
         ))
         .expect("a network");
-        stage.policy("validators", "Validator", "validator", "Observe", "{}");
-        stage
+        scenario.policy("validators", "Validator", "validator", "Observe", "{}");
+        scenario
     }
 
     /// A namespace and an installation without a chain, for nodes of another kind.
-    pub fn bare(name: &str, helm: &[&str]) -> Self {
-        let stage = Self::named(name);
-        let namespace = &stage.namespace;
+    pub fn without_chain(name: &str, helm: &[&str]) -> Self {
+        let scenario = Self::named(name);
+        let namespace = &scenario.namespace;
         apply(&format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {namespace}}}}}"))
             .expect("a namespace");
-        install(&stage.system, &[namespace], false, helm).expect("an installation");
-        stage
+        install(&scenario.system, &[namespace], false, helm).expect("an installation");
+        scenario
     }
 
     fn named(name: &str) -> Self {
@@ -99,13 +99,13 @@ spec:
     }
 
     /// Creates the policy of the three full nodes, and waits until all are healthy.
-    pub fn full_nodes(&self, guard: &str) {
+    pub fn enforce_on_full_nodes(&self, guard: &str) {
         self.policy("full-nodes", "FullNode", "full", "Enforce", guard);
-        self.healthy("full-nodes", 3);
+        self.wait_until_healthy("full-nodes", 3);
     }
 
     /// Waits until a policy has this number of targets and all are healthy.
-    pub fn healthy(&self, policy: &str, targets: u64) {
+    pub fn wait_until_healthy(&self, policy: &str, targets: u64) {
         wait_for(&format!("{targets} healthy {policy}"), || all_healthy(&self.namespace, policy, targets));
     }
 
@@ -147,7 +147,7 @@ spec:
     }
 
     /// Waits until a replica was repaired.
-    pub fn healed(&self, slot: &str) {
+    pub fn wait_until_healed(&self, slot: &str) {
         wait_for(&format!("the repair of {slot}"), || {
             remediations(&self.namespace).into_iter().find(|remediation| {
                 remediation["spec"]["target"]["slot"] == slot
@@ -158,7 +158,7 @@ spec:
     }
 
     /// The number of concurrency locks in use.
-    pub fn seats(&self) -> usize {
+    pub fn concurrency_locks(&self) -> usize {
         get(&["networkledger", &self.namespace])["spec"]["seats"].as_array().map_or(0, Vec::len)
     }
 
@@ -206,7 +206,7 @@ spec:
 pub const SILENT: &str = "{name: preset/silent, signal: reachable, below: 1, for: 10s, clear: {for: 5s}}";
 
 /// Fetches the body of a page over HTTP.
-pub fn ask(address: (&str, u16), path: &str) -> io::Result<String> {
+pub fn http_get(address: (&str, u16), path: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_read_timeout(Some(Duration::from_secs(5)))?;
     write!(stream, "GET {path} HTTP/1.0\r\nHost: {}\r\n\r\n", address.0)?;
@@ -215,7 +215,7 @@ pub fn ask(address: (&str, u16), path: &str) -> io::Result<String> {
     Ok(text.split_once("\r\n\r\n").map_or_else(String::new, |(_, body)| body.to_owned()))
 }
 
-impl Drop for Stage {
+impl Drop for Scenario {
     fn drop(&mut self) {
         // Print the state of a failed scenario before it is removed.
         if std::thread::panicking() {

@@ -44,11 +44,11 @@ pub fn get(args: &[&str]) -> Value {
 
 /// Applies a manifest.
 pub fn apply(manifest: &str) -> Result<String, String> {
-    run_with(&["apply", "-f", "-"], manifest)
+    kubectl_with_input(&["apply", "-f", "-"], manifest)
 }
 
 /// Runs `kubectl` with this standard input.
-pub fn run_with(args: &[&str], input: &str) -> Result<String, String> {
+pub fn kubectl_with_input(args: &[&str], input: &str) -> Result<String, String> {
     run(Command::new(launcher()).arg("kubectl").args(args), Some(input))
 }
 
@@ -90,13 +90,13 @@ pub fn pid(namespace: &str, pod: &str) -> Result<u32, String> {
 }
 
 /// The same for one container of a pod, also for a sidecar.
-pub fn pid_of(namespace: &str, pod: &str, container: &str) -> Result<u32, String> {
+pub fn container_pid(namespace: &str, pod: &str, container: &str) -> Result<u32, String> {
     let text = cluster(&["pid", "--namespace", namespace, "--container", container, pod])?;
     text.trim().parse().map_err(|_| format!("no pid of {container} of {pod}: {text}"))
 }
 
 /// The process ID of a component of the cluster.
-pub fn pid_component(name: &str) -> u32 {
+pub fn component_pid(name: &str) -> u32 {
     let text = cluster(&["pid", "--component", name]).expect("a component");
     text.trim().parse().expect("a number")
 }

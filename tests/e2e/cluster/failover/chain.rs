@@ -2,8 +2,8 @@
 
 use mainstay_core::encoding::to_hex;
 use mainstay_test_support::cluster::{
-    rig::{get, wait_for},
-    stage::ask,
+    control::{get, wait_for},
+    scenario::http_get,
 };
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use super::group::Group;
 impl Group {
     /// The timestamp of a block (Unix milliseconds).
     pub fn time(&self, height: u64) -> Option<i64> {
-        let text = ask((&self.validator, 26657), &format!("/block?height={height}")).ok()?;
+        let text = http_get((&self.validator, 26657), &format!("/block?height={height}")).ok()?;
         let body: Value = serde_json::from_str(&text).ok()?;
         let time: jiff::Timestamp = body["result"]["block"]["header"]["time"].as_str()?.parse().ok()?;
         Some(time.as_millisecond())
@@ -21,12 +21,12 @@ impl Group {
     /// The latest height of a member's node.
     pub fn height(&self, pod: &str) -> Option<u64> {
         let name = format!("{pod}-0");
-        let address = get(&["-n", &self.stage.namespace, "pod", &name])["status"]["podIP"].clone();
+        let address = get(&["-n", &self.scenario.namespace, "pod", &name])["status"]["podIP"].clone();
         head((address.as_str()?, 26657))
     }
 
     /// Waits for this number of new blocks, and returns the head.
-    pub fn blocks(&self, more: u64) -> u64 {
+    pub fn wait_for_blocks(&self, more: u64) -> u64 {
         let head = || head((self.validator.as_str(), 26657));
         let begun = wait_for("a head", head);
         wait_for(&format!("{more} blocks"), || head().filter(|head| *head >= begun + more))
@@ -34,7 +34,7 @@ impl Group {
 
     /// Waits until a member's node has blocks that do not exist yet. It has asked its signer for their signatures by then.
     pub fn wait_until_caught_up(&self, member: &str) {
-        let head = self.blocks(4);
+        let head = self.wait_for_blocks(4);
         wait_for(&format!("{member} to reach height {head}"), || {
             self.height(member).filter(|height| *height >= head)
         });
@@ -68,7 +68,7 @@ impl Group {
     /// The addresses (hexadecimal) of tombstoned validators. There are none on a kind of chain that does not punish.
     pub fn tombstoned(&self) -> Vec<String> {
         let Some(rest) = self.kind.rest() else { return Vec::new() };
-        let text = ask((&self.validator, rest), "/cosmos/slashing/v1beta1/signing_infos").expect("an answer");
+        let text = http_get((&self.validator, rest), "/cosmos/slashing/v1beta1/signing_infos").expect("an answer");
         let body: Value = serde_json::from_str(&text).expect("signing infos");
         let infos = body["info"].as_array().expect("signing infos");
         assert!(infos.len() > 4, "all five validators: {text}");
@@ -82,7 +82,7 @@ impl Group {
 
 /// The pieces of evidence in a block, if it exists already.
 fn evidence(address: &str, height: u64) -> Option<usize> {
-    let text = ask((address, 26657), &format!("/block?height={height}")).ok()?;
+    let text = http_get((address, 26657), &format!("/block?height={height}")).ok()?;
     let body: Value = serde_json::from_str(&text).ok()?;
     let block = &body["result"]["block"];
     block.is_object().then(|| block["evidence"]["evidence"].as_array().map_or(0, Vec::len))
@@ -96,6 +96,6 @@ pub fn validator(namespace: &str) -> String {
 
 /// The latest height of a node.
 pub fn head(address: (&str, u16)) -> Option<u64> {
-    let status: Value = serde_json::from_str(&ask(address, "/status").ok()?).ok()?;
+    let status: Value = serde_json::from_str(&http_get(address, "/status").ok()?).ok()?;
     status["result"]["sync_info"]["latest_block_height"].as_str()?.parse().ok()
 }
