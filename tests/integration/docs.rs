@@ -238,7 +238,7 @@ fn words(description: &Value) -> String {
 
 /// Argo CD runs these scripts in Lua 5.1.
 #[test]
-#[ignore = "needs lua5.1: make chart"]
+#[ignore = "needs lua5.1"]
 fn argo_cd_shows_the_health_of_resources() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/argocd/argocd-cm.yaml");
     let map: Value = serde_yaml::from_str(&fs::read_to_string(path).expect("the ConfigMap")).expect("YAML");
