@@ -216,7 +216,9 @@ async fn switch_versions_during_remediations(commit: &str) {
     let pods = get(admin, PODS).await.unwrap();
     assert!(pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null()));
     let list = get(admin, REMEDIATIONS).await.unwrap();
-    assert_eq!(list["items"].as_array().unwrap().len(), 3, "{list}");
+    // The nodes of the unready pods still make progress, for which a remediation may be withdrawn before it acts.
+    let phases = list["items"].as_array().unwrap().iter().map(|remediation| &remediation["status"]["phase"]);
+    assert_eq!(phases.filter(|phase| **phase != "Withdrawn").collect::<Vec<_>>(), ["Succeeded"; 3], "{list}");
     let ledger = get(admin, LEDGER).await.unwrap();
     let (seats, actions) = (&ledger["spec"]["seats"], ledger["spec"]["actions"].as_array().unwrap());
     assert!(seats.as_array().is_none_or(Vec::is_empty) && actions.len() == 3, "{ledger}");
