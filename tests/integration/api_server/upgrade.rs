@@ -2,8 +2,22 @@
 //!
 //! `MAINSTAY_RELEASED` is a folder with the binary `mainstay-COMMIT` of each release.
 
-use std::{collections::BTreeMap, env, net::SocketAddr, path::PathBuf, time::Duration};
+use std::{
+    collections::BTreeMap,
+    env,
+    net::SocketAddr,
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
+use axum::{
+    Router,
+    http::{StatusCode, Uri},
+};
 use mainstay_demo::serve_node;
 use mainstay_signing::{Phase, Record};
 use mainstay_test_support::requests::{create, delete_by_force, get, patch, wait_for_object};
@@ -16,7 +30,7 @@ use crate::api_server::fixtures::{
     operator::Flags,
     orders::INIT,
     pods::{self, run_pod, set_ready},
-    server::{ApiServer, machine_address},
+    server::ApiServer,
     signing_group::SigningGroup,
 };
 
@@ -123,7 +137,18 @@ async fn switch_versions_during_failovers(commit: &str) {
 }
 
 /// A pod of the `StatefulSet`, as its controller creates it and a kubelet starts it.
-async fn run_full_node(server: &ApiServer, index: usize, set: &str, node: SocketAddr) {
+/// Its RPC forwards to `healthy` until the returned flag is set, and fails from then on.
+async fn run_full_node(server: &ApiServer, index: usize, set: &str, healthy: SocketAddr) -> Arc<AtomicBool> {
+    let failed = Arc::new(AtomicBool::new(false));
+    let (has_failed, client) = (Arc::clone(&failed), reqwest::Client::builder().no_proxy().build().unwrap());
+    let forward = async move |uri: Uri| {
+        if has_failed.load(Ordering::SeqCst) {
+            return (StatusCode::SERVICE_UNAVAILABLE, String::new());
+        }
+        let answer = client.get(format!("http://{healthy}{uri}")).send().await.unwrap();
+        (answer.status(), answer.text().await.unwrap())
+    };
+    let node = server.serve(Router::new().fallback(forward)).await;
     let mut pod = pods::pod("default", &format!("full-{index}"), "full", node);
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "full", "uid": set, "controller": true});
@@ -133,10 +158,11 @@ async fn run_full_node(server: &ApiServer, index: usize, set: &str, node: Socket
         &json!({"metadata": metadata, "spec": {"nodeName": "machine", "terminationGracePeriodSeconds": 1}}),
     );
     run_pod(&server.client, &pod, node).await;
+    failed
 }
 
-/// Creates three full nodes under a policy whose times suit real time. Returns the uid of their `StatefulSet`.
-async fn create_fleet(server: &ApiServer, node: SocketAddr) -> String {
+/// Creates a `StatefulSet` of three full nodes, and a policy whose times suit real time. Returns the uid of the set.
+async fn create_fleet(server: &ApiServer) -> String {
     let admin = &server.client;
     let ready = json!({"conditions": [{"type": "Ready", "status": "True"}]});
     let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "machine"}, "status": ready});
@@ -161,9 +187,6 @@ async fn create_fleet(server: &ApiServer, node: SocketAddr) -> String {
             "guard": {"warmUp": "1s", "progress": {"within": "1s"}, "budget": [{"actions": 9, "per": "1h"}]},
             "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]}});
     create(&server.client, &policy).await;
-    for index in 0..3 {
-        run_full_node(server, index, &set, node).await;
-    }
     set
 }
 
@@ -173,10 +196,13 @@ async fn switch_versions_during_remediations(commit: &str) {
     let server = ApiServer::real().await;
     let admin = &server.client;
     install(admin).await;
-    let listener = TcpListener::bind((machine_address(), 0)).await.unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let node = listener.local_addr().unwrap();
     tokio::spawn(serve_node(listener));
-    let set = create_fleet(&server, node).await;
+    let (set, mut failed) = (create_fleet(&server).await, Vec::new());
+    for index in 0..3 {
+        failed.push(run_full_node(&server, index, &set, node).await);
+    }
     let healthy = |object: &Value| object["status"]["counts"]["healthy"] == 3;
     let kinds = ["networks", "nodehealthpolicies", "noderemediations"];
     let (created, mut entries) = (immutable_parts(&server, &kinds).await, BTreeMap::new());
@@ -185,6 +211,8 @@ async fn switch_versions_during_remediations(commit: &str) {
         wait_for_object(admin, "all pods are healthy", POLICY, healthy).await;
         let name = format!("full-{index}");
         let path = format!("{PODS}/{name}");
+        // An unready pod is not restarted while its node makes progress.
+        failed[index].store(true, Ordering::SeqCst);
         set_ready(admin, &path, false).await;
         let old = wait_for_object(admin, "the pod is evicted", &path, |pod| {
             pod["metadata"]["deletionTimestamp"].is_string()
@@ -216,7 +244,7 @@ async fn switch_versions_during_remediations(commit: &str) {
     let pods = get(admin, PODS).await.unwrap();
     assert!(pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null()));
     let list = get(admin, REMEDIATIONS).await.unwrap();
-    // The nodes of the unready pods still make progress, for which a remediation may be withdrawn before it acts.
+    // A poll that was under way when the node failed shows progress, for which a remediation may be withdrawn.
     let phases = list["items"].as_array().unwrap().iter().map(|remediation| &remediation["status"]["phase"]);
     assert_eq!(phases.filter(|phase| **phase != "Withdrawn").collect::<Vec<_>>(), ["Succeeded"; 3], "{list}");
     let ledger = get(admin, LEDGER).await.unwrap();
