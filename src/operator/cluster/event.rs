@@ -1,11 +1,26 @@
-//! Writes Kubernetes Events (`events.k8s.io`).
+//! Writes Kubernetes Events (`events.k8s.io`). kube's recorder reads the machine's clock, so it cannot run in virtual time.
 
-use k8s_openapi::api::core::v1::ObjectReference;
-use kube::{
-    Client,
-    runtime::events::{Event, EventType, Recorder, Reporter},
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
-use mainstay_core::signal::text::{first_bytes, line};
+
+use k8s_openapi::{
+    api::{
+        core::v1::ObjectReference,
+        events::v1::{Event, EventSeries},
+    },
+    apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta},
+};
+use kube::{
+    Api, Client, ResourceExt,
+    api::{Patch, PatchParams, PostParams},
+};
+use mainstay_core::signal::{
+    Mono,
+    text::{first_bytes, line},
+};
+use mainstay_net::Environment;
 use mainstay_resources::reported::EventReason;
 
 use crate::cluster::clients::{DEADLINE, deadline};
@@ -13,11 +28,28 @@ use crate::cluster::clients::{DEADLINE, deadline};
 /// The API server's limits (bytes).
 const LONGEST_WORD: usize = 128;
 const LONGEST_NOTE: usize = 1_024;
+/// An Event that repeats within this time continues its series (milliseconds), as with client-go.
+const SERIES_ENDS_AFTER: u64 = 360_000;
+const CONTROLLER: &str = "mainstay.dev/operator";
 
 /// Writes Events. There is one per process: it remembers them, so that a repeated Event is counted instead of created again.
 #[derive(Clone)]
 pub struct Events {
-    recorder: Recorder,
+    client: Client,
+    instance: String,
+    environment: Environment,
+    /// Each with the time of its last write.
+    recent: Arc<Mutex<BTreeMap<SeriesKey, (Event, Mono)>>>,
+}
+
+/// Events with the same key are one series.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct SeriesKey {
+    /// Kind, namespace, name and uid.
+    object: [Option<String>; 4],
+    warning: bool,
+    reason: &'static str,
+    action: String,
 }
 
 /// The content of an Event.
@@ -35,38 +67,86 @@ pub struct Note {
 
 impl Events {
     /// `instance` is the name of the operator's pod.
-    pub fn new(actuator: Client, instance: Option<String>) -> Self {
-        let reporter = Reporter { controller: "mainstay.dev/operator".into(), instance };
-        Self { recorder: Recorder::new(actuator, reporter) }
+    pub fn new(actuator: Client, instance: String, environment: Environment) -> Self {
+        Self { client: actuator, instance, environment, recent: Arc::default() }
     }
 
     /// Writes an Event about an object, and returns whether that succeeded. A failure is only logged.
-    pub async fn report(&self, regarding: &ObjectReference, reported: Note) -> bool {
-        let Note { warning, reason, action, note } = reported;
-        let event = Event {
-            type_: if warning { EventType::Warning } else { EventType::Normal },
-            reason: reason.name().to_owned(),
-            action: first_bytes(&action, LONGEST_WORD).to_owned(),
-            note: Some(first_bytes(&line(&note), LONGEST_NOTE).to_owned()),
-            secondary: None,
+    pub async fn report(&self, regarding: &ObjectReference, note: Note) -> bool {
+        let ObjectReference { kind, namespace, name, uid, .. } = regarding;
+        let object = [kind, namespace, name, uid].map(Clone::clone);
+        let key =
+            SeriesKey { object, warning: note.warning, reason: note.reason.name(), action: note.action.clone() };
+        let now = self.environment.clock.mono();
+        let earlier = {
+            let mut recent = self.recent();
+            recent.retain(|_, (_, written)| now.since(*written) < SERIES_ENDS_AFTER);
+            recent.get(&key).map(|(event, _)| event.clone())
         };
-        match deadline(DEADLINE, self.recorder.publish(&event, regarding)).await {
-            Ok(()) => true,
-            Err(error) => {
-                let name = regarding.name.as_deref().unwrap_or_default();
-                tracing::warn!(%error, reason = event.reason, name, "could not write an Event");
-                false
+        let event =
+            earlier.map_or_else(|| self.first_of_series(regarding, &note), |event| self.next_in_series(event));
+        let api: Api<Event> = Api::namespaced(self.client.clone(), namespace.as_deref().unwrap_or("default"));
+        let write = async {
+            match event.series {
+                Some(_) => api.patch(&event.name_any(), &PatchParams::default(), &Patch::Merge(&event)).await,
+                None => api.create(&PostParams::default(), &event).await,
             }
+        };
+        if let Err(error) = deadline(DEADLINE, write).await {
+            let name = name.as_deref().unwrap_or_default();
+            tracing::warn!(%error, reason = key.reason, name, "could not write an Event");
+            return false;
         }
+        self.recent().insert(key, (event, now));
+        true
+    }
+
+    fn first_of_series(&self, regarding: &ObjectReference, note: &Note) -> Event {
+        let name = format!("{}.{:x}", regarding.name.as_deref().unwrap_or("mainstay"), self.environment.random());
+        Event {
+            metadata: ObjectMeta {
+                name: Some(name),
+                namespace: regarding.namespace.clone(),
+                ..ObjectMeta::default()
+            },
+            event_time: Some(MicroTime(self.environment.timestamp())),
+            type_: Some(if note.warning { "Warning" } else { "Normal" }.into()),
+            reason: Some(note.reason.name().into()),
+            action: Some(first_bytes(&note.action, LONGEST_WORD).into()),
+            note: Some(first_bytes(&line(&note.note), LONGEST_NOTE).into()),
+            regarding: Some(regarding.clone()),
+            reporting_controller: Some(CONTROLLER.into()),
+            reporting_instance: Some(self.instance.clone()),
+            ..Event::default()
+        }
+    }
+
+    fn next_in_series(&self, event: Event) -> Event {
+        let count = event.series.as_ref().map_or(1, |series| series.count).saturating_add(1);
+        Event {
+            series: Some(EventSeries { count, last_observed_time: MicroTime(self.environment.timestamp()) }),
+            ..event
+        }
+    }
+
+    fn recent(&self) -> MutexGuard<'_, BTreeMap<SeriesKey, (Event, Mono)>> {
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use mainstay_core::signal::Wall;
+    use mainstay_net::{Transport, VirtualClock};
     use serde_json::json;
 
     use super::*;
     use crate::cluster::fake::{Answer, Fake};
+
+    fn events(client: Client) -> Events {
+        let environment = Environment::new(Arc::new(VirtualClock::start(Wall(0))), Transport::Sockets, 1);
+        Events::new(client, "mainstay-0".into(), environment)
+    }
 
     fn pod() -> ObjectReference {
         ObjectReference {
@@ -85,7 +165,7 @@ mod tests {
     async fn second_incident_is_a_separate_event() {
         let made = || Answer::json(201, json!({"metadata": {}}));
         let (client, fake) = Fake::answering([made(), made(), made()]);
-        let events = Events::new(client, Some("mainstay-0".into()));
+        let events = events(client);
         for action in ["RestartAttempt1", "RestartAttempt2", "RestartAttempt2"] {
             assert!(events.report(&pod(), reported(action)).await);
         }
@@ -97,10 +177,24 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn series_is_counted_until_it_pauses_for_six_minutes() {
+        let (client, fake) = Fake::answering(vec![Answer::json(201, json!({"metadata": {}})); 4]);
+        let events = events(client);
+        for seconds in [0, 359, 359, 360] {
+            tokio::time::sleep(std::time::Duration::from_secs(seconds)).await;
+            assert!(events.report(&pod(), reported("Restart")).await);
+        }
+        let requests = fake.requests();
+        let counts: Vec<_> = requests.iter().map(|request| request.body["series"]["count"].as_u64()).collect();
+        assert_eq!(counts, [None, Some(2), Some(3), None]);
+        assert_ne!(requests[0].body["metadata"]["name"], requests[3].body["metadata"]["name"]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn failure_is_reported_without_an_error() {
         for answer in [Answer::Hang, Answer::Reset, Answer::status(403, "Forbidden")] {
             let (client, fake) = Fake::answering([answer]);
-            assert!(!Events::new(client, None).report(&pod(), reported("Nothing")).await);
+            assert!(!events(client).report(&pod(), reported("Nothing")).await);
             assert_eq!(fake.requests().len(), 1);
         }
     }

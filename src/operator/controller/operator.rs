@@ -129,7 +129,7 @@ impl Operator {
         let stores = watch_all(&env, &scope(&options.namespaces), options.failover, &mut essential);
         let queries = Queries::new(prometheus(&config, transport, reach, &denied)?);
         let ctx = Arc::new(Context {
-            events: Events::new(clients.actuator.clone(), Some(options.identity.clone())),
+            events: Events::new(clients.actuator.clone(), options.identity.clone(), environment.clone()),
             notifier: Notifier::new(&config, metrics.clone(), &environment)?,
             stores,
             queues: Queues::default(),
