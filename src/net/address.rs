@@ -158,7 +158,6 @@ mod tests {
         vec![(Some("p2p".into()), 26656), (Some("rpc".into()), 26657), (None, 9090)]
     }
 
-    /// T14, T15
     #[test]
     fn forbidden_addresses_are_refused() {
         for forbidden in [
@@ -188,7 +187,6 @@ mod tests {
         }
     }
 
-    /// T15
     #[test]
     fn denied_address_is_refused_in_every_notation() {
         let denied = [ip("10.96.0.1")];
@@ -224,7 +222,7 @@ mod tests {
         assert!(resolve_port(&PortName::Number(0), &[]).is_err());
     }
 
-    /// T16, and addresses in unusual notation.
+    /// Also addresses in unusual notation.
     #[test]
     fn only_plain_http_urls_are_parsed() {
         for refused in [

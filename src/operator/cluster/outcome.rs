@@ -159,7 +159,7 @@ mod tests {
         .unwrap()
     }
 
-    // A05: 429 with Retry-After; A06: 429 of a disruption budget; A07: 500 of two.
+    // 429 with Retry-After, 429 of a disruption budget, and 500 for a pod with two budgets.
     #[test]
     fn each_status_has_one_outcome() {
         let budget = json!({"causes": [{"reason": "DisruptionBudget", "message": "needs 2 healthy pods"}]});
@@ -206,7 +206,6 @@ mod tests {
         assert_eq!(evict(403, json!({})), Outcome::Refused("message of 403".into()));
     }
 
-    // A07.
     #[test]
     fn two_disruption_budgets_are_a_misconfiguration() {
         let mut answer = status(500, "InternalError", &json!({}));

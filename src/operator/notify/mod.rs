@@ -12,6 +12,7 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mainstay_core::signal::text::first_bytes;
 use mainstay_net::Environment;
 use tokio::{sync::oneshot, time::Instant};
 
@@ -108,8 +109,8 @@ struct ActiveAlert {
 
 impl Notice {
     fn bounded(mut self) -> Self {
-        cut(&mut self.title, MAX_TITLE);
-        cut(&mut self.text, MAX_TEXT);
+        self.title.truncate(first_bytes(&self.title, MAX_TITLE).len());
+        self.text.truncate(first_bytes(&self.text, MAX_TEXT).len());
         self
     }
 }
@@ -344,12 +345,6 @@ pub async fn test(config: &Config, sink: &Sink, notice: Notice) -> Result<(), St
         }
     }
     Ok(())
-}
-
-/// Truncates `text` to at most `most` bytes, at a character boundary.
-fn cut(text: &mut String, most: usize) {
-    let end = (0..=most.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
-    text.truncate(end.unwrap_or(0));
 }
 
 fn count(metrics: &Metrics, sink_kind: &'static str, result: &'static str) {

@@ -4,6 +4,7 @@
 //! the limit of a service would be refused as a whole, so it is cut before.
 
 use jiff::Timestamp;
+use mainstay_core::signal::text::first_utf16_units;
 use reqwest::Url;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -50,7 +51,8 @@ pub(super) fn link(dashboard: Option<&Url>, notice: &Notice) -> Option<String> {
 pub(super) fn slack(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
     let mut blocks = Vec::new();
     for post in posts {
-        let text = cut(&[heading(post), post.notice.text.clone(), place(post)].join("\n"), SLACK_SECTION);
+        let text = [heading(post), post.notice.text.clone(), place(post)].join("\n");
+        let text = first_utf16_units(&text, SLACK_SECTION);
         blocks.push(json!({"type": "section", "text": {"type": "plain_text", "text": text, "emoji": false}}));
         if let Some(url) = link(moment.dashboard, &post.notice) {
             let text = format!("<{}|Open in Mainstay>", slack_escaped(&url));
@@ -58,7 +60,7 @@ pub(super) fn slack(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
         }
     }
     let headings: Vec<_> = posts.iter().map(heading).collect();
-    json!({"text": cut(&slack_escaped(&headings.join("; ")), SLACK_SECTION), "blocks": blocks})
+    json!({"text": first_utf16_units(&slack_escaped(&headings.join("; ")), SLACK_SECTION), "blocks": blocks})
 }
 
 pub(super) fn discord(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
@@ -82,7 +84,7 @@ pub(super) fn telegram(posts: &[PendingNotice], moment: &Moment<'_>, chat: &Valu
         let mut lines = vec![heading(post), post.notice.text.clone(), place(post)];
         lines.retain(|line| !line.is_empty());
         // Without markup, Telegram still finds mentions.
-        let text = cut(&lines.join("\n").replace('@', "@\u{2060}"), each);
+        let text = first_utf16_units(&lines.join("\n").replace('@', "@\u{2060}"), each).to_owned();
         let link = link(moment.dashboard, &post.notice);
         [Some(text), link.filter(|link| link.len() < PLACE / 2)]
             .into_iter()
@@ -115,7 +117,7 @@ pub(super) fn pagerduty(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
         let label = |name: &str| notice.labels.get(name).cloned();
         let source = label("pod").or_else(|| label("network")).unwrap_or_else(|| "mainstay".to_owned());
         event["payload"] = json!({
-            "summary": cut(&notice.title, PAGERDUTY_SUMMARY),
+            "summary": first_utf16_units(&notice.title, PAGERDUTY_SUMMARY),
             "source": source,
             "severity": if notice.severity == Severity::Page { "critical" } else { "info" },
             "timestamp": notice.starts_at.min(moment.now),
@@ -161,7 +163,7 @@ fn place(post: &PendingNotice) -> String {
         State::Resolved { at } => format!("ended {}", time(at)),
         State::Firing { .. } => format!("since {}", time(post.notice.starts_at)),
     };
-    cut(&if place.is_empty() { when } else { format!("{place}; {when}") }, PLACE / 2)
+    first_utf16_units(&if place.is_empty() { when } else { format!("{place}; {when}") }, PLACE / 2).to_owned()
 }
 
 fn colour(post: &PendingNotice) -> u32 {
@@ -190,14 +192,4 @@ fn discord_escaped(text: &str, most: usize) -> String {
         escaped.push(c);
     }
     escaped
-}
-
-/// Truncates a text to so many UTF-16 units, the largest count that a service may mean by characters.
-fn cut(text: &str, most: usize) -> String {
-    let mut length = 0;
-    let fits = |c: &char| {
-        length += c.len_utf16();
-        length <= most
-    };
-    text.chars().take_while(fits).collect()
 }
