@@ -32,7 +32,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
     match node.software {
         Software::CometBft { .. } | Software::Signer => {
             let result = cometbft(node, path, query)?;
-            json(&json!({"jsonrpc": "2.0", "id": -1, "result": result}))
+            Some(("application/json", format!(r#"{{"jsonrpc":"2.0","id":-1,"result":{result}}}"#)))
         }
         Software::Geth => {
             let question: Value = serde_json::from_slice(body).ok()?;
@@ -65,28 +65,15 @@ impl Node {
     }
 }
 
-fn cometbft(node: &Node, path: &str, query: &str) -> Option<Value> {
+/// The result, as JSON. Those of every poll are written as text: building values would be a fifth of a simulated hour.
+fn cometbft(node: &Node, path: &str, query: &str) -> Option<String> {
     let head = node.head;
-    let key = match node.software {
-        Software::Signer => key(),
-        Software::CometBft { signs: true } => votes::key(&node.name),
-        _ => Vec::new(),
-    };
-    let address = hash_of(&key);
     Some(match path {
-        "/status" => json!({
-            "node_info": {"network": "demo-1", "version": "0.38.17", "moniker": node.name},
-            "sync_info": {
-                "latest_block_hash": hash(node.software, head), "latest_block_height": head.to_string(),
-                "latest_block_time": node.time(head), "catching_up": node.syncing,
-            },
-            "validator_info": {"address": address,
-                "pub_key": {"type": "tendermint/PubKeyEd25519", "value": ByteString(key)},
-                "voting_power": if node.software == (Software::CometBft { signs: false }) { "0" } else { "10" }},
-        }),
+        "/status" => status(node),
         // The signers' key has so little power that the chain continues without it.
         "/validators" => json!({"total": "2", "validators": [
-            {"address": hash_of(&self::key()), "voting_power": "10"}, {"address": "00", "voting_power": "90"}]}),
+            {"address": hash_of(&self::key()), "voting_power": "10"}, {"address": "00", "voting_power": "90"}]})
+        .to_string(),
         "/commit" => {
             let height = query.strip_prefix("height=")?.parse().ok().filter(|height| *height <= head)?;
             let validators = node.votes.at(height);
@@ -100,12 +87,12 @@ fn cometbft(node: &Node, path: &str, query: &str) -> Option<Value> {
             json!({"canonical": true, "signed_header": {
                 "header": {"height": height.to_string(), "proposer_address": proposer},
                 "commit": {"height": height.to_string(), "signatures": validators.iter().map(vote).collect::<Vec<_>>()},
-            }})
+            }}).to_string()
         }
-        "/net_info" => json!({"listening": true, "n_peers": "8"}),
-        "/num_unconfirmed_txs" => json!({"n_txs": "3", "total": "3"}),
-        "/abci_info" => json!({"response": {}}),
-        "/consensus_state" => json!({"round_state": {"height/round/step": format!("{}/0/1", head + 1)}}),
+        "/net_info" => r#"{"listening":true,"n_peers":"8"}"#.into(),
+        "/num_unconfirmed_txs" => r#"{"n_txs":"3","total":"3"}"#.into(),
+        "/abci_info" => r#"{"response":{}}"#.into(),
+        "/consensus_state" => format!(r#"{{"round_state":{{"height/round/step":"{}/0/1"}}}}"#, head + 1),
         "/blockchain" => {
             let bound = |name: &str| {
                 let value = query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
@@ -113,13 +100,30 @@ fn cometbft(node: &Node, path: &str, query: &str) -> Option<Value> {
             };
             let heights = (bound("minHeight")..=bound("maxHeight").min(head)).rev().take(20);
             let metas = heights.map(|height| {
-                json!({"block_id": {"hash": hash(node.software, height)}, "num_txs": "3",
-                    "header": {"height": height.to_string(), "time": node.time(height), "app_hash": ""}})
+                let (hash, time) = (hash(node.software, height), node.time(height));
+                let header = format!(r#"{{"height":"{height}","time":"{time}","app_hash":""}}"#);
+                format!(r#"{{"block_id":{{"hash":"{hash}"}},"num_txs":"3","header":{header}}}"#)
             });
-            json!({"last_height": head.to_string(), "block_metas": metas.collect::<Vec<_>>()})
+            format!(r#"{{"last_height":"{head}","block_metas":[{}]}}"#, metas.collect::<Vec<_>>().join(","))
         }
         _ => return None,
     })
+}
+
+fn status(node: &Node) -> String {
+    let (key, power) = match node.software {
+        Software::Signer => (key(), 10),
+        Software::CometBft { signs: true } => (votes::key(&node.name), 10),
+        _ => (Vec::new(), 0),
+    };
+    let Node { name, head, syncing, .. } = node;
+    let (hash, time, address, key) =
+        (hash(node.software, *head), node.time(*head), hash_of(&key), json!(ByteString(key)));
+    format!(
+        r#"{{"node_info":{{"network":"demo-1","version":"0.38.17","moniker":"{name}"}},
+"sync_info":{{"latest_block_hash":"{hash}","latest_block_height":"{head}","latest_block_time":"{time}","catching_up":{syncing}}},
+"validator_info":{{"address":"{address}","pub_key":{{"type":"tendermint/PubKeyEd25519","value":{key}}},"voting_power":"{power}"}}}}"#
+    )
 }
 
 fn geth(node: &Node, method: &str, params: &Value) -> Option<Value> {

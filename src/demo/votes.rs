@@ -1,6 +1,6 @@
 //! PURE. Which validators voted for which blocks of the simulated chain.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use sha2::{Digest, Sha256};
 
@@ -9,8 +9,8 @@ const OTHERS: usize = 16;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Votes {
-    /// For each of our validators, the heights at which it stopped and began to vote, in turn.
-    changes: BTreeMap<String, Vec<(u64, bool)>>,
+    /// For each of our validators, the heights at which it stopped and began to vote, in turn. Shared with each answer.
+    changes: Arc<BTreeMap<String, Vec<(u64, bool)>>>,
 }
 
 /// The public key of a validator.
@@ -20,12 +20,14 @@ pub(super) fn key(name: &str) -> Vec<u8> {
 
 impl Votes {
     pub fn add(&mut self, name: &str, height: u64) {
-        self.changes.entry(name.to_owned()).or_insert_with(|| vec![(height.saturating_sub(200), true)]);
+        Arc::make_mut(&mut self.changes)
+            .entry(name.to_owned())
+            .or_insert_with(|| vec![(height.saturating_sub(200), true)]);
     }
 
     /// Whether a validator votes after this height.
     pub fn set(&mut self, name: &str, votes: bool, height: u64) {
-        if let Some(changes) = self.changes.get_mut(name)
+        if let Some(changes) = Arc::make_mut(&mut self.changes).get_mut(name)
             && changes.last().is_none_or(|(_, before)| *before != votes)
         {
             changes.push((height + 1, votes));

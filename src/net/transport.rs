@@ -5,6 +5,7 @@ use std::{io, sync::Arc};
 use axum::body::Body;
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use reqwest::ResponseBuilderExt;
 
 /// Servers in this process, which stand for a network.
 pub trait Servers: Send + Sync {
@@ -71,7 +72,12 @@ async fn send_in_memory(
         Some(limit) => tokio::time::timeout(*limit, servers.answer(plain)).await.map_err(io::Error::from)?,
         None => servers.answer(plain).await,
     };
-    Ok(answer?.map(|body| reqwest::Body::wrap_stream(body.into_data_stream())).into())
+    let (head, body) = answer?.into_parts();
+    let mut answer = http::Response::builder().status(head.status).url(request.url().clone());
+    if let Some(headers) = answer.headers_mut() {
+        *headers = head.headers;
+    }
+    Ok(answer.body(reqwest::Body::wrap_stream(body.into_data_stream())).map_err(io::Error::other)?.into())
 }
 
 /// Takes the URL and body of a request, and returns the HTTP status and body of the answer.

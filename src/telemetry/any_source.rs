@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use mainstay_core::{
     policy::{self, Reference, SourceKind},
     signal::{Poll, Signal, Unknown},
@@ -163,16 +164,24 @@ impl Source for AnySource {
     }
 
     async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {
+        self.poll_boxed(clock, asks).await
+    }
+}
+
+impl AnySource {
+    /// Behind a box, the code of all sources is compiled once, in this crate, and not again in every crate that polls.
+    #[inline(never)]
+    fn poll_boxed<'a>(&'a mut self, clock: &'a dyn Clock, asks: &'a [u64]) -> BoxFuture<'a, Poll> {
         match self {
-            Self::CometBft(source) => source.poll(clock, asks).await,
-            Self::Execution(source) => source.poll(clock, asks).await,
-            Self::Consensus(source) => source.poll(clock, asks).await,
-            Self::Substrate(source) => source.poll(clock, asks).await,
-            Self::Solana(source) => source.poll(clock, asks).await,
-            Self::Simple(source) => source.poll(clock, asks).await,
-            Self::OnChain(source) => source.poll(clock, asks).await,
-            Self::Scrape(source) => source.poll(clock, asks).await,
-            Self::HttpJson(source) => source.poll(clock, asks).await,
+            Self::CometBft(source) => Box::pin(source.poll(clock, asks)),
+            Self::Execution(source) => Box::pin(source.poll(clock, asks)),
+            Self::Consensus(source) => Box::pin(source.poll(clock, asks)),
+            Self::Substrate(source) => Box::pin(source.poll(clock, asks)),
+            Self::Solana(source) => Box::pin(source.poll(clock, asks)),
+            Self::Simple(source) => Box::pin(source.poll(clock, asks)),
+            Self::OnChain(source) => Box::pin(source.poll(clock, asks)),
+            Self::Scrape(source) => Box::pin(source.poll(clock, asks)),
+            Self::HttpJson(source) => Box::pin(source.poll(clock, asks)),
         }
     }
 }

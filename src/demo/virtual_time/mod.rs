@@ -10,7 +10,11 @@
 mod hosts;
 mod replica;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    pin::{Pin, pin},
+    sync::Arc,
+    time::Duration,
+};
 
 use axum::Router;
 use jiff::Timestamp;
@@ -40,6 +44,19 @@ const BEGIN: Wall = Wall(1_767_225_600_000);
 pub const SINK: &str = "terminal";
 /// A webhook whose requests are in [`VirtualCluster::notices`].
 pub const SINK_URL: &str = "http://sink.test/";
+
+/// Runs `scenario` to its end on this thread, with a paused clock.
+pub fn run<T>(scenario: impl Future<Output = T>) -> std::io::Result<T> {
+    /// Not generic, so that the scheduler is compiled with the optimisation of this crate.
+    #[inline(never)]
+    fn drive(scenario: Pin<&mut dyn Future<Output = ()>>) -> std::io::Result<()> {
+        tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?.block_on(scenario);
+        Ok(())
+    }
+    let mut result = None;
+    drive(pin!(async { result = Some(scenario.await) }))?;
+    result.ok_or_else(|| std::io::Error::other("the scenario did not end"))
+}
 
 /// A Kubernetes cluster in memory. Create it inside the runtime.
 pub struct VirtualCluster {

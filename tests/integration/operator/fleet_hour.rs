@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use mainstay_demo::{
     Condition,
-    virtual_time::{ApiRequest, Notice},
+    virtual_time::{self, ApiRequest, Notice},
 };
 use mainstay_test_support::fleet::Fleet;
 use tokio::time::{Instant, sleep_until};
@@ -24,8 +24,7 @@ struct Run {
 
 /// The seed also chooses the nodes that fail, and when.
 fn run(seed: u64, minutes: u32) -> Run {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    runtime.expect("a runtime").block_on(async {
+    virtual_time::run(async {
         let (began, fleet, mut random) = (Instant::now(), Fleet::new(seed), fastrand::Rng::with_seed(seed));
         fleet.add("full-nodes", "FullNode", 16);
         fleet.add("validators", "Validator", 4);
@@ -58,6 +57,7 @@ fn run(seed: u64, minutes: u32) -> Run {
             notices: fleet.cluster.notices(),
         }
     })
+    .expect("a runtime")
 }
 
 fn text(value: &serde_json::Value) -> String {
