@@ -9,7 +9,7 @@ mod guards;
 pub mod ledger;
 pub mod record;
 #[cfg(any(test, feature = "testing"))]
-#[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
+#[allow(clippy::unwrap_used, clippy::missing_panics_doc, clippy::return_self_not_must_use)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
