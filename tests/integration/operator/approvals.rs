@@ -4,15 +4,22 @@ use mainstay_test_support::fleet::{NAMESPACE, NETWORK};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::scenario::{FULL_NODES, SEVERAL_EVALUATIONS, Scenario, WARM_UP, has_ended, name, outcome, text};
+use super::scenario::{
+    FULL_NODES, MINUTE, SEVERAL_EVALUATIONS, Scenario, WARM_UP, has_ended, name, outcome, text,
+};
 
 const POD: &str = "full-nodes-1";
 
 fn approve(scenario: &Scenario, remediation: &Value, approver: &str) {
+    answer(scenario, remediation, approver, false);
+}
+
+fn answer(scenario: &Scenario, remediation: &Value, approver: &str, reject: bool) {
     let object = format!("{}.{}", name(remediation), scenario.fleet.list("remediationapprovals").len());
     scenario.fleet.create(json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "RemediationApproval",
         "metadata": {"name": object, "namespace": NAMESPACE},
-        "spec": {"approver": approver, "remediation": {"name": name(remediation), "uid": remediation["metadata"]["uid"]}}}));
+        "spec": {"approver": approver, "reject": reject,
+            "remediation": {"name": name(remediation), "uid": remediation["metadata"]["uid"]}}}));
 }
 
 /// Requests the preset's restart of `POD`, as `mainstay request` does, and waits for its end.
@@ -60,6 +67,25 @@ async fn restart_waits_until_enough_people_have_approved_it() {
     let restart = scenario.wait_until_restarted(POD).await;
     assert_eq!(name(&restart), name(&second));
     scenario.assert_removed(&[POD]);
+    scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejected_restart_is_not_proposed_again_for_an_hour() {
+    let scenario = Scenario::of_full_nodes(3, &json!({"mode": "Approve"})).await;
+    let restarts = || scenario.steps(POD).iter().filter(|step| *step == "restart").count();
+    scenario.hang(POD);
+    let first = scenario.wait_for_phase(POD, "restart", "AwaitingApproval").await;
+    answer(&scenario, &first, "ann", true);
+    let rejected = scenario.wait_for_phase(POD, "restart", "Withdrawn").await;
+    assert_eq!(outcome(&rejected).1, "Rejected");
+    scenario.wait_until_blocked(FULL_NODES, POD, "Withdrawn").await;
+
+    sleep(59 * MINUTE).await;
+    assert_eq!(restarts(), 1, "{}", scenario.describe());
+    sleep(2 * MINUTE).await;
+    assert_eq!(restarts(), 2, "{}", scenario.describe());
+    scenario.assert_removed(&[]);
     scenario.finish();
 }
 

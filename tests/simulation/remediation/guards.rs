@@ -21,14 +21,12 @@ enum Coverage {
     /// The name of its test. Either the simulation lacks its cause, or something else backs it up: preconditions of the API
     /// server (`Moved`), that a dry run changes nothing (`Mode`), that an action follows its decision quickly (`Evidence`).
     Test(&'static str),
-    /// The operator decides it outside of the decision logic, and no test checks that yet.
-    Untested,
 }
 
 /// Has no default, so that a new guard does not compile without an entry.
 #[allow(clippy::match_same_arms, reason = "each guard has a seed of its own")]
 const fn coverage(guard: Guard) -> Coverage {
-    use Coverage::{Seed, Test, Untested};
+    use Coverage::{Seed, Test};
     match guard {
         Guard::EmergencyStop => Seed(10),
         Guard::Paused => Seed(22),
@@ -69,7 +67,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::Failover => Test("an_alert_is_sent_once_when_a_failover_cannot_help"),
         Guard::LedgerFull => Test("a_full_ledger_refuses_steps_until_its_records_expire"),
         Guard::DisruptionBudget => Test("every_scenario_ends_in_the_expected_phase"),
-        Guard::Withdrawn => Untested,
+        Guard::Withdrawn => Test("rejected_restart_is_not_proposed_again_for_an_hour"),
         Guard::Request => Test("manual_request_bypasses_the_mode_and_no_other_guard"),
     }
 }
@@ -83,6 +81,7 @@ fn provoke(guard: Guard, policy: &mut Policy, plan: &mut FaultPlan) {
         (Guard::NetworkStalled, _) => (plan.halt, policy.limits.min_healthy) = (long, HealthyShare::Count(0)),
         (Guard::Window, _) => plan.closed = long,
         (Guard::StaleCache, _) => plan.stale_cache = long,
+        (Guard::WarmUp, _) => policy.limits.warm_up = 2 * MINUTE,
         (Guard::Cooldown, Some(restart)) => restart.cooldown = 2 * MINUTE,
         (Guard::Storm, _) => {
             policy.limits.storm = Some(StormLimit { targets: 1, per: MINUTE, cooldown: 2 * MINUTE });
@@ -115,7 +114,7 @@ fn tests_that_cover_the_other_guards_exist() {
     let sources = rust_sources(&repository.join("src")) + &rust_sources(&repository.join("tests"));
     let missing = Guard::ALL.iter().filter(|guard| match coverage(**guard) {
         Coverage::Test(name) => !sources.contains(&format!("fn {name}()")),
-        Coverage::Seed(_) | Coverage::Untested => false,
+        Coverage::Seed(_) => false,
     });
     let missing: Vec<_> = missing.collect();
     assert!(
