@@ -5,15 +5,11 @@ use std::{
     time::Duration,
 };
 
-use futures::{
-    StreamExt, TryStreamExt,
-    future::{join_all, ready},
-};
+use futures::{StreamExt, future::join_all};
 use jiff::Timestamp;
 use kube::{
     Api,
-    api::ListParams,
-    runtime::{WatchStreamExt, watcher},
+    api::{ListParams, WatchEvent, WatchParams},
 };
 use mainstay_resources::{NetworkLedger, NodeRemediation, Phase};
 use serde_json::{Value, json};
@@ -112,12 +108,29 @@ async fn soak() {
 /// next leader cannot know whether the eviction was sent.
 async fn announced(fleet: &Fleet, restarts: usize) {
     let journal = Api::<NodeRemediation>::all(fleet.client.clone());
-    let acting = watcher(journal, watcher::Config::default().timeout(20))
-        .default_backoff()
-        .applied_objects()
-        .inspect_err(|error| println!("watch of the journal: {error}"))
-        .filter(|entry| ready(entry.as_ref().is_ok_and(|entry| entry.phase() == Phase::Acting)));
-    timeout(ROUND, acting.take(restarts).count()).await.expect("too few restarts began");
+    let mut acting = BTreeSet::new();
+    let watch = async {
+        // A watch from version 0 begins with the present state, so one that breaks loses nothing that still holds.
+        loop {
+            match journal.watch(&WatchParams::default().timeout(20), "0").await {
+                Ok(events) => {
+                    let mut events = events.boxed();
+                    while let Some(Ok(event)) = events.next().await {
+                        if let WatchEvent::Added(entry) | WatchEvent::Modified(entry) = event
+                            && entry.phase() == Phase::Acting
+                            && acting.insert(entry.metadata.uid)
+                            && acting.len() >= restarts
+                        {
+                            return;
+                        }
+                    }
+                }
+                Err(error) => println!("watch of the journal: {error}"),
+            }
+            sleep(Duration::from_millis(200)).await;
+        }
+    };
+    timeout(ROUND, watch).await.expect("too few restarts began");
 }
 
 async fn spent_budget(fleet: &Fleet) -> usize {
