@@ -9,9 +9,11 @@ NAME   =
 DEMO_CHAIN ?= wasmd
 
 # The last two packages have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
-UNIT_TESTS = --lib -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) -p mainstay-benches -p mainstay-simulation-tests
+ONE_CRATE = -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) -p mainstay-benches -p mainstay-simulation-tests
+# Many tests wait most of their time, so more of them run at once than there are cores.
+TEST_ARGUMENTS = --quiet --test-threads 8 $(FILTER)
 
-.PHONY: help demo demo-cluster demo-failover down image test suites suite test-slow test-long release-check bench lint generate
+.PHONY: help demo demo-cluster demo-failover down image test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
 
 help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
@@ -34,7 +36,19 @@ image: ## Builds the image mainstay:dev as an archive, without a container engin
 	@scripts/image
 
 test: ## Runs all tests that need no other program. CRATE=core FILTER=guard: some unit tests of one crate.
-	cargo test $(if $(CRATE),$(UNIT_TESTS),--workspace) -- $(FILTER)
+ifdef CRATE
+	@$(MAKE) --no-print-directory test-unit
+else
+	cargo test --workspace --test '*' --no-run
+	@# The unit tests compile while the others run.
+	@$(MAKE) --no-print-directory --jobs 2 test-integration test-unit
+endif
+
+test-unit:
+	cargo test --profile dev --lib $(if $(CRATE),$(ONE_CRATE),--workspace) --no-fail-fast -- $(TEST_ARGUMENTS)
+
+test-integration:
+	cargo test --workspace --test '*' --no-fail-fast -- $(TEST_ARGUMENTS)
 
 suites: ## Lists the suites of .ci/suites, which need other programs or more time, and which of them are outdated.
 	@scripts/suites list

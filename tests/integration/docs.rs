@@ -73,7 +73,7 @@ fn definitions_and_approval_policy_have_this_schema() {
     let mut files: Vec<_> = definitions.map(|file| file.expect("a definition").path()).collect();
     assert!(files.len() >= 8, "{files:?}");
     files.push(chart.join("templates/admission.yaml"));
-    files.push(PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/demo/fleet.yaml"));
+    files.push(PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/demo/installation.yaml"));
     for file in files {
         let text = fs::read_to_string(&file).expect("a file").replace('"', "'");
         let annotation = format!("{}: '{}'", mainstay_resources::SCHEMA_ANNOTATION, mainstay_resources::SCHEMA);
