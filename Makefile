@@ -8,10 +8,12 @@ NAME   =
 # The chain of demo-failover: wasmd, which punishes double signing and whose first build takes six minutes, or cometbft.
 DEMO_CHAIN ?= wasmd
 
-# The last two packages have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
-ONE_CRATE = -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) -p mainstay-benches -p mainstay-simulation-tests
+# These have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
+ALL_FEATURES = -p mainstay-benches -p mainstay-simulation-tests
+# The profile `test` optimises these crates. Their unit tests compile in half the time with the profile `dev`.
+OPTIMISED = apiserver core net operator signing telemetry
 # Many tests wait most of their time, so more of them run at once than there are cores.
-TEST_ARGUMENTS = --quiet --test-threads 8 $(FILTER)
+TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 8 $(FILTER)
 
 .PHONY: help demo demo-cluster demo-failover down image test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
 
@@ -37,7 +39,7 @@ image: ## Builds the image mainstay:dev as an archive, without a container engin
 
 test: ## Runs all tests that need no other program. CRATE=core FILTER=guard: some unit tests of one crate.
 ifdef CRATE
-	@$(MAKE) --no-print-directory test-unit
+	cargo test --profile dev --lib -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) $(ALL_FEATURES) -- $(FILTER)
 else
 	cargo test --workspace --test '*' --no-run
 	@# The unit tests compile while the others run.
@@ -45,10 +47,11 @@ else
 endif
 
 test-unit:
-	cargo test --profile dev --lib $(if $(CRATE),$(ONE_CRATE),--workspace) --no-fail-fast -- $(TEST_ARGUMENTS)
+	cargo test --lib --workspace --exclude mainstay-api $(OPTIMISED:%=--exclude mainstay-%) $(TEST_ARGUMENTS)
+	cargo test --lib --profile dev $(OPTIMISED:%=-p mainstay-%) $(ALL_FEATURES) $(TEST_ARGUMENTS)
 
 test-integration:
-	cargo test --workspace --test '*' --no-fail-fast -- $(TEST_ARGUMENTS)
+	cargo test --workspace --test '*' $(TEST_ARGUMENTS)
 
 suites: ## Lists the suites of .ci/suites, which need other programs or more time, and which of them are outdated.
 	@scripts/suites list

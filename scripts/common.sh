@@ -10,7 +10,7 @@ export LAUNCHER=$TARGET/debug/examples/cluster
 export ONE_NODE=$MAINSTAY_CACHE/cluster TWO_NODES=$MAINSTAY_CACHE/cluster-of-two
 # The requests of Mainstay in the last run of each suite on a cluster.
 export AUDIT_LOGS=$TARGET/audit-logs
-# Arguments of cargo for the three test binaries. Unit tests need no other program, and have another profile.
+# Arguments of cargo for the three test binaries. Unit tests need no other program.
 # shellcheck disable=SC2034 # used by the scripts that source this one
 TEST_BINARIES=(--workspace --test e2e --test integration --test simulation)
 

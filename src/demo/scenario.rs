@@ -251,7 +251,7 @@ mod tests {
     #[tokio::test]
     async fn invalid_command_returns_help() {
         let client = kube::Client::try_from(kube::Config::new("http://localhost".parse().unwrap())).unwrap();
-        let machines = Machines::new(client, None);
+        let machines = Machines::new(client, None, crate::machine::Addressing::Loopback, jiff::Timestamp::now());
         assert_eq!(command(&machines, "quit"), Typed::Quit);
         assert_eq!(command(&machines, "dance"), Typed::Answer(HELP.into()));
         assert_eq!(command(&machines, "hang x"), Typed::Answer("unknown node \"x\"; the nodes are ".into()));

@@ -105,6 +105,13 @@ impl Slots {
     }
 }
 
+impl Drop for Slots {
+    /// Closing alone keeps the lock while a child process that is just starting has a copy of the descriptor.
+    fn drop(&mut self) {
+        drop(self.0.unlock());
+    }
+}
+
 impl Medium for Slots {
     fn read(&mut self) -> io::Result<Vec<u8>> {
         let length = usize::try_from(self.0.metadata()?.len()).unwrap_or(usize::MAX).min(2 * SLOT);

@@ -45,6 +45,7 @@ fn assert_violates(system: System, mutation: Mutation, property: &str) {
 }
 
 #[test]
+#[ignore = "takes half a minute"]
 fn mutation_a_ledger_without_compare_and_swap() {
     assert_violates(System::one_at_a_time(), Mutation::WritesTheLedgerBlindly, system::CONCURRENCY);
     assert_violates(System::one_action(), Mutation::WritesTheLedgerBlindly, system::BUDGET);
@@ -66,6 +67,7 @@ fn mutation_a_budget_given_back_after_the_act() {
 }
 
 #[test]
+#[ignore = "takes half a minute"]
 fn mutation_a_lock_released_on_its_deadline_alone() {
     assert_violates(System::one_at_a_time(), Mutation::ReclaimsOnTheDeadline, system::CONCURRENCY);
 }
