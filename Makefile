@@ -76,7 +76,7 @@ lint: ## Checks the format, clippy's pedantic lints, licences and shell scripts.
 	cargo fmt --all --check
 	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* $$(git ls-files 'tests/*.sh')
 	scripts/with cargo-deny -- cargo deny check bans licenses sources
-	cargo clippy --quiet --workspace --all-targets -- -D warnings
+	cargo clippy --quiet --workspace --all-targets --keep-going -- -D warnings
 	@# What users build has none of the features that tests enable.
 	cargo check --quiet --bin mainstay
 

@@ -21,6 +21,7 @@ mod remediation;
 pub mod reported;
 mod schema;
 mod signing;
+mod strict;
 mod threshold;
 mod witnesses;
 
@@ -51,6 +52,7 @@ pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
     SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,
 };
+pub use strict::DecodeStrictly;
 pub use threshold::{HealthyShare, Threshold, ThresholdError};
 pub use witnesses::{WitnessParty, Witnesses};
 

@@ -10,9 +10,9 @@ use kube::{
     core::ApiResource,
 };
 use mainstay_core::{plan::ApprovalRecord, signal::Server};
-use mainstay_resources::{RemediationApproval, SCHEMA, SCHEMA_ANNOTATION};
+use mainstay_resources::{DecodeStrictly, RemediationApproval, SCHEMA, SCHEMA_ANNOTATION};
 
-use super::{Failed, Verb, call::call, watch::read};
+use super::{Failed, Verb, call::call};
 use crate::cluster::clients::{DEADLINE, deadline};
 
 /// The most approvals of one remediation that are read; a policy can require at most five.
@@ -53,7 +53,7 @@ pub async fn given(
 fn readable(object: DynamicObject) -> Option<RemediationApproval> {
     let raw = serde_json::to_value(object).ok()?;
     let rejection = || serde_json::from_value(raw.clone()).ok().filter(|of: &RemediationApproval| of.spec.reject);
-    read(raw.clone()).ok().or_else(rejection)
+    RemediationApproval::decode_strictly(raw.clone()).ok().or_else(rejection)
 }
 
 /// Since when approvers' names are verified: the `ValidatingAdmissionPolicy` of this name must exist, be the chart's, fail

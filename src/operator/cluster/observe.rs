@@ -7,6 +7,11 @@ use super::watch::Kind;
 
 impl Kind for PodView {
     type Served = Pod;
+    const IS_OURS: bool = false;
+
+    fn decode(raw: serde_json::Value) -> Result<Self, String> {
+        serde_path_to_error::deserialize(raw).map_err(|error| format!("{}: {}", error.path(), error.inner()))
+    }
 }
 
 /// A reference to a pod, for Events.

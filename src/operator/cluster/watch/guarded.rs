@@ -2,11 +2,7 @@
 
 use std::sync::Arc;
 
-use kube::{
-    Resource,
-    api::{ListMeta, ObjectList},
-};
-use mainstay_resources::GROUP;
+use kube::api::{ListMeta, ObjectList};
 use serde::{Deserialize, Deserializer, de::Error};
 use serde_json::Value;
 
@@ -65,8 +61,8 @@ impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
         let metadata = raw.get("metadata").ok_or_else(|| Error::missing_field("metadata"))?;
         let metadata = Metadata::deserialize(metadata).map_err(Error::custom)?;
         let (generation, head) = (metadata.generation, Head::from(metadata));
-        let shown = is_ours::<K>().then(|| raw.pointer("/status/conditions").cloned()).flatten();
-        let object = read(raw).map(Arc::new).map_err(|why| {
+        let shown = K::IS_OURS.then(|| raw.pointer("/status/conditions").cloned()).flatten();
+        let object = K::decode(raw).map(Arc::new).map_err(|why| {
             let Head { key, uid, version: resource_version } = head.clone();
             // For display only: unreadable conditions are written again.
             let conditions = shown.and_then(|shown| serde_json::from_value(shown).ok()).unwrap_or_default();
@@ -95,7 +91,7 @@ impl Page {
 
     pub fn decode<K: Kind>(self) -> serde_json::Result<Vec<Guarded<K>>> {
         // Pods are many, and most of their JSON is skipped. A tree of it is built only to find an invalid one.
-        if !is_ours::<K>()
+        if !K::IS_OURS
             && let Ok(Items::<K> { items }) = serde_json::from_str(&self.text)
         {
             let objects = self.heads.into_iter().zip(items);
@@ -108,25 +104,6 @@ impl Page {
 #[derive(Deserialize)]
 struct Items<K> {
     items: Vec<K>,
-}
-
-fn is_ours<K: Kind>() -> bool {
-    K::Served::group(&()) == GROUP
-}
-
-/// Decodes an object. One of Mainstay's own kinds with an unknown field in its spec is invalid: it was written for another
-/// version, and ignoring the field could mean ignoring a guard.
-pub fn read<K: Kind>(raw: Value) -> Result<K, String> {
-    let (mut unknown, ours) = (Vec::new(), is_ours::<K>());
-    let mut note = |path: serde_ignored::Path<'_>| unknown.extend(ours.then(|| path.to_string()));
-    let object = serde_path_to_error::deserialize(serde_ignored::Deserializer::new(raw, &mut note))
-        .map_err(|error| format!("{}: {}", error.path(), error.inner()))?;
-    match unknown.iter().find(|path| path.starts_with("spec.")) {
-        Some(path) => Err(format!(
-            "{path}: this version of Mainstay does not know the field: upgrade it, or remove the field"
-        )),
-        None => Ok(object),
-    }
 }
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ use kube::{Client, Resource};
 use mainstay_net::Environment;
 use serde::de::DeserializeOwned;
 
-pub use guarded::read;
 pub use store::{Changes, Store};
 
 use super::clients::CacheAge;
@@ -30,25 +29,27 @@ pub use mainstay_core::fleet::Key;
 pub trait Kind: DeserializeOwned + Send + Sync + 'static {
     /// The type that has the API path: the kind itself, except for slim views of a larger type.
     type Served: Resource<DynamicType = ()>;
+    /// Whether it is one of Mainstay's own kinds.
+    const IS_OURS: bool;
+
+    /// The error begins with the path of the field.
+    fn decode(raw: serde_json::Value) -> Result<Self, String>;
 }
 
 macro_rules! served_as_themselves {
     ($($kind:ident),*) => {$(
         impl Kind for mainstay_resources::$kind {
             type Served = Self;
+            const IS_OURS: bool = true;
+
+            fn decode(raw: serde_json::Value) -> Result<Self, String> {
+                mainstay_resources::DecodeStrictly::decode_strictly(raw)
+            }
         }
     )*};
 }
 
-served_as_themselves!(
-    FailoverGroup,
-    Network,
-    NodeHealthPolicy,
-    NodeRemediation,
-    RemediationApproval,
-    SigningIdentity,
-    SigningOrder
-);
+served_as_themselves!(FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, SigningIdentity, SigningOrder);
 
 /// An object that cannot be read as its type. Other objects are not affected, and its earlier version is dropped from the
 /// cache.
