@@ -265,7 +265,9 @@ fn telemetry_was_wrong(plan: &faults::FaultPlan, now: u64) -> bool {
 /// Whether all current faults have lasted long enough to be detected.
 fn faults_are_detectable(run: &Run) -> bool {
     let now = run.cluster.now;
-    run.cluster.plan.node_faults.iter().all(|(at, ..)| *at > now || now - at > 30 * SECOND)
+    // A fault takes effect at the beginning of its tick.
+    let is_to_come = |at: u64| at / cluster::TICK > now / cluster::TICK;
+    run.cluster.plan.node_faults.iter().all(|(at, ..)| is_to_come(*at) || now.saturating_sub(*at) > 30 * SECOND)
 }
 
 /// After the last fault: every target that can be repaired is healthy, and no lock or finalizer is left.
@@ -330,6 +332,17 @@ fn no_limit_is_exceeded_with_any_fault() {
     );
     assert!(failures.is_empty(), "{} of {runs} runs: {}", failures.len(), failures[0]);
     assert!(evictions as u64 > runs / 2, "too few restarts to test the limits");
+}
+
+/// In this run three more nodes hang in the tick of an eviction, so that the unhealthy ones are on both Kubernetes nodes.
+#[test]
+fn audit_counts_a_fault_from_the_tick_in_which_it_takes_effect() {
+    let (run, violations) = run(443);
+    let (faults, evictions) = (&run.cluster.plan.node_faults, &run.cluster.evictions);
+    let coincides =
+        |at: u64| evictions.iter().any(|eviction| (eviction.at + 1..eviction.at + cluster::TICK).contains(&at));
+    assert!(faults.iter().any(|(at, ..)| coincides(*at)), "this seed no longer shows the case");
+    assert_eq!(violations, [""; 0]);
 }
 
 mod show {
