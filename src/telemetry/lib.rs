@@ -9,6 +9,7 @@
 mod any_source;
 mod ask;
 pub mod cometbft;
+mod compared_heights;
 mod consensus;
 mod execution;
 pub mod exposition;
@@ -35,8 +36,9 @@ pub mod witness;
 
 pub use any_source::AnySource;
 pub use ask::Endpoint;
+pub use compared_heights::ComparedHeights;
 pub use prometheus::{History, Prometheus, Query};
 pub use reference::reference_every;
-pub use runner::{Asks, Probe, Runner, SIMULTANEOUS_POLLS};
+pub use runner::{Asks, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS};
 pub use scrape::{PAGE_CAP, PageParser};
 pub use source::{Expected, Source, Target};

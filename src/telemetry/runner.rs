@@ -11,8 +11,11 @@ use std::{
 };
 
 use futures::FutureExt;
-use mainstay_core::signal::text::excerpt;
-use mainstay_core::signal::{Mono, Poll, Signal, Unknown};
+use mainstay_core::{
+    fleet::TargetKey,
+    policy,
+    signal::{Mono, Poll, Signal, Unknown, text::excerpt},
+};
 use mainstay_net::Clock;
 use tokio::{
     sync::{Semaphore, mpsc, watch},
@@ -20,7 +23,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::source::Source;
+use super::{AnySource, source::Source};
 
 /// The most simultaneous polls of targets that answer soon, and of the others. Each costs a socket and at most one answer in
 /// memory.
@@ -38,6 +41,21 @@ const IN_DOUBT_FOR: u64 = 3;
 
 /// The heights at which the nodes of a network are compared. They change as its head rises.
 pub type Asks = watch::Receiver<Arc<[u64]>>;
+
+/// Identifies one probe of one target.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ProbeKey {
+    pub target: TargetKey,
+    pub source: String,
+    /// The kind of the source, as a metric label.
+    pub kind: &'static str,
+}
+
+impl ProbeKey {
+    pub fn new(target: TargetKey, source: &policy::Source) -> Self {
+        Self { target, source: source.name.clone(), kind: source.kind.name() }
+    }
+}
 
 /// One source of one target.
 #[derive(Debug)]
@@ -134,6 +152,14 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
             });
             stop.run_until_cancelled(polling).await;
         }
+    }
+}
+
+impl Runner<ProbeKey> {
+    /// Polls in a task of its own. Not generic, so that the loop is compiled with the optimisation of this crate.
+    #[inline(never)]
+    pub fn spawn(&self, probe: Probe<ProbeKey, AnySource>, stop: CancellationToken) {
+        tokio::spawn(self.run(probe, stop));
     }
 }
 

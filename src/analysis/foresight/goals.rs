@@ -64,8 +64,20 @@ impl Goal {
         goals
     }
 
-    /// The finest resolution (milliseconds): half a minute for a day of warning.
     pub(super) fn step(&self) -> i64 {
-        (self.limit.within / 2880).clamp(1_000, 120_000).cast_signed()
+        step(self.limit)
     }
+
+    /// The steps of the goals that rules set. No default has a finer one than half a minute.
+    pub(super) fn steps_of_rules(policy: &Policy) -> impl Iterator<Item = i64> {
+        policy.rules.iter().filter_map(|rule| match rule.condition {
+            Condition::Forecast(limit) => Some(step(limit)),
+            _ => None,
+        })
+    }
+}
+
+/// The finest resolution (milliseconds): half a minute for a day of warning.
+fn step(limit: Limit) -> i64 {
+    (limit.within / 2880).clamp(1_000, 120_000).cast_signed()
 }

@@ -105,12 +105,13 @@ impl Foresight {
     /// was something to report.
     pub fn observe(&mut self, fleet: &mut Fleet, policy: &Policy, now: Now) -> bool {
         let key = Key::of(policy);
-        let (learned, goals, at) = (self.policies.entry(key.clone()).or_default(), Goal::of(policy), now.wall.0);
+        let (learned, at) = (self.policies.entry(key.clone()).or_default(), now.wall.0);
         let before = std::mem::replace(&mut learned.sampled_at, at);
         let is_due = |every: i64| at / every != before / every;
-        if !is_due(goals.iter().map(Goal::step).fold(EVERY, i64::min)) && !is_due(Replicas::EVERY) {
+        if !is_due(Goal::steps_of_rules(policy).fold(EVERY, i64::min)) && !is_due(Replicas::EVERY) {
             return false;
         }
+        let goals = Goal::of(policy);
         let reported = learned.findings.forecasts.len() + learned.findings.anomalies.len();
         let targets: Vec<_> = fleet.watched(&key, now.mono).collect();
         learned.findings.forecasts.clear();

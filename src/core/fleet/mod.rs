@@ -168,6 +168,12 @@ pub struct Touched {
     pub turned: Vec<HealthState>,
 }
 
+impl Touched {
+    pub fn is_empty(&self) -> bool {
+        self.policies.is_empty() && self.networks.is_empty() && self.turned.is_empty()
+    }
+}
+
 impl Fleet {
     /// Evaluates as many targets as fit into this memory.
     pub fn within(memory: Memory) -> Self {

@@ -4,7 +4,6 @@
 mod alert_handover;
 mod caches;
 mod clocks;
-mod compared_heights;
 pub mod context;
 mod dashboard;
 mod failover;

@@ -7,18 +7,20 @@ use std::{
 };
 
 use mainstay_core::{
-    fleet::{TargetKey, Touched, Wanted, assign_replicas},
-    policy::{self, NetworkPlan, Policy, Reference, validate_network},
+    fleet::{Touched, Wanted, assign_replicas},
+    policy::{NetworkPlan, Policy, Reference, validate_network},
     signal::{Mono, Poll, Signal},
 };
 use mainstay_net::Client;
-use mainstay_telemetry::{AnySource, Probe, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every};
+use mainstay_telemetry::{
+    AnySource, ComparedHeights, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every,
+};
 use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    compared_heights::ComparedHeights, context::Context, operator::named, queries::Queries, readiness,
-    running::Running, witnesses_and_governance::adapted,
+    context::Context, operator::named, queries::Queries, readiness, running::Running,
+    witnesses_and_governance::adapted,
 };
 use crate::server;
 
@@ -31,21 +33,6 @@ const TICK: Duration = Duration::from_millis(250);
 const PAUSE: Duration = Duration::from_millis(200);
 /// Capacity of the channel of poll results.
 const WAITING_POLLS: usize = 4096;
-
-/// Identifies one probe of one target.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct ProbeKey {
-    pub target: TargetKey,
-    pub source: String,
-    /// The kind of the source, as a metric label.
-    pub kind: &'static str,
-}
-
-impl ProbeKey {
-    pub fn new(target: TargetKey, source: &policy::Source) -> Self {
-        Self { target, source: source.name.clone(), kind: source.kind.name() }
-    }
-}
 
 /// The running probes, reference polls and queries.
 struct Probes {
@@ -182,7 +169,7 @@ impl Probes {
                 let asks = self.heights.of(&network.name);
                 let share = probe.target.policy.namespace.clone();
                 let repeats_failures = probe.repeats_failures;
-                tokio::spawn(runner.run(Probe { key, source, share, every, repeats_failures, asks }, running));
+                runner.spawn(Probe { key, source, share, every, repeats_failures, asks }, running);
             }
         });
     }
@@ -261,6 +248,9 @@ async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::P
 }
 
 fn wake(ctx: &Context, touched: Touched) {
+    if touched.is_empty() {
+        return;
+    }
     let now = ctx.clock.mono();
     for health in touched.turned {
         ctx.metrics.health_transitions.get_or_create(&server::HealthLabel { verdict: health.name() }).inc();

@@ -8,11 +8,11 @@ use mainstay_core::{
     signal::{Mono, Poll, Signal, Unknown},
 };
 use mainstay_net::Client;
-use mainstay_telemetry::{History, Prometheus, Query};
+use mainstay_telemetry::{History, ProbeKey, Prometheus, Query};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, observation::ProbeKey, running::Running};
+use super::{context::Context, running::Running};
 use crate::cluster::watch::Key;
 
 /// A query source of a policy.

@@ -5,8 +5,9 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use mainstay_telemetry::Asks;
 use tokio::sync::watch;
+
+use super::Asks;
 
 /// One channel per network.
 #[derive(Debug, Default)]
