@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mainstay_resources::{
+    Family,
     policy::Mode,
     reported::ConditionReason::{
         self, Asked, Guarded, NeverAnswered, NoBudget, NoPods, NoRerouting, NoSink, NoStep,
@@ -63,7 +64,11 @@ pub fn limitations(
         pods(policy, cluster, &mut add);
     }
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
+        let asks_peers = policy.serves_clients() && matches!(network.family, Family::CometBFT | Family::Substrate);
         let what = match (policy.follows_the_chain(), cluster.map(|cluster| cluster.nodes)) {
+            (true, None | Some(..=1)) if asks_peers => {
+                Some("the stall of a lone pod is repaired only if the node shows that its peers are ahead")
+            }
             (true, None) => {
                 Some("if only one pod follows the chain, its stall cannot be told from a halt and is not repaired")
             }

@@ -82,13 +82,19 @@ impl AnySource {
                 let others = others.map(|url| Endpoint::new(client.clone(), Ok(url), timeout));
                 let asked: Vec<_> = rest.as_ref().map(|port| at(port, "")).into_iter().chain(others).collect();
                 let rest = (!asked.is_empty()).then(|| Rest::new(asked, chain.clone()));
-                Self::CometBft(Box::new(CometBft::new(endpoint(port), chain, rest)))
+                let mut source = CometBft::new(endpoint(port), chain, rest);
+                source.peer_heads.is_wanted = references.is_empty();
+                Self::CometBft(Box::new(source))
             }
             SourceKind::Execution(port) => Self::Execution(Box::new(Execution::new(endpoint(port), chain))),
             SourceKind::Consensus(port) => {
                 Self::Consensus(Box::new(Consensus::new(endpoint(port), chain, source.options.validators.clone())))
             }
-            SourceKind::Substrate(port) => Self::Substrate(Box::new(Substrate::new(endpoint(port), chain))),
+            SourceKind::Substrate(port) => {
+                let mut source = Substrate::new(endpoint(port), chain);
+                source.peer_heads.is_wanted = references.is_empty();
+                Self::Substrate(Box::new(source))
+            }
             SourceKind::Solana { port, vote_account } => {
                 Self::Solana(Box::new(Solana::new(endpoint(port), chain, vote_account.clone())))
             }

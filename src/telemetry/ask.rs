@@ -59,8 +59,13 @@ impl Session<'_> {
 
     /// The answer to a GET, whatever its status.
     pub async fn fetch(&self, path: &str) -> Result<Answer, AskError> {
+        self.fetch_up_to(path, BODY_CAP).await
+    }
+
+    /// The same for an answer of up to `cap` bytes.
+    pub async fn fetch_up_to(&self, path: &str, cap: usize) -> Result<Answer, AskError> {
         let url = format!("{}{path}", self.base);
-        self.client.get(&url, self.deadline, BODY_CAP).await.map_err(AskError::Failed)
+        self.client.get(&url, self.deadline, cap).await.map_err(AskError::Failed)
     }
 
     /// The same with a header that is no secret.

@@ -19,6 +19,7 @@ mod heights;
 mod http_json;
 mod number;
 mod onchain;
+mod peer_heads;
 mod prometheus;
 mod readiness;
 mod reference;

@@ -14,6 +14,7 @@ use super::{
     ask::{AskError, Endpoint, Session},
     heights::Heights,
     number::Hex,
+    peer_heads::PeerHeads,
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::{Support, ask},
@@ -27,6 +28,14 @@ pub struct Substrate {
     /// The chain's name, once it was verified.
     verified: Option<String>,
     heights: Heights,
+    pub(crate) peer_heads: PeerHeads,
+}
+
+/// `highestBlock` is the best block that the node has seen at its peers, or else its own.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct SyncState {
+    highest_block: u64,
 }
 
 #[derive(Deserialize)]
@@ -44,7 +53,14 @@ struct Header {
 impl Substrate {
     /// `chain` is the chain's name or its genesis hash.
     pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self { endpoint, chain, support: Support::new(), verified: None, heights: Heights::new() }
+        Self {
+            endpoint,
+            chain,
+            support: Support::new(),
+            verified: None,
+            heights: Heights::new(),
+            peer_heads: PeerHeads::new(),
+        }
     }
 
     /// The chain's name. Read once, and again after a failed poll.
@@ -76,6 +92,11 @@ impl Substrate {
         let Some(head) = head else { return };
         let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
         report.report(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
+        if self.peer_heads.is_due(head, report.clock.mono()) {
+            let state = session.call::<SyncState>("system_syncState", json!([])).await;
+            report.reported.peers_head =
+                self.peer_heads.note(state.ok().map(|state| state.highest_block), report.clock.mono());
+        }
         for height in self.heights.due(asks, head) {
             let reported = session.call::<Option<String>>("chain_getBlockHash", json!([height])).await;
             if !matches!(reported, Err(AskError::Failed(_))) {

@@ -12,9 +12,13 @@
 //!
 //! **Blocks carry times.** One recent block outranks any number of votes for an old head, if its node has the same hash as
 //! they have at a common height. Without that comparison it may be on a fork, and the old votes prove no health.
+//! Where nodes report no times, as on Substrate, a head that rises is recent, and one that has stood for long is old.
+//!
+//! **Peers** take the place of the reference head for nodes that serve clients, while no voter rises and they claim a higher one.
 
 mod blocks;
 mod network;
+mod peer_claim;
 mod quorum;
 mod reachability;
 mod record;
@@ -26,6 +30,8 @@ mod vote;
 
 pub use blocks::{Comparison, Split};
 pub use network::Chain;
+pub use peer_claim::DOUBT_AFTER;
+pub use quorum::lower_median;
 pub use vote::Seen;
 
 use std::sync::Arc;
@@ -64,6 +70,8 @@ enum Who {
 pub struct NetworkView {
     /// The network's head according to the other voters; `None` if there are none.
     pub reference: Option<ReferenceHead>,
+    /// Whether the chain has stalled according to own nodes alone, which may as well share a fault.
+    pub stands_unconfirmed: bool,
     /// Whether the target's own newest block is recent, so that it needs no other voter to show that it keeps up.
     pub has_fresh_head: bool,
     /// When another probe on this network last succeeded: evidence that a missing answer is not a fault of Mainstay's own

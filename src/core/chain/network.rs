@@ -8,8 +8,9 @@ use std::{
 use mainstay_resources::Family;
 
 use super::{
-    Comparison, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
+    Comparison, DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     blocks::Blocks,
+    peer_claim::PeerClaim,
     quorum::{Ballot, ENOUGH_REFERENCES, Quorum, lower_median},
     reachability::{Witness, longest},
     record::{Look, Record},
@@ -56,6 +57,11 @@ pub struct Chain {
     unverified_head: Option<u64>,
     /// The last height after which the network needed unusually long for a block.
     paused_at: Option<u64>,
+    peer_claim: Option<PeerClaim>,
+    /// That claim, while it shows that the chain has gone on without the voters.
+    peers_head: Option<ReferenceHead>,
+    /// Whether the head has stood for `stalledAfter` according to own nodes alone.
+    stands_unconfirmed: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -63,6 +69,8 @@ struct OwnNode {
     vote: Vote,
     /// History of the head without its vote; `None` until the first refresh.
     others: Option<Record>,
+    /// Whether it is compared with the head that peers claim.
+    heeds_peers: bool,
 }
 
 /// No reference is polled less often (milliseconds).
@@ -93,6 +101,9 @@ impl Chain {
             fork: 0,
             unverified_head: None,
             paused_at: None,
+            peer_claim: None,
+            peers_head: None,
+            stands_unconfirmed: false,
         };
         chain.adopt(plan);
         chain
@@ -142,10 +153,20 @@ impl Chain {
 
     /// Stores the result of polling an own node.
     pub fn own(&mut self, voter: &Voter, seen: &Seen<'_>) {
-        let new = || OwnNode { vote: Vote::none(seen.stale_after), others: None };
+        let new = || OwnNode { vote: Vote::none(seen.stale_after), others: None, heeds_peers: false };
         self.own.entry(voter.clone()).or_insert_with(new).vote.take(seen, self.block_time);
         if !seen.reported.blocks.is_empty() || seen.reported.state.is_some() {
             self.blocks.take(&Who::Own(voter.clone()), seen.reported);
+        }
+    }
+
+    /// Follows [`Self::own`] for a node that may be judged by what peers claim. A validator may not.
+    pub fn heed_peers(&mut self, voter: &Voter, seen: &Seen<'_>) {
+        if let Some(own) = self.own.get_mut(voter) {
+            own.heeds_peers = true;
+        }
+        if let Some(height) = seen.reported.peers_head {
+            self.peer_claim = Some(PeerClaim::after(self.peer_claim, height, seen.observed_at));
         }
     }
 
@@ -184,13 +205,15 @@ impl Chain {
             let height = quorum.map(|quorum| quorum.height);
             record.note(height, height.is_some() && highest >= height, look);
         };
-        for (voter, OwnNode { vote, others }) in &mut self.own {
+        for (voter, OwnNode { vote, others, .. }) in &mut self.own {
             let quorum = ballot.count(vote.counted.map(|head| (&*voter.policy, head)));
             // Without a vote of its own so far, its history is that of all votes.
             note(others.get_or_insert_with(|| self.whole.clone()), quorum);
         }
         let quorum = ballot.count(None);
-        if self.has_stood_for(self.slow_block(), now) {
+        let claimed = self.peer_claim.and_then(|claim| claim.ahead_of(quorum.map(|quorum| quorum.height), now));
+        self.peers_head = claimed.filter(|_| !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER)));
+        if self.peers_head.is_none() && self.has_stood_for(self.slow_block(), now) {
             self.paused_at = self.head.map(|head| head.height);
         }
         note(&mut self.whole, quorum);
@@ -206,6 +229,8 @@ impl Chain {
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.stalled = self.stalled_since(now).is_some();
+        self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now)
+            && self.references.values().all(|(_, vote)| vote.counted.is_none());
         self.upgrade = planned(self.references.values().map(|(_, vote)| vote), self.own_votes(), now);
         self.split = self.blocks.split(|who| match who {
             Who::Reference(name) => name.clone(),
@@ -234,7 +259,7 @@ impl Chain {
         if self.votes().any(|vote| vote.is_older_than(old) && vote.fresh(now).is_some()) {
             let references = self.references.iter().map(|(name, (_, vote))| (Who::Reference(name.clone()), vote));
             let own = self.own_votes().map(|(voter, vote)| (Who::Own(voter.clone()), vote));
-            for (who, vote) in references.chain(own).filter(|(_, vote)| vote.is_current(recent)) {
+            for (who, vote) in references.chain(own).filter(|(_, vote)| vote.had_recent_block(recent)) {
                 match self.blocks.block(&who) {
                     Some(Comparison::Same { .. }) if self.split.is_none() => {
                         verified = verified.max(vote.fresh(now));
@@ -366,11 +391,13 @@ impl Chain {
                 && self.unverified_head > Some(quorum.height.saturating_add(SLOW_BLOCKS))
         };
         let mut reference = quorum.filter(|quorum| !is_doubted(quorum)).map(|quorum| quorum.with(record));
+        reference = self.peers_head.filter(|_| node.is_some_and(|node| node.heeds_peers)).or(reference);
         if let (Some(reference), Some(its), Some(vote)) = (&mut reference, its, own) {
             reference.height = self.plausible(reference.height, its, vote);
         }
         NetworkView {
             reference,
+            stands_unconfirmed: self.stands_unconfirmed,
             has_fresh_head: own.is_some_and(|vote| {
                 vote.fresh(now).is_some() && vote.had_recent_block(self.stalled_after.max(self.slow_block()))
             }),
@@ -395,7 +422,8 @@ impl Chain {
 
     /// Since when the network has stalled, once that has lasted for `stalledAfter`.
     pub fn stalled_since(&self, now: Mono) -> Option<Mono> {
-        self.has_stood_for(self.stalled_after, now).then(|| self.whole.stands_since())
+        (self.peers_head.is_none() && self.has_stood_for(self.stalled_after, now))
+            .then(|| self.whole.stands_since())
     }
 
     /// Whether the head has not risen for this long (milliseconds). Not without a quorum, nor with fewer than three votes if

@@ -21,7 +21,7 @@ pub(super) struct Quorum {
 }
 
 /// The lower median: sorted from high to low, the one at index n/2.
-pub(super) fn lower_median(heads: &mut [u64]) -> Option<u64> {
+pub fn lower_median(heads: &mut [u64]) -> Option<u64> {
     heads.sort_unstable_by(|a, b| b.cmp(a));
     heads.get(heads.len() / 2).copied()
 }

@@ -28,6 +28,8 @@ pub(super) struct Vote {
     head: Option<(u64, Mono)>,
     /// When the head last rose from one sample to the next.
     rose_at: Option<Mono>,
+    /// When the head was first reported.
+    reached_at: Mono,
     /// The head, if its last rise was no larger than new blocks allow.
     step: Option<u64>,
     /// The newest result, and when.
@@ -53,6 +55,7 @@ impl Vote {
         Self {
             head: None,
             rose_at: None,
+            reached_at: Mono(0),
             step: None,
             reported: Err(Unknown::NotYet),
             observed_at: Mono(0),
@@ -83,6 +86,9 @@ impl Vote {
                     // catching up.
                     let meanwhile = observed_at.since(at).saturating_mul(10) / block_time.max(1);
                     self.step = (*head - before <= meanwhile.saturating_add(20)).then_some(*head);
+                }
+                if self.head.is_none_or(|(before, _)| before != *head) {
+                    self.reached_at = *observed_at;
                 }
                 Some((*head, *observed_at))
             }
@@ -138,9 +144,11 @@ impl Vote {
         self.skew.is_some_and(|skew| skew.saturating_abs() <= within)
     }
 
-    /// Whether its latest block is older than this (milliseconds).
+    /// Whether its latest block is older than this (milliseconds): by the block's time, or else because its head has stood
+    /// for that long.
     pub fn is_older_than(&self, age: u64) -> bool {
-        self.skew.is_some_and(|skew| skew > 0) && !self.is_current(age)
+        let has_stood = || self.head.is_some_and(|(_, at)| at.since(self.reached_at) > age);
+        self.skew.map_or_else(has_stood, |skew| skew > 0 && !self.is_current(age))
     }
 
     /// Whether it had a recent block at its last answer: by the block's time, or else by a rise of its head.

@@ -223,6 +223,9 @@ impl Fleet {
                 // The head of a node that is catching up is not the network's.
                 let vote = Seen { head: poll.reference_head(), ..seen };
                 network.chain.own(&target.voter, &vote);
+                if entry.policy.serves_clients() {
+                    network.chain.heed_peers(&target.voter, &vote);
+                }
                 if network.chain.is_due(now) && network.chain.refresh(now) {
                     touched.networks.insert(entry.policy.network.clone());
                 }

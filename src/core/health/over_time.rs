@@ -1,5 +1,6 @@
 //! What a signal shows over time: derived signals, confirmation of missing answers, and ageing.
 
+use super::stalled::AHEAD;
 use crate::chain::{Comparison, NetworkView};
 use crate::signal::{
     Arrival, Fault, LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value,
@@ -76,8 +77,12 @@ impl AgingSample {
     /// The node's newest head and the network's; `None` before the first sample.
     pub fn of_heads(seen: &LatestValues, view: &NetworkView) -> Option<Self> {
         let course = Self::of(Signal::Head, seen, view)?;
+        // Nodes that all stand at one height do not vouch for each other.
+        let stands_with = |own: u64, others| {
+            view.stands_unconfirmed && !view.has_fresh_head && own.saturating_add(AHEAD) > others
+        };
         let shows = match (course.shows, view.reference) {
-            (Ok(AgingValue::Value(Value::Whole(own))), Some(reference)) => {
+            (Ok(AgingValue::Value(Value::Whole(own))), Some(reference)) if !stands_with(own, reference.height) => {
                 Ok(AgingValue::Heads { own, network: reference.height })
             }
             (Ok(_), _) => Err(Unknown::NoReference),

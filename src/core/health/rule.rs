@@ -19,7 +19,7 @@ use crate::signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value};
 /// A node that fails only most of the time leaves its Services after this many times `reroute.after`.
 const INTERMITTENT: u64 = 6;
 
-/// How a rule of the preset treats a node that serves clients.
+/// How a rule of the preset treats a node. But for `waits_for_sync`, only one that serves clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Serving {
     /// An answer now and then does not end a breach.
@@ -32,13 +32,14 @@ pub(super) struct Serving {
 
 impl Serving {
     pub fn of(policy: &Policy, rule: &Rule) -> Self {
-        let applies = policy.serves_clients() && rule.is_of_the_preset() && rule.severity == Severity::Critical;
+        let is_critical = rule.is_of_the_preset() && rule.severity == Severity::Critical;
+        let applies = is_critical && policy.serves_clients();
         let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
         // No operator should be asked for an approval because of a pause of some seconds.
         let reroute = policy.escalation.reroute.filter(|_| policy.mode != Mode::Approve);
         Self {
             bridges_gaps: applies && rule.signal == Signal::Reachable && matches!(rule.trigger, Trigger::For(_)),
-            waits_for_sync: applies && rule.signal == Signal::HeadLag,
+            waits_for_sync: is_critical && rule.signal == Signal::HeadLag,
             reroute_after: reroute.and_then(|step| step.after).filter(|_| applies && affects_clients),
         }
     }
@@ -107,6 +108,9 @@ impl RuleState {
     pub fn blindness(&self) -> String {
         if (self.rule.signal, self.course.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
             return "its port does not offer the API of the policy's source: check the family and the port".into();
+        }
+        if self.rule.condition == Condition::Stalled && self.course.unknown() == Unknown::NoReference {
+            return "it has no recent block, and no reference shows whether the chain has halted".into();
         }
         format!("{} is unknown: {}", self.rule.signal.name(), self.course.unknown())
     }
@@ -205,7 +209,7 @@ impl RuleState {
             signal: Some(self.rule.signal).filter(|_| !only_warns_ahead),
             severity: self.rule.severity,
             firing,
-            clearing: firing && self.hold.rule_match() == RuleMatch::Clear,
+            clearing: self.hold.rule_match() == RuleMatch::Clear,
             reroutes: !firing && is_ready && self.has_failed_clients(breach_since),
             breach_since,
             observed_at: self.evidence_at,

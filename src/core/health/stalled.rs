@@ -4,7 +4,7 @@ use super::{hold::RuleMatch, words};
 use crate::signal::Mono;
 
 /// Blocks by which the network must be ahead: a single one may still be on its way.
-const AHEAD: u64 = 2;
+pub(super) const AHEAD: u64 = 2;
 
 /// The head at the newest sample, and how it got there.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

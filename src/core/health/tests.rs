@@ -98,7 +98,7 @@ fn stall_without_a_reference_is_unknown() {
     assert_eq!(scene.head(5, 100), NotKnown);
     assert_eq!(
         scene.health().unknown,
-        "stalled cannot be evaluated: head is unknown: the network's head is not known"
+        "stalled cannot be evaluated: it has no recent block, and no reference shows whether the chain has halted"
     );
 }
 

@@ -14,6 +14,8 @@ pub struct Reported {
     pub upgrade: Option<Option<Upgrade>>,
     /// The Unix time of the last future fork that the node knows; 0 if none.
     pub fork: u64,
+    /// The head that the node's peers claim to have, if it was asked for and is above the node's own.
+    pub peers_head: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,10 @@
 //! Every 64-bit integer is a JSON string of decimal digits and is never converted through a float. Unknown fields are
 //! ignored. A known field that is missing, of another type or out of range makes the whole answer invalid.
 
-use mainstay_core::signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt};
+use mainstay_core::{
+    chain::lower_median,
+    signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt},
+};
 use serde::Deserialize;
 
 use crate::{
@@ -93,6 +96,15 @@ pub fn round(body: &[u8]) -> Result<(String, u64), Unknown> {
     }
 }
 
+/// Decodes the head that more than half of the peers have from `/dump_consensus_state`. A peer reports the height that it
+/// is deciding, and 0 until it has sent any.
+pub fn peers_head(body: &[u8]) -> Result<Option<u64>, Unknown> {
+    let ConsensusDump { peers } = uri_outcome(body).map_err(|error| error.unknown())?;
+    let states = peers.into_iter().filter_map(|peer| peer.peer_state);
+    let mut heads: Vec<_> = states.filter_map(|state| state.round_state.height.0.checked_sub(1)).collect();
+    Ok(lower_median(&mut heads))
+}
+
 /// Decodes the application's state from `/abci_info`; `None` before the first block.
 pub fn state(body: &[u8]) -> Result<Option<AppState>, Unknown> {
     let AbciInfo { response } = uri_outcome(body).map_err(|error| error.unknown())?;
@@ -176,6 +188,26 @@ struct ValidatorInfo {
 #[derive(Deserialize)]
 struct NetInfo {
     n_peers: Decimal,
+}
+
+#[derive(Deserialize)]
+struct ConsensusDump {
+    peers: Vec<Peer>,
+}
+
+#[derive(Deserialize)]
+struct Peer {
+    peer_state: Option<PeerState>,
+}
+
+#[derive(Deserialize)]
+struct PeerState {
+    round_state: PeerRound,
+}
+
+#[derive(Deserialize)]
+struct PeerRound {
+    height: Decimal,
 }
 
 #[derive(Deserialize)]

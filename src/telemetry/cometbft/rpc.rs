@@ -2,7 +2,7 @@
 //!
 //! `/status` decides reachability. `/net_info`, `/num_unconfirmed_txs`, `/abci_info` and sometimes `/blockchain` follow.
 //! `/consensus_state` is last: it hangs on a node whose remote signer does not answer, which is how a silent signer is
-//! detected.
+//! detected. `/dump_consensus_state` follows only while the head stands and the network has no references.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use mainstay_core::{
     policy::COMETBFT,
     signal::{Identity, Mono, Signal, Unknown, Value},
 };
-use mainstay_net::Clock;
+use mainstay_net::{BODY_CAP, Clock};
 
 use super::{
     decode::{self, Status},
@@ -20,6 +20,7 @@ use crate::{
     ask::{AskError, Endpoint, Session},
     execution::ratio,
     heights::Heights,
+    peer_heads::PeerHeads,
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::Support,
@@ -29,6 +30,8 @@ use crate::{
 const MEASURED: u64 = 20;
 /// Consensus also blocks while the application executes a heavy block, so this many polls after an answer show nothing.
 const BUSY_POLLS: u8 = 2;
+/// `/dump_consensus_state` has the proposed block and all votes before the peers.
+const DUMP_CAP: usize = 4 * BODY_CAP;
 
 #[derive(Clone, Debug)]
 pub struct CometBft {
@@ -44,6 +47,7 @@ pub struct CometBft {
     key: Option<Key>,
     /// What is left of [`BUSY_POLLS`].
     busy_polls: u8,
+    pub(crate) peer_heads: PeerHeads,
 }
 
 impl CometBft {
@@ -59,6 +63,7 @@ impl CometBft {
             heights: Heights::new(),
             key,
             busy_polls: 0,
+            peer_heads: PeerHeads::new(),
         }
     }
 
@@ -205,6 +210,10 @@ impl Node for CometBft {
             rest.poll(key, clock.mono(), clock.wall().0, report).await;
         }
         self.consensus(session, signing, report).await;
+        if !signing && self.peer_heads.is_due(head, clock.mono()) {
+            let peers_head = self.reported(session, "/dump_consensus_state", decode::peers_head).await;
+            report.reported.peers_head = self.peer_heads.note(peers_head.ok().flatten(), clock.mono());
+        }
         Ok(())
     }
 }
@@ -226,6 +235,7 @@ async fn fetch(session: &Session<'_>, path: &str) -> Result<Vec<u8>, AskError> {
     let answer = match path {
         "/net_info" => session.fetch_before(path, "peers").await,
         "/consensus_state" => session.fetch_before(path, "height_vote_set").await,
+        "/dump_consensus_state" => session.fetch_up_to(path, DUMP_CAP).await,
         _ => session.fetch(path).await,
     }?;
     match answer.status {

@@ -90,8 +90,10 @@ async fn lone_node_that_hangs_during_a_halt_is_not_restarted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lone_node_whose_head_stands_is_neither_healthy_nor_restarted() {
+async fn lone_node_that_stands_and_hides_its_peers_is_neither_healthy_nor_restarted() {
     let scenario = start_warm(1).await;
+    scenario.operators[0]
+        .intercept(|request| (request.uri().path() == "/dump_consensus_state").then_some(Interference::Refuse));
     scenario.stall(PODS[0]);
     sleep(RULE_FOR + SEVERAL_EVALUATIONS).await;
     assert_eq!(scenario.target(FULL_NODES, PODS[0])["verdict"], "Unknown");

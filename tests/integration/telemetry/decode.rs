@@ -3,6 +3,7 @@
 use mainstay_core::signal::{Unknown, Wall};
 use mainstay_telemetry::cometbft::decode::{self, Status, complaint, peers};
 use proptest::prelude::*;
+use serde_json::json;
 
 use crate::telemetry::{CHAIN, ERROR, NET_INFO, STATUS, WALL};
 
@@ -13,6 +14,20 @@ fn status(body: &[u8]) -> Result<Status, Unknown> {
 fn changed(from: &str, to: &str) -> Result<Status, Unknown> {
     assert!(STATUS.contains(from));
     status(STATUS.replace(from, to).as_bytes())
+}
+
+#[test]
+fn head_of_the_peers_is_the_one_that_most_have() {
+    assert_eq!(decode::peers_head(include_bytes!("cometbft/dump_consensus_state.json")), Ok(Some(9)));
+    let head = |heights: &[u64]| {
+        let known =
+            heights.iter().map(|height| json!({"peer_state": {"round_state": {"height": height.to_string()}}}));
+        let peers: Vec<_> = known.chain([json!({"node_address": "", "peer_state": null})]).collect();
+        decode::peers_head(json!({"result": {"peers": peers}}).to_string().as_bytes())
+    };
+    assert_eq!(head(&[0]), Ok(None));
+    assert_eq!(head(&[8, 1 << 62, 8, 0, 0]), Ok(Some(7)));
+    assert_eq!(head(&[8, 900]), Ok(Some(7)));
 }
 
 #[test]
