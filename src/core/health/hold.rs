@@ -3,6 +3,13 @@
 use crate::policy::{Rule, Trigger};
 use crate::signal::Mono;
 
+/// A node flaps when it has failed this many times, with at most [`RELAPSE_WITHIN`] of good answers in between. Pauses
+/// that are further apart are noise.
+const FLAPPING: u8 = 6;
+const RELAPSE_WITHIN: u64 = 20_000;
+/// A node that flaps has recovered after this long without a failure (milliseconds): a few good answers come by chance.
+const RECOVERY_FROM_FLAPPING: u64 = 60_000;
+
 /// What a reading means to a rule at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum RuleMatch {
@@ -36,6 +43,8 @@ pub(super) struct Hold {
     turned_at: Mono,
     /// When the last uninterrupted run of breaching readings began.
     run_since: Mono,
+    /// The runs that have closely followed each other, up to that one.
+    runs: u8,
     /// Whether a breach outlasts good readings for as long as a sample is valid.
     pub bridges_gaps: bool,
     window: Window,
@@ -59,7 +68,7 @@ pub(super) enum EvidenceChange {
 impl Hold {
     pub fn new(bridges_gaps: bool, now: Mono) -> Self {
         let (phase, rule_match, window) = (Phase::Calm, RuleMatch::Unknown, Window::default());
-        Self { phase, rule_match, turned_at: now, run_since: now, bridges_gaps, window }
+        Self { phase, rule_match, turned_at: now, run_since: now, runs: 0, bridges_gaps, window }
     }
 
     /// Since when every reading has breached; `None` if the newest does not.
@@ -101,6 +110,9 @@ impl Hold {
     ) -> Option<EvidenceChange> {
         let mut news = None;
         if reading == RuleMatch::Breach && self.rule_match != RuleMatch::Breach {
+            let is_recent = self.phase != Phase::Calm || began.since(self.turned_at) <= RELAPSE_WITHIN;
+            let is_relapse = self.rule_match == RuleMatch::Clear;
+            self.runs = if is_recent { self.runs.saturating_add(is_relapse.into()).max(1) } else { 1 };
             self.run_since = began;
         }
         // Each pass either ends a breach or advances it, so the loop terminates.
@@ -117,13 +129,11 @@ impl Hold {
                     Phase::Firing { since }
                 }
                 (Phase::Breaching { .. }, RuleMatch::Clear | RuleMatch::Between)
-                    if !self.bridges_gaps || now >= self.turned_at.plus(stale_after) =>
+                    if !self.bridges_gaps || now >= self.recovers_at(stale_after) =>
                 {
                     Phase::Calm
                 }
-                (Phase::Firing { .. }, RuleMatch::Clear) if now >= self.turned_at.plus(rule.clear_for) => {
-                    Phase::Calm
-                }
+                (Phase::Firing { .. }, RuleMatch::Clear) if now >= self.recovers_at(rule.clear_for) => Phase::Calm,
                 (same, _) => same,
             };
             if self.phase == before {
@@ -145,10 +155,17 @@ impl Hold {
                 Trigger::Samples { .. } => None,
             },
             (Phase::Calm, RuleMatch::Unknown) if self.window.bits == 0 => None,
-            (_, RuleMatch::Unknown) | (Phase::Breaching { .. }, _) => Some(self.turned_at.plus(stale_after)),
-            (Phase::Firing { .. }, RuleMatch::Clear) => Some(self.turned_at.plus(rule.clear_for)),
+            (_, RuleMatch::Unknown) => Some(self.turned_at.plus(stale_after)),
+            (Phase::Breaching { .. }, _) => Some(self.recovers_at(stale_after)),
+            (Phase::Firing { .. }, RuleMatch::Clear) => Some(self.recovers_at(rule.clear_for)),
             _ => None,
         }
+    }
+
+    /// When good readings end the breach, if that usually takes `after` milliseconds.
+    fn recovers_at(&self, after: u64) -> Mono {
+        let flaps = self.bridges_gaps && self.runs >= FLAPPING;
+        self.turned_at.plus(if flaps { after.max(RECOVERY_FROM_FLAPPING) } else { after })
     }
 
     /// A rule that fires because n of m samples breached keeps firing while n of them do, whatever the newest one shows.
@@ -187,5 +204,38 @@ impl Hold {
             Trigger::For(_) => self.next(rule, 0).is_some_and(|at| now >= at),
             Trigger::Samples { samples, .. } => self.breaches() >= samples,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{policy::Condition, signal::Signal};
+
+    /// After how many seconds of good answers the last of these failures, which are 10 s apart, is over.
+    fn recovery_after(failures: u64) -> Option<u64> {
+        let rule = Rule {
+            name: "silent".into(),
+            signal: Signal::Reachable,
+            condition: Condition::Below(1),
+            trigger: Trigger::For(180_000),
+            clear_at: None,
+            clear_for: 10_000,
+            severity: mainstay_resources::policy::Severity::Critical,
+        };
+        let mut hold = Hold::new(true, Mono(0));
+        let mut read = |reading, second: u64| {
+            hold.step(&rule, reading, Mono(second * 1000), 15_000, Mono(second * 1000));
+            hold.phase()
+        };
+        for second in (0..10 * failures - 5).step_by(5) {
+            read(if second % 10 == 0 { RuleMatch::Breach } else { RuleMatch::Clear }, second);
+        }
+        (0..100).find(|good| read(RuleMatch::Clear, 10 * failures - 5 + good) == Phase::Calm)
+    }
+
+    #[test]
+    fn node_that_flaps_needs_a_minute_of_good_answers() {
+        assert_eq!([1, 5, 6, 30].map(recovery_after), [15, 15, 60, 60].map(Some));
     }
 }

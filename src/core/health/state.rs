@@ -41,7 +41,7 @@ pub struct Finding {
     pub severity: Severity,
     /// Whether it fires; otherwise it only breaches.
     pub firing: bool,
-    /// Whether it fires only until `clear.for` has passed: the newest sample is good.
+    /// Whether the newest sample is good, so that the finding lasts only until enough others are.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clearing: bool,
     /// Whether it does not fire yet, but has lasted for `reroute.after`.
