@@ -8,6 +8,7 @@ mod tests;
 use std::{fmt, sync::Arc};
 
 pub use mainstay_resources::reported::Cause;
+pub(crate) use pod::has_not_recovered_from_exit;
 use serde::{Deserialize, Serialize};
 
 use crate::{

@@ -15,6 +15,15 @@ impl PodView {
     }
 }
 
+impl Diagnosis {
+    pub(crate) fn of_repeated_crashes(pod: &PodView) -> Self {
+        Self::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit)).with_advice(
+            "read kubectl logs --previous; with terminationMessagePolicy: FallbackToLogsOnError, Mainstay names the \
+             causes that it knows",
+        )
+    }
+}
+
 pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
     let how = case.lost_machine?;
     Some(Diagnosis::new(Cause::MachineLost, format!("its Kubernetes node {} {how}", case.target.node)))
@@ -28,7 +37,7 @@ pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
 }
 
 /// Whether the pod has not answered since its last exit. An exit of last week explains no hang of today.
-pub(super) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
+pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
     let (symptoms, now) = (case.symptoms, case.now);
     let Some(exited_at) = symptoms.pod.exited_at else { return false };
     let ago = now.server.since(exited_at);
@@ -60,13 +69,7 @@ pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
                 .with_advice(EVENTS)
         }
         "PodInitializing" => Diagnosis::new(Cause::Starting, "an init container runs"),
-        "CrashLoopBackOff" => {
-            Diagnosis::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit))
-                .with_advice(
-                    "read kubectl logs --previous; with terminationMessagePolicy: FallbackToLogsOnError, Mainstay \
-                     names the causes that it knows",
-                )
-        }
+        "CrashLoopBackOff" => Diagnosis::of_repeated_crashes(pod),
         // The kubelet tries again, and a registry may be back by then.
         reason => Diagnosis {
             lasting: reason == "InvalidImageName",

@@ -3,6 +3,7 @@
 //! It asks only whether a replica works and whether something is being done, so no guard and no unknown value can keep an
 //! outage silent. [`Outages::observe`] comes before the decisions about steps, and [`Outages::review`] after them.
 
+mod crashes;
 mod replica;
 mod shared;
 #[cfg(test)]
@@ -12,6 +13,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crashes::Crashes;
 use mainstay_resources::policy::{Role, Severity};
 pub use replica::Outage;
 use replica::{RECOVERY, State};
@@ -28,7 +30,8 @@ use crate::{
 };
 
 const MINUTE: u64 = 60_000;
-const LONGEST_PATIENCE: u64 = 10 * MINUTE;
+/// The longest [`patience`].
+pub const LONGEST_PATIENCE: u64 = 10 * MINUTE;
 /// A step that is due at the same moment as an alert comes first.
 const STEP_FIRST: u64 = 1_000;
 /// The Kubernetes node or the workload of a replica is read when it has not worked for this long.
@@ -51,6 +54,7 @@ pub const fn patience(role: Role) -> u64 {
 pub struct Outages {
     /// Every replica, so that one without a pod is noticed.
     replicas: BTreeMap<String, Option<Box<Outage>>>,
+    crashes: Crashes,
     shared: Option<SharedOutage>,
     /// Since when no target works.
     idle_since: Option<Mono>,
@@ -99,6 +103,8 @@ pub enum Urgency {
 pub enum Handling<'a> {
     /// A step is under way.
     Repairing,
+    /// A restart has been verified for longer than any outage may last.
+    Verifying,
     /// A remediation has an active alert about it.
     Alerted,
     Blocked(&'a Refusal),
@@ -176,6 +182,7 @@ impl Outages {
         let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
         let chosen = representatives(policy, &snapshot.targets);
+        self.crashes.forget_old(now.mono);
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
         let mut diagnosed_targets = Vec::new();
         for (index, target) in snapshot.targets.iter().enumerate() {
@@ -202,12 +209,24 @@ impl Outages {
             if !stands_for_it {
                 continue;
             }
+            if let Some(outage) = entry {
+                outage.crashing_pod.take_if(|uid| *uid != target.facts.uid);
+            }
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
-                entry.get_or_insert_with(begin).note_failure(&case, diagnosis, noise);
+                let outage = entry.get_or_insert_with(begin);
+                if self.crashes.note(slot, outage.since, &case) {
+                    outage.crashing_pod = Some(target.facts.uid.clone());
+                }
+                let explains_less = outage.crashing_pod.is_some() && diagnosis.depth() < 2;
+                let diagnosis =
+                    if explains_less { Diagnosis::of_repeated_crashes(&case.symptoms.pod) } else { diagnosis };
+                outage.note_failure(&case, diagnosis, noise);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
-                if outage.in_state(now.mono) >= RECOVERY {
+                if outage.in_state(now.mono)
+                    >= if outage.crashing_pod.is_some() { crashes::RECOVERY } else { RECOVERY }
+                {
                     *entry = None;
                 }
             }
@@ -272,7 +291,7 @@ impl Outages {
         let was_shared = self.covered_at.is_some_and(|at| now.since(at) < RECOVERY);
         for (replica, outage) in &mut self.replicas {
             if let Some(outage) = outage.as_mut().filter(|outage| outage.absent_since.is_some()) {
-                outage.was_repaired |= matches!(handling(replica), Handling::Repairing);
+                outage.was_repaired |= matches!(handling(replica), Handling::Repairing | Handling::Verifying);
             }
         }
         let failing = self.all().filter(|(_, outage)| outage.fails());
@@ -298,6 +317,8 @@ impl Outages {
             next = next.into_iter().chain(Some(deadline).filter(|at| *at > now)).min();
             let is_hopeless = match handling {
                 Handling::Repairing | Handling::Alerted => continue,
+                Handling::Verifying if outage.progresses => continue,
+                Handling::Verifying => false,
                 Handling::Blocked(refusal) => {
                     let is_late = policy.patience().is_some_and(|within| now.since(outage.since) >= within);
                     target.is_some_and(|target| target.facts.health.kind == HealthState::Unhealthy)
@@ -312,7 +333,7 @@ impl Outages {
             let is_overdue = outage.is_overdue(patience, now);
             if outage.progresses && another_serves {
                 outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
-            } else if is_overdue || is_hopeless {
+            } else if is_overdue || is_hopeless || outage.crashing_pod.is_some() {
                 outage.urgency = Some(Urgency::Page);
             }
         }
@@ -411,6 +432,7 @@ fn obstacle(handling: Handling<'_>, target: Option<&TargetSnapshot>) -> String {
     let stopped = target.and_then(|target| target.facts.stopped.as_ref());
     match (handling, stopped) {
         (Handling::Repairing | Handling::Alerted, _) => String::new(),
+        (Handling::Verifying, _) => "it was restarted, and makes no progress".to_owned(),
         (_, Some(why)) => format!("the cluster refuses the step: {why}"),
         (Handling::Blocked(refusal), _) => {
             let Some(step) = refusal.step else { return refusal.held.why.clone() };

@@ -45,6 +45,8 @@ pub struct Outage {
     /// When an init container was last seen running.
     initialised_at: Option<Mono>,
     pub(super) progresses: bool,
+    /// The uid of its pod, if that crashes again and again.
+    pub(super) crashing_pod: Option<String>,
     /// The Kubernetes node of a pod that does not answer.
     pub(super) silent_on: Option<String>,
     pub(super) absent_since: Option<Mono>,
@@ -78,6 +80,7 @@ impl Outage {
             lags: VecDeque::new(),
             initialised_at: None,
             progresses: false,
+            crashing_pod: None,
             silent_on: None,
             absent_since: None,
             was_repaired: false,
@@ -175,7 +178,7 @@ impl Outage {
         let works_on_a_stage =
             facts.syncing && !rises && matches!(facts.sync, SyncFacts::MovedAt(at) if is_recent(at));
         let starts = self.current.cause == Cause::Starting && self.start_is_in_time(case);
-        self.progresses = starts || works_on_a_stage || (rises && catches_up);
+        self.progresses = self.crashing_pod.is_none() && (starts || works_on_a_stage || (rises && catches_up));
     }
 
     fn diagnosis_is_a_lag(&self, syncing: bool) -> bool {

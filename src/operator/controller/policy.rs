@@ -62,17 +62,26 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         target.facts.stopped = stopped(&journal, target);
     }
     report::observe(&ctx, &object, &mut snapshot, now).await;
-    match decide(&ctx, &snapshot, &journal, now).await {
-        Ok((decided, again)) => {
-            let alert_due = report::policy(&ctx, &object, &snapshot, &journal, &decided, now).await;
-            Some(alert_due.map_or(again, |due| due.min(again)))
-        }
-        Err(error) => {
-            tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not reconcile a policy");
-            report::reconcile_error(&ctx.metrics, "policy", "read");
-            Some(SOON)
-        }
-    }
+    let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
+        tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
+        report::reconcile_error(&ctx.metrics, "policy", "read");
+        (without_ledger(&snapshot, &error), SOON)
+    });
+    let alert_due = report::policy(&ctx, &object, &snapshot, &journal, &decided, now).await;
+    Some(alert_due.map_or(again, |due| due.min(again)))
+}
+
+/// No step can be taken, but outages are reported all the same.
+fn without_ledger<'a>(snapshot: &'a PolicySnapshot, error: &cluster::Failed) -> Vec<Decided<'a>> {
+    let decided = snapshot.targets.iter().map(|target| {
+        let decision = if target.may_need_a_step() {
+            Decision::Refused(moved(&error.to_string()))
+        } else {
+            Decision::Nothing
+        };
+        Decided { target, decision, acting: false, asked: false }
+    });
+    decided.collect()
 }
 
 /// Decides about every target, ordered by name, and writes a journal entry for each step to take.

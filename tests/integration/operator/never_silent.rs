@@ -1,5 +1,6 @@
 //! Outages that no step repairs: each has one alert with its cause.
 
+use mainstay_demo::virtual_time::Interference;
 use mainstay_test_support::fleet::NAMESPACE;
 use serde_json::json;
 use tokio::time::sleep;
@@ -76,4 +77,16 @@ async fn scaling_down_is_no_outage_until_no_pod_is_left() {
     scenario.wait_for_page("resolved").await;
     scenario.assert_alerts(1);
     scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn outage_pages_although_the_ledger_cannot_be_read() {
+    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    scenario.operators[0]
+        .intercept(|request| request.uri().path().contains("/networkledgers").then_some(Interference::Refuse));
+    scenario.hang(POD);
+    let page = scenario.wait_for_page("firing").await;
+    assert_eq!(page["cause"], "Hung", "{page}");
+    assert!(text(&page["text"]).contains("ledger"), "{page}");
+    scenario.assert_removed(&[]);
 }

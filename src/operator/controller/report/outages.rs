@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_core::{
     fleet::{Key, PolicySnapshot},
-    outage::{Extent, Handling, Outage, Outages, Urgency},
+    outage::{Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
     plan::Decision,
     signal::{Mono, Now, Server},
 };
@@ -177,7 +177,16 @@ fn handling<'a>(
         if alerts::has_active_alert(ctx, snapshot, entry, now) {
             handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
         } else if !entry.phase().is_final() && !is_stuck {
-            handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
+            let restarted_at = entry
+                .status
+                .as_ref()
+                .and_then(|status| status.acted_at)
+                .filter(|_| entry.spec.action.restart.is_some());
+            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= LONGEST_PATIENCE);
+            handling.insert(
+                entry.spec.target.slot.as_str(),
+                if is_late { Handling::Verifying } else { Handling::Repairing },
+            );
         }
     }
     handling
