@@ -9,8 +9,8 @@ use crate::{
     chain::{Chain, ReferenceHead, Split},
     health::{Finding, HealthState},
     plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
-        Start, Stop, TargetFacts, WorkloadFacts,
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, Place, PodFacts,
+        PodPresent, Start, Stop, TargetFacts, WorkloadFacts,
         ledger::{Ask, Claim},
         may_need_a_step,
     },
@@ -158,14 +158,13 @@ impl Fleet {
             );
         };
         let replacement = || entry.targets.values().find(|target| target.pod.replaces(slot, former));
-        let stays = entry.targets.get(former).filter(|target| stays && !target.pod.terminating);
-        let Some(target) = stays.or_else(replacement) else {
+        let kept = entry.targets.get(former).filter(|target| stays && !target.pod.terminating);
+        let Some(target) = kept.or_else(replacement) else {
             return Observation::Unknown("there is no replacement pod yet".into());
         };
         let health = target.state.health();
         let pod = target.pod.name.clone();
-        // Relayers and signers have no head of their own.
-        let rose = !entry.policy.follows_the_chain()
+        let rose = !has_head(&entry.policy, target)
             || target
                 .state
                 .latest_values
@@ -177,10 +176,33 @@ impl Fleet {
             (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
             (HealthState::Suspect | HealthState::Unhealthy, _) => {
                 let evidence = health.findings.first().map(|finding| finding.evidence.clone());
-                Observation::NotYet(format!("{pod}: {}", evidence.unwrap_or_default()))
+                let why = format!("{pod}: {}", evidence.unwrap_or_default());
+                // The lock of the restart would keep the pod in its Services for the rest of the verification.
+                if !stays && fails_its_clients(&entry.policy, target) {
+                    Observation::Failed(why)
+                } else {
+                    Observation::NotYet(why)
+                }
             }
         }
     }
+}
+
+/// Relayers, signers and Ethereum's validator clients have no head of their own.
+fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
+    let head = target.state.latest_values.latest(Signal::Head);
+    policy.follows_the_chain()
+        && policy.sources.iter().any(|source| source.kind.signals().contains(&Signal::Head))
+        && head.is_none_or(|head| *head.value != Err(Unknown::Unsupported))
+}
+
+/// Whether a pod is in its Services although it hangs or answers with errors, and the policy could take it out.
+fn fails_its_clients(policy: &Policy, target: &TargetEntry) -> bool {
+    policy.escalation.reroute.is_some()
+        && target.pod.ready
+        && target.pod.rotation(Server(0)).place == Place::In
+        && target.state.latest_values.fault.is_some()
+        && target.state.health().firing().any(|finding| finding.signal == Some(Signal::Reachable))
 }
 
 fn chain_facts(network: &NetworkEntry, policy: &Policy, target: &TargetEntry, now: Mono) -> ChainFacts {
@@ -328,6 +350,29 @@ mod tests {
         signal::{Poll, Value},
     };
     use mainstay_resources::Family;
+
+    #[test]
+    fn repair_of_a_validator_is_verified_by_its_head_only_if_it_has_one() {
+        let key = Key { namespace: "n".into(), name: "p".into() };
+        for (head, is_verified) in [(Err(Unknown::Unsupported), true), (Ok(Value::Whole(7)), false)] {
+            let (mut fleet, now, pod) = (Fleet::default(), Mono(1_000), pod("n", "new", "x"));
+            let rules = json!({"role": "Validator",
+                "rules": [{"name": "preset/stalled", "disabled": true}, {"name": "preset/behind", "disabled": true}]});
+            let policy = policy("p", Family::EthereumConsensus, &rules);
+            fleet.sync(
+                vec![network("net", "EthereumConsensus", &["n"])],
+                vec![policy],
+                &[Arc::clone(&pod)],
+                now,
+                now,
+            );
+            let values = vec![(Signal::Reachable, Ok(Value::Whole(1))), (Signal::Head, head)];
+            let poll = Poll { asked_at: now, observed_at: now, values, ..Poll::default() };
+            fleet.file(&TargetKey { policy: key.clone(), uid: "new".into() }, "rpc", &poll, now);
+            let observation = fleet.observe(&key, &slot_of(&pod), "new", true, now);
+            assert_eq!(matches!(observation, Observation::Healthy { .. }), is_verified, "{observation:?}");
+        }
+    }
 
     #[test]
     fn joined_chain_needs_a_block_after_the_breach() {

@@ -310,7 +310,10 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
             };
             (State::Ending(last), Effect::Write(entry))
         }
-        Observation::Failed(why) => end(Phase::Failed, RemediationReason::JobFailed, why, true),
+        Observation::Failed(why) if order.step == Step::Job => {
+            end(Phase::Failed, RemediationReason::JobFailed, why, true)
+        }
+        Observation::Failed(why) => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         // Healthy too late, or unknown: it is not proven that the step helped.
         Observation::Healthy { .. } if over => end(

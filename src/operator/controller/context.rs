@@ -105,6 +105,14 @@ impl Stores {
         networks.is_ready() && networks.get("", name).is_none() && networks.unreadable("", name).is_none()
     }
 
+    /// Whether it is known that no policy has this name, or that its `Network` is gone.
+    pub fn lacks_policy(&self, key: &Key) -> bool {
+        match self.policies.get(&key.namespace, &key.name) {
+            Some(policy) => self.lacks_network(&policy.spec.network),
+            None => self.policies.is_ready() && self.policies.unreadable(&key.namespace, &key.name).is_none(),
+        }
+    }
+
     /// What the first cache that is not live waits for; `None` when all are live.
     pub fn waiting(&self) -> Option<String> {
         let states = [self.networks.state(), self.policies.state(), self.remediations.state(), self.pods.state()];

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mainstay_core::{
     fleet::PolicySnapshot,
     plan::{Step, Switch, ledger},
-    remediation::{self, Effect, End, Event, Executor, LockOutcome, Observation, Order},
+    remediation::{self, Effect, End, Event, Executor, LANDS_WITHIN, LockOutcome, Observation, Order},
     signal::Server,
 };
 use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationRef};
@@ -189,13 +189,20 @@ impl<'a> RunningRemediation<'a> {
             Step::Failover => self.ordered().await,
             Step::Restart | Step::Page => healed(false),
         };
-        // The outcome can no longer be verified: policy and journal are being deleted, for example with their namespace.
-        if self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none() {
+        if self.is_abandoned(deadline, now.server) {
             let observation =
-                Observation::Unknown("its policy is gone and the remediation is being deleted".into());
+                Observation::Unknown("its policy or Network is gone, so the target is not observed".into());
             return Event::Observed { observation, now: now.server.0.max(deadline) };
         }
         Event::Observed { observation, now: now.server.0 }
+    }
+
+    /// Whether the outcome can no longer be verified: the journal is being deleted with its policy, or a restart has lost its
+    /// policy. That keeps its lock until the removal must have arrived.
+    fn is_abandoned(&self, deadline: i64, now: Server) -> bool {
+        let has_landed = now.0 > deadline.saturating_sub_unsigned(self.order.within).saturating_add(LANDS_WITHIN);
+        (self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none())
+            || (self.order.step == Step::Restart && has_landed && self.ctx.stores.lacks_policy(&self.policy_key()))
     }
 
     /// The state of its job; `None` once the job is complete and the health of the target counts.

@@ -83,3 +83,16 @@ async fn policy_that_is_created_again_keeps_its_spent_budget() {
     scenario.assert_removed(&[POD]);
     scenario.finish();
 }
+
+#[tokio::test(start_paused = true)]
+async fn restart_ends_soon_after_its_policy_is_deleted() {
+    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    scenario.hang(POD);
+    scenario.wait_for_phase(POD, "restart", "Verifying").await;
+    scenario.delete(&format!("{POLICIES}/{FULL_NODES}")).await;
+    let deleted_at = scenario.elapsed();
+    scenario.wait_for_phase(POD, "restart", "Failed").await;
+    assert!(scenario.elapsed() < deleted_at + MINUTE, "{}", scenario.describe());
+    sleep(5 * SECOND).await;
+    scenario.finish();
+}
