@@ -7,8 +7,9 @@ use crate::signal::Mono;
 /// that are further apart are noise.
 const FLAPPING: u8 = 6;
 const RELAPSE_WITHIN: u64 = 20_000;
-/// A node that flaps has recovered after this long without a failure (milliseconds): a few good answers come by chance.
-const RECOVERY_FROM_FLAPPING: u64 = 60_000;
+/// A node that flaps has recovered after this long without a failure (milliseconds): one that fails a third of its
+/// requests often has a good minute by chance.
+const RECOVERY_FROM_FLAPPING: u64 = 120_000;
 
 /// What a reading means to a rule at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -231,11 +232,11 @@ mod tests {
         for second in (0..10 * failures - 5).step_by(5) {
             read(if second % 10 == 0 { RuleMatch::Breach } else { RuleMatch::Clear }, second);
         }
-        (0..100).find(|good| read(RuleMatch::Clear, 10 * failures - 5 + good) == Phase::Calm)
+        (0..200).find(|good| read(RuleMatch::Clear, 10 * failures - 5 + good) == Phase::Calm)
     }
 
     #[test]
-    fn node_that_flaps_needs_a_minute_of_good_answers() {
-        assert_eq!([1, 5, 6, 30].map(recovery_after), [15, 15, 60, 60].map(Some));
+    fn node_that_flaps_needs_two_minutes_of_good_answers() {
+        assert_eq!([1, 5, 6, 30].map(recovery_after), [15, 15, 120, 120].map(Some));
     }
 }
