@@ -6,6 +6,7 @@ mod chart_lifecycle;
 mod failover;
 mod jobs;
 mod permissions;
+mod presets;
 mod readiness;
 mod removals;
 mod reroute;

@@ -1,0 +1,49 @@
+//! The shipped presets on a real chain, at their own pace.
+
+use std::time::Duration;
+
+use mainstay_test_support::cluster::{
+    control::{apply, wait_at_most},
+    scenario::Scenario,
+    traffic::{Client, LABEL, service, wait_for_rotation},
+};
+use serde_json::json;
+
+#[test]
+#[ignore = "needs the local cluster"]
+fn hung_node_of_two_without_references_leaves_its_service_and_is_restarted() {
+    let scenario = Scenario::with("presets", &["--validators", "1"], &[]);
+    // The validator would be a witness of the chain's head.
+    scenario.kubectl(&["delete", "nhp", "validators"]);
+    scenario.kubectl(&["scale", "statefulset", "full", "--replicas=2"]);
+    let template = json!({"metadata": {"labels": {LABEL: "true"}}});
+    let address = service(&scenario, &template, &json!({"app": "cometbft", "role": "full", LABEL: "true"}));
+    let namespace = &scenario.namespace;
+    let policy = json!({
+        "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+        "metadata": {"name": "full-nodes", "namespace": namespace},
+        "spec": {"network": namespace, "role": "FullNode", "mode": "Enforce",
+            "selector": {"matchLabels": {"app": "cometbft", "role": "full"}}},
+    });
+    apply(&policy.to_string()).expect("a policy");
+    scenario.wait_until_healthy("full-nodes", 2);
+
+    let client = Client::of(address);
+    let (_, hung_at) = scenario.hang("full-1");
+    wait_for_rotation(&scenario, "full-1", "reroute", hung_at);
+    let is_restarted = || {
+        let is_restart = |of: &serde_json::Value| of["spec"]["action"]["restart"].is_object();
+        scenario.journal("full-1").into_iter().find(|of| is_restart(of) && of["status"]["phase"] == "Succeeded")
+    };
+    // The pod is new, so that its restart waits for the end of `warmUp`.
+    wait_at_most("the restart of full-1", Duration::from_secs(600), is_restarted).expect("a restart");
+    scenario.wait_until_healthy("full-nodes", 2);
+
+    let [(pod, removed_at)] = &scenario.removals()[..] else { panic!("not exactly one removal") };
+    assert_eq!(pod, "full-1");
+    let failed = client.seen().into_iter().filter(|(at, who)| who.is_err() && at < removed_at);
+    let last_failure = failed.map(|(at, _)| at).max().expect("a request to the hung node");
+    assert!(last_failure < removed_at - 60_000, "it got requests until its restart");
+    println!("the last request to the hung node began {} ms after the fault", last_failure - hung_at);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
+}
