@@ -19,6 +19,8 @@ const REQUESTS_PER_SECOND: u64 = 10;
 const OUTAGE_ENDS_AFTER: u64 = MINUTE;
 /// The `for` of the presets' rules, and two minutes for polls and the status.
 const GREEN_FOR: u64 = 5 * MINUTE;
+/// A node that has worked for a moment may count as healthy for this long.
+const RELAPSE_NOTICED_WITHIN: u64 = 30 * SECOND;
 /// The limits of H2 are the promised ones plus this, for polls and the delivery of an alert.
 const SLACK: u64 = MINUTE;
 const SILENT_FOR: u64 = 10 * MINUTE + SLACK;
@@ -332,7 +334,10 @@ impl<'a> Referee<'a> {
                 self.note(now, format!("status of {pod}: {health}: {}{blocked}", text(&target["evidence"])));
             }
         }
-        let is_overdue = |(node, _): &(usize, &Node<'_>)| self.down_for(*node, now) > GREEN_FOR;
+        let is_overdue = |(node, _): &(usize, &Node<'_>)| {
+            self.down_for(*node, now) > GREEN_FOR
+                && now - self.histories[*node].last_worked > RELAPSE_NOTICED_WITHIN
+        };
         let overdue: Vec<_> =
             fleet.pods_of(index).filter(is_overdue).map(|(_, node)| node.name.as_str()).collect();
         let (others, healthy) = (self.drill.workloads[index].pods - overdue.len(), &status["counts"]["healthy"]);

@@ -5,12 +5,20 @@
 mod catalogue;
 mod command;
 mod format;
+mod hard_faults;
 mod noise;
 mod outcomes;
 mod random_fleets;
+
+use mainstay_demo::drill;
 
 /// The number in an environment variable.
 fn number(variable: &str, usual: u64) -> u64 {
     std::env::var(variable)
         .map_or(usual, |text| text.parse().unwrap_or_else(|_| panic!("{variable} is no number")))
+}
+
+/// `fields` are those after `name` and `about`.
+fn run(fields: &str) -> drill::Report {
+    drill::run(&drill::parse("test", &format!("{{name: test, about: test, {fields}}}")).unwrap()[0], 1).unwrap()
 }

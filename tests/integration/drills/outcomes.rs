@@ -1,11 +1,8 @@
 //! Each outcome, from the smallest drill that gives it.
 
-use mainstay_demo::drill::{self, Outcome, Promise, Report};
+use mainstay_demo::drill::{Outcome, Promise, Report};
 
-/// `fields` are those after `name` and `about`.
-fn run(fields: &str) -> Report {
-    drill::run(&drill::parse("test", &format!("{{name: test, about: test, {fields}}}")).unwrap()[0], 1).unwrap()
-}
+use super::run;
 
 fn broken_promises(report: &Report) -> Vec<Promise> {
     report.broken_promises.iter().map(|broken| broken.promise).collect()

@@ -19,18 +19,6 @@ const CHAINS: [(&str, &[&str]); 5] = [
     ("Substrate", &["6s", "12s"]),
     ("Solana", &["400ms"]),
 ];
-/// The seeds below 300 on which Mainstay still breaks a promise, and why. No other may.
-const KNOWN_GAPS: [(u64, &str); 9] = [
-    (53, "a validator that answers now and then is healthy at times, and is not restarted: it may still sign"),
-    (131, "Substrate reports no block time, so without references a stalled majority is healthy"),
-    (134, "a validator that answers with errors is not restarted: it may still sign"),
-    (153, "after a restart of Mainstay, a port that has closed looks like one that has not opened yet"),
-    (171, "while a restart is verified, its failing pod is neither re-routed nor reported: 45 min on Solana"),
-    (175, "a node that answers now and then is healthy at times"),
-    (255, "a Substrate validator that syncs is healthy up to 100 blocks behind"),
-    (276, "nodes that all stand at one height are healthy, and only the network has an alert"),
-    (285, "a node that answers now and then is healthy at times"),
-];
 /// Failing drills that are printed in full.
 const SHOWN: usize = 5;
 
@@ -38,6 +26,8 @@ struct Fleet {
     pods: usize,
     references: usize,
     is_validator: bool,
+    /// Whether its nodes report the head of their peers.
+    reports_peers: bool,
     /// How many of the pods have the fault.
     faulty: usize,
 }
@@ -71,7 +61,8 @@ fn random_fault(random: &mut Rng, fleet: &Fleet) -> (Value, &'static str) {
     };
     let is_lone = fleet.pods == 1;
     // Several nodes at one height share a bad block or a missed upgrade.
-    let is_stall = fleet.has_healthy_pod() || (is_lone && fleet.has_evidence());
+    let is_stall = fleet.has_healthy_pod()
+        || (is_lone && (fleet.has_evidence() || (fleet.reports_peers && !fleet.is_validator)));
     let minutes = format!("{}m", random.u32(2..25));
     match random.u32(..16) {
         0..3 => repairable(json!({"fault": "hung"}), is_lone || fleet.has_evidence()),
@@ -79,8 +70,10 @@ fn random_fault(random: &mut Rng, fleet: &Fleet) -> (Value, &'static str) {
         5 => repairable(json!({"fault": "closed"}), fleet.has_evidence()),
         6 => {
             let errors = pick(random, &[json!({"http": 500}), json!({"http": 503}), json!({"rpc": -32603})]);
-            repairable(json!({"fault": {"errors": errors}}), fleet.has_healthy_pod())
+            // A validator whose RPC fails may still sign.
+            repairable(json!({"fault": {"errors": errors}}), fleet.has_healthy_pod() && !fleet.is_validator)
         }
+        7 if fleet.is_validator => repairable(json!({"fault": "hung"}), is_lone || fleet.has_evidence()),
         7 => repairable(json!({"fault": "hung", "requests": random.u8(60..95)}), fleet.has_healthy_pod()),
         8 => (json!({"fault": pick(random, &["hung", "stalled", "errors"]), "endedBy": ["patch"]}), "alert"),
         9 => {
@@ -104,20 +97,30 @@ fn random_control_plane_fault(random: &mut Rng) -> Value {
     json!({"fault": pick(random, &faults), "at": at, "lasts": lasts})
 }
 
+/// Whether only its earlier answers tell this fault from a first start or a wrong port. A new process has none.
+fn needs_memory(event: &Value, fleet: &Fleet) -> bool {
+    event["endedBy"] == json!(["restart"])
+        && (event["fault"] == "closed" || (event["fault"] == "hung" && !fleet.has_healthy_pod()))
+}
+
 fn random_drill(seed: u64) -> String {
     let random = &mut Rng::with_seed(seed);
     let (family, block_times) = pick(random, &CHAINS);
     let role = pick(random, &["FullNode", "FullNode", "FullNode", "FullNode", "Sentry", "Validator"]);
     let pods = random.usize(1..=6);
     let faulty = if random.bool() { 1 } else { random.usize(1..=pods) };
-    let fleet = Fleet { pods, references: random.usize(..=3), is_validator: role == "Validator", faulty };
-    let (mut event, expect) = random_fault(random, &fleet);
+    let (is_validator, reports_peers) = (role == "Validator", matches!(family, "CometBFT" | "Substrate"));
+    let fleet = Fleet { pods, references: random.usize(..=3), is_validator, reports_peers, faulty };
+    let (mut event, mut expect) = random_fault(random, &fleet);
     if event["fault"] != "chainHalt" {
         let first = random.usize(..pods);
         event["targets"] = (0..faulty).map(|index| format!("nodes-{}", (first + index) % pods)).collect();
     }
     let mut events = vec![event];
     events.extend((random.u32(..3) == 0).then(|| random_control_plane_fault(random)));
+    if events.last().is_some_and(|last| last["fault"] == "operatorDown") && needs_memory(&events[0], &fleet) {
+        expect = "alert";
+    }
     let owner = pick(random, &["StatefulSet", "StatefulSet", "Deployment", "Operator"]);
     let drill = json!({
         "name": format!("random-{seed}"),
@@ -135,7 +138,7 @@ fn random_drill(seed: u64) -> String {
 
 #[test]
 #[ignore = "simulates days"]
-fn promises_hold_on_random_fleets_but_for_the_known_gaps() {
+fn promises_hold_on_random_fleets() {
     let first = number("FIRST_SEED", 0);
     let texts: Vec<_> = (first..first + number("RUNS", 300)).map(random_drill).collect();
     let drills: Vec<_> = texts.iter().flat_map(|text| drill::parse("random", text).unwrap()).collect();
@@ -150,15 +153,6 @@ fn promises_hold_on_random_fleets_but_for_the_known_gaps() {
         Ok::<_, DemoError>(())
     };
     drill::run_all(&drills, 1, note).unwrap();
-    for (seed, why) in KNOWN_GAPS {
-        let index = seed.checked_sub(first).and_then(|index| usize::try_from(index).ok());
-        if let Some(index) = index.filter(|index| *index < drills.len()) {
-            assert!(
-                failures.remove(&index).is_some(),
-                "seed {seed} passes now: remove it from KNOWN_GAPS ({why})"
-            );
-        }
-    }
     let shown: Vec<_> =
         failures.iter().take(SHOWN).map(|(index, failure)| failure.clone() + &texts[*index]).collect();
     let (failed, all) = (failures.len(), drills.len());

@@ -1,0 +1,97 @@
+//! Faults that look like health for a while, or that outlast a repair.
+
+use mainstay_demo::drill::{Outcome, Report};
+
+use super::run;
+
+fn run_keeping_the_promises(fields: &str) -> Report {
+    let report = run(fields);
+    assert!(report.broken_promises.is_empty(), "{report:#?}");
+    report
+}
+
+#[test]
+fn stalled_majority_without_block_times_or_references_is_restarted() {
+    let report = run_keeping_the_promises(
+        "network: {family: Substrate}, workloads: [{name: nodes, pods: 3}],
+         events: [{fault: stalled, targets: [nodes-0, nodes-1], endedBy: [restart]}], expect: repair, for: 15m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 2), "{report:#?}");
+}
+
+#[test]
+fn validators_that_all_stand_without_references_are_neither_healthy_nor_restarted() {
+    let report = run_keeping_the_promises(
+        "workloads: [{name: nodes, role: Validator, pods: 2}],
+         events: [{fault: stalled, targets: [nodes], endedBy: [image]}], expect: alert, causes: [ChainHalted], for: 6m",
+    );
+    assert_eq!(
+        (report.outcome, report.restarts, report.pages.len()),
+        (Outcome::AlertedWithCause, 0, 1),
+        "{report:#?}"
+    );
+}
+
+#[test]
+fn replacement_that_fails_too_leaves_its_service_and_is_paged() {
+    let report = run_keeping_the_promises(
+        "network: {family: Solana, blockTime: 400ms}, workloads: [{name: nodes, pods: 2}],
+         events: [{fault: errors, endedBy: [patch]}], expect: alert, causes: [Failing], for: 12m",
+    );
+    assert_eq!(
+        (report.outcome, report.restarts, report.reroutings),
+        (Outcome::AlertedWithCause, 1, 2),
+        "{report:#?}"
+    );
+}
+
+#[test]
+fn replacement_that_hangs_is_paged_before_its_verification_ends() {
+    let report = run_keeping_the_promises(
+        "network: {family: Solana, blockTime: 400ms}, workloads: [{name: nodes, role: Validator, pods: 2}],
+         events: [{fault: hung, endedBy: [patch]}], expect: alert, causes: [Hung], for: 15m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
+}
+
+#[test]
+fn node_that_works_between_its_crashes_is_paged_once() {
+    let report = run_keeping_the_promises(
+        "workloads: [{name: nodes, pods: 2}], events: [{fault: {crashLoop: {after: 3m}}, endedBy: [patch]}],
+         expect: alert, causes: [Unknown], for: 16m",
+    );
+    assert_eq!(
+        (report.outcome, report.restarts, report.pages.len()),
+        (Outcome::AlertedWithCause, 0, 1),
+        "{report:#?}"
+    );
+}
+
+#[test]
+fn only_node_is_restarted_when_its_peers_are_ahead() {
+    for family in ["CometBFT", "Substrate"] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: {family}}}, workloads: [{{name: node}}],
+             events: [{{fault: stalled, endedBy: [restart]}}], expect: repair, for: 7m"
+        ));
+        assert_eq!(
+            (report.outcome, report.restarts, report.pages.len()),
+            (Outcome::Repaired, 1, 0),
+            "{report:#?}"
+        );
+    }
+}
+
+#[test]
+fn claims_of_peers_restart_no_validator_no_node_in_a_halt_and_none_of_several() {
+    for (workload, event, cause) in [
+        ("role: Validator", "fault: stalled", "ChainHalted"),
+        ("pods: 1", "fault: chainHalt", "ChainHalted"),
+        ("pods: 2", "fault: stalled, targets: [nodes]", "Stalled"),
+    ] {
+        let report = run_keeping_the_promises(&format!(
+            "workloads: [{{name: nodes, {workload}}}], events: [{{{event}}}], expect: alert, causes: [{cause}], for: 6m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+    }
+}
