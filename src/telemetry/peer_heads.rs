@@ -1,4 +1,4 @@
-//! PURE. When to ask a node for the head of its peers. Without references, only that tells its stall from a halt.
+//! PURE. When to ask a node for the head of its peers. Without references, only that distinguishes its stall from a halt.
 
 use mainstay_core::{chain::DOUBT_AFTER, signal::Mono};
 

@@ -160,7 +160,7 @@ impl Chain {
         }
     }
 
-    /// Follows [`Self::own`] for a node that may be judged by what peers claim. A validator may not.
+    /// Follows [`Self::own`] for a node that may be compared with the head that peers claim. A validator may not.
     pub fn heed_peers(&mut self, voter: &Voter, seen: &Seen<'_>) {
         if let Some(own) = self.own.get_mut(voter) {
             own.heeds_peers = true;

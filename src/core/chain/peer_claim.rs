@@ -8,7 +8,7 @@ pub const DOUBT_AFTER: u64 = 30_000;
 /// A claim outlasts the restart of the node that reported it, so that the chain does not seem to halt meanwhile.
 const COUNTS_FOR: u64 = 300_000;
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct PeerClaim {
     height: u64,
     observed_at: Mono,

@@ -19,7 +19,7 @@ use crate::signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value};
 /// A node that fails only most of the time leaves its Services after this many times `reroute.after`.
 const INTERMITTENT: u64 = 6;
 
-/// How a rule of the preset treats a node. But for `waits_for_sync`, only one that serves clients.
+/// How a rule of the preset treats a node. `waits_for_sync` applies to every role, the rest to those that serve clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Serving {
     /// An answer now and then does not end a breach.

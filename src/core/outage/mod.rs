@@ -224,9 +224,8 @@ impl Outages {
                 outage.note_failure(&case, diagnosis, noise);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
-                if outage.in_state(now.mono)
-                    >= if outage.crashing_pod.is_some() { crashes::RECOVERY } else { RECOVERY }
-                {
+                let recovery = if outage.crashing_pod.is_some() { crashes::RECOVERY } else { RECOVERY };
+                if outage.in_state(now.mono) >= recovery {
                     *entry = None;
                 }
             }

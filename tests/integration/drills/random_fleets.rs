@@ -97,7 +97,7 @@ fn random_control_plane_fault(random: &mut Rng) -> Value {
     json!({"fault": pick(random, &faults), "at": at, "lasts": lasts})
 }
 
-/// Whether only its earlier answers tell this fault from a first start or a wrong port. A new process has none.
+/// Whether only its earlier answers distinguish this fault from a first start or a wrong port. A new process has none.
 fn needs_memory(event: &Value, fleet: &Fleet) -> bool {
     event["endedBy"] == json!(["restart"])
         && (event["fault"] == "closed" || (event["fault"] == "hung" && !fleet.has_healthy_pod()))
