@@ -77,6 +77,12 @@ impl Hold {
         (self.rule_match == RuleMatch::Breach).then_some(self.run_since)
     }
 
+    /// Whether a breach has had good readings, and its last run of bad ones, up to `failed_at`, is too short for a hang.
+    pub fn is_intermittent(&self, breach_since: Mono, failed_at: Mono) -> bool {
+        let is_relapse = self.run_since > breach_since && failed_at.since(self.run_since) < RECOVERY_FROM_FLAPPING;
+        self.bridges_gaps && (self.rule_match == RuleMatch::Clear || is_relapse)
+    }
+
     pub fn phase(&self) -> Phase {
         self.phase
     }

@@ -211,6 +211,7 @@ impl RuleState {
             firing,
             clearing: self.hold.rule_match() == RuleMatch::Clear,
             reroutes: !firing && is_ready && self.has_failed_clients(breach_since),
+            intermittent: self.hold.is_intermittent(breach_since, self.evidence_at),
             breach_since,
             observed_at: self.evidence_at,
             evidence: self.evidence.clone(),

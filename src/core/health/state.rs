@@ -33,6 +33,7 @@ pub enum HealthState {
 /// A rule that breaches or fires.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "recorded decisions have these fields")]
 pub struct Finding {
     pub rule: String,
     /// The signal it evaluates; missing in warnings by forecast, and in decisions recorded by older versions.
@@ -47,6 +48,9 @@ pub struct Finding {
     /// Whether it does not fire yet, but has lasted for `reroute.after`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reroutes: bool,
+    /// Whether the node has answered since the breach began, and not long ago.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub intermittent: bool,
     /// When the first breaching request was sent.
     pub breach_since: Mono,
     /// When the newest sample behind it was observed.
@@ -71,9 +75,14 @@ impl HealthState {
 }
 
 impl TargetHealth {
-    /// The findings that make the target unhealthy: firing rules of severity critical or quarantine.
+    /// The findings of severity critical or quarantine.
+    pub fn critical(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| finding.severity >= Severity::Critical)
+    }
+
+    /// The findings that make the target unhealthy.
     pub fn firing(&self) -> impl Iterator<Item = &Finding> {
-        self.findings.iter().filter(|finding| finding.firing && finding.severity >= Severity::Critical)
+        self.critical().filter(|finding| finding.firing)
     }
 
     /// The findings that call for a step: the firing ones, and those that are enough for re-routing.

@@ -58,6 +58,8 @@ pub struct Outages {
     shared: Option<SharedOutage>,
     /// Since when no target works.
     idle_since: Option<Mono>,
+    /// Since when the policy has no pod.
+    empty_since: Option<Mono>,
     has_worked: bool,
     had_pods: bool,
     /// The cause of the network's alert, while it has one.
@@ -178,6 +180,7 @@ impl Outages {
         self.had_pods |= !snapshot.targets.is_empty();
         (self.chain_alert, self.observed_at) = (seen.chain_alert, now.mono);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
+        self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
         // Two polls, of the node and of the network, and two blocks that may be on their way.
         let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
@@ -378,8 +381,7 @@ fn failing_since(target: &TargetSnapshot, now: Mono) -> Mono {
     if health.kind == HealthState::Healthy {
         return now;
     }
-    let critical = health.findings.iter().filter(|finding| finding.severity >= Severity::Critical);
-    critical.map(|finding| finding.breach_since).fold(health.since, Mono::min)
+    health.critical().map(|finding| finding.breach_since).fold(health.since, Mono::min)
 }
 
 /// Whether waiting for the deadline is useless. This only brings an alert forward: any other guard leads to one then.

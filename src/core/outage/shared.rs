@@ -98,9 +98,11 @@ impl Outages {
         (overdue > most || upgrades || is_blind).then_some(Extent::Many)
     }
 
-    /// Pods that have never worked may all be starting for the first time.
+    /// Pods that have never worked may all be starting for the first time. A lone pod that is replaced has failed
+    /// for minutes before it is gone.
     fn idle_until(&self, policy: &Policy) -> Option<Mono> {
-        Some(self.idle_since?.plus(if self.has_worked { IDLE_FOR } else { patience(policy.role) }))
+        let since = self.empty_since.or(self.idle_since)?;
+        Some(since.plus(if self.has_worked { IDLE_FOR } else { patience(policy.role) }))
     }
 
     pub(super) fn next_shared(&self, policy: &Policy, now: Mono) -> Option<Mono> {

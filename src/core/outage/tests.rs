@@ -223,6 +223,14 @@ fn losing_all_pods_pages_and_never_having_any_does_not() {
 }
 
 #[test]
+fn lone_pod_that_is_replaced_after_a_hang_is_not_lost() {
+    let mut bench = Bench::full_nodes(1);
+    assert_eq!(bench.run(180, |_| Silent), None);
+    bench.pods.clear();
+    assert_eq!(bench.run(200, |_| Well), Some(90));
+}
+
+#[test]
 fn policy_that_only_observes_pages_only_about_itself() {
     let observes = |pods| Bench::of(pods, &json!({"mode": "Observe"}));
     assert_eq!(observes(2).run(700, |_| Silent), None);

@@ -190,6 +190,7 @@ impl Given {
                 firing: true,
                 clearing: false,
                 reroutes: false,
+                intermittent: false,
                 breach_since: ago(seconds * SECOND),
                 observed_at: ago(SECOND),
                 evidence: "head stuck at 81204 while the network advanced to 81310".into(),

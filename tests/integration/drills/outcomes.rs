@@ -31,6 +31,13 @@ fn hung_node_is_repaired_in_every_family_and_under_every_owner() {
 }
 
 #[test]
+fn lone_node_is_repaired_without_a_page() {
+    let report =
+        run("workloads: [{name: node}], events: [{fault: hung, endedBy: [restart]}], expect: repair, for: 6m");
+    assert_eq!((report.outcome, report.pages.len()), (Outcome::Repaired, 0), "{report:#?}");
+}
+
+#[test]
 fn short_pause_is_rightly_waited_for_and_misses_a_goal_of_a_restart() {
     let report = run("workloads: [{name: nodes, pods: 2}], events: [{fault: hung, lasts: 4s}], expect: wait,
         within: {restart: 1m, recovery: 4s}, for: 30s");
