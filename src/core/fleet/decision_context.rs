@@ -15,6 +15,8 @@ use crate::{
 const RELIEF: u64 = 15_000;
 /// For this long (milliseconds) after its return it shows that the fleet is overloaded.
 const OVERLOAD: u64 = 120_000;
+/// The same while the pods keep failing now and then. Afterwards another one leaves, to show whether that still holds.
+const LASTING_OVERLOAD: u64 = 300_000;
 
 /// The input of all decisions about a policy's targets, at one instant. Targets are decided one by one, in the order of
 /// their names; each decision sees the concurrency locks that the previous ones are about to take.
@@ -109,9 +111,10 @@ impl<'a> Census<'a> {
         census.all.new_targets = snapshot.new_targets;
         for target in &snapshot.targets {
             census.all.targets += 1;
-            let (just_left, relieved) = census.rerouting_of(target);
+            let (just_left, relieved) = census.rerouting_of(target, OVERLOAD);
             census.all.just_left += u32::from(just_left);
             census.all.relieved += u32::from(relieved);
+            census.all.any_relieved |= census.rerouting_of(target, LASTING_OVERLOAD).1;
             match target.facts.health.kind {
                 HealthState::Unknown => census.all.unknown += 1,
                 HealthState::Suspect => census.all.suspect += 1,
@@ -148,8 +151,9 @@ impl<'a> Census<'a> {
             && !is_leaving(&target.live)
     }
 
-    /// Whether the policy has only just taken a target out of rotation, and whether one recovered after that.
-    fn rerouting_of(&self, target: &TargetSnapshot) -> (bool, bool) {
+    /// Whether the policy has only just taken a target out of rotation, and whether it recovered after that and has been
+    /// back for less than `back_for` (milliseconds).
+    fn rerouting_of(&self, target: &TargetSnapshot, back_for: u64) -> (bool, bool) {
         let PodFacts::Present(pod) = &target.live.pod else { return (false, false) };
         let (rotation, health) = (&pod.rotation, &target.facts.health);
         if rotation.by != self.policy || pod.terminating {
@@ -158,7 +162,7 @@ impl<'a> Census<'a> {
         let works = health.kind != HealthState::Unknown && health.grounds().all(|finding| finding.clearing);
         match rotation.place {
             Place::Out => (!works && rotation.since < RELIEF, works),
-            Place::In => (false, rotation.since < OVERLOAD),
+            Place::In => (false, rotation.since < back_for),
             Place::Nowhere => (false, false),
         }
     }
@@ -168,7 +172,7 @@ impl<'a> Census<'a> {
         // A pod whose zone is not known is in none.
         let zone = self.zones.get(subject.zone.as_str()).filter(|_| !subject.zone.is_empty());
         let (unhealthy_in_zone, well_in_zone) = zone.copied().unwrap_or_default();
-        let (just_left, relieved) = self.rerouting_of(subject);
+        let (just_left, relieved) = self.rerouting_of(subject, OVERLOAD);
         FleetFacts {
             just_left: self.all.just_left - u32::from(just_left),
             relieved: self.all.relieved - u32::from(relieved),

@@ -5,7 +5,7 @@ use super::{
     escalation::{gives_way, is_a_detour},
     is_to_rejoin, next_steps, record,
 };
-use crate::signal::text::first_bytes;
+use crate::{health::HealthState, signal::text::first_bytes};
 
 /// What to do about one target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,9 +52,12 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
     if !may_need_a_step(facts.target, &facts.live.pod) {
         return Decision::Nothing;
     }
+    if is_to_rejoin(facts) {
+        return rejoin(facts);
+    }
     let firing: Vec<_> = facts.target.health.firing().collect();
     if firing.is_empty() {
-        return if is_to_rejoin(facts) { rejoin(facts) } else { reroute_early(facts) };
+        return reroute_early(facts);
     }
     let outage = &facts.target.outage;
     let mut steps = next_steps(facts).into_iter().filter(|step| *step != Step::Page || !outage.alerted);
@@ -118,17 +121,21 @@ fn reroute_early(facts: &Facts<'_>) -> Decision {
     })
 }
 
-/// The return to rotation of a target that is healthy again.
+/// The return to rotation.
 fn rejoin(facts: &Facts<'_>) -> Decision {
     let step = Step::Rejoin;
     let results = all(facts, step);
     if let Some((guard, held)) = first_held(&results) {
         return Decision::Refused(Refusal { step: Some(step), guard, held, results });
     }
+    let evidence = match facts.target.health.kind {
+        HealthState::Healthy => "the target is healthy again",
+        _ => "the target answers well without load, and the other pods fail under it",
+    };
     Decision::Proposed(Proposal {
         step,
         rules: Vec::new(),
-        evidence: "the target is healthy again".into(),
+        evidence: evidence.into(),
         record: record::write_down(facts, step, &results),
     })
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Facts, Guard, Place, PodFacts,
-    guards::{Blocked, checks::held_until},
+    guards::{Blocked, checks::held_until, overload},
     ledger::{self, Tries},
 };
 use crate::{health::HealthState, signal::Server};
@@ -191,11 +191,11 @@ fn serves(facts: &Facts<'_>, record: &SlotRecord) -> bool {
     facts.live.pod.place() == Place::In && !(facts.simulated() && record.reroutes > 0)
 }
 
-/// Whether this policy took the target out of rotation, and it is healthy again.
+/// Whether this policy took the target out of rotation, and it is healthy again or was only overloaded.
 pub fn is_to_rejoin(facts: &Facts<'_>) -> bool {
     let PodFacts::Present(pod) = &facts.live.pod else { return false };
     let ours = pod.rotation.place == Place::Out && pod.rotation.by == facts.policy.id.uid;
     ours && facts.policy.escalation.reroute.is_some()
         && !facts.simulated()
-        && facts.target.health.kind == HealthState::Healthy
+        && (facts.target.health.kind == HealthState::Healthy || overload::is_relieved(facts))
 }

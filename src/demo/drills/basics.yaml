@@ -182,6 +182,15 @@ events:
 expect: wait
 causes: [Failing, Hung]
 ---
+name: overload-of-two
+about: For 20 minutes clients send more than two nodes can serve, and there are no references.
+workloads:
+- {name: nodes, pods: 2}
+events:
+- {fault: {overload: {load: 150}}, targets: [nodes], lasts: 20m}
+expect: wait
+causes: [Failing, Hung]
+---
 name: ordinary-noise
 about: A healthy fleet has late answers, single timeouts, slow blocks, a compaction and a rollout.
 # The pause of a minute is the compaction. Any page is a false alarm.

@@ -95,3 +95,17 @@ fn claims_of_peers_restart_no_validator_no_node_in_a_halt_and_none_of_several() 
         assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
     }
 }
+
+#[test]
+fn lasting_overload_is_paged_and_hardly_made_worse() {
+    for pods in [2, 6] {
+        // H1 is not checked: a pod that fails a third of its polls may have a few good ones in a row.
+        let report = run(&format!(
+            "workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: {{overload: {{load: 150}}}}, targets: [nodes]}}],
+             expect: alert, causes: [Failing, Hung], for: 10m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+        // A third of the requests fails whatever is done.
+        assert!(100 * report.bad_requests < 39 * report.requests, "{report:#?}");
+    }
+}

@@ -5,6 +5,7 @@ pub(super) mod checks;
 pub(super) mod claims;
 pub(super) mod failover;
 mod job;
+pub(super) mod overload;
 pub(super) mod peers;
 mod progress;
 pub(super) mod rotation;
@@ -86,8 +87,8 @@ guards! {
         Restart => trial::telemetry_lost,
         Job Failover => checks::telemetry_lost,
     }
-    /// All unhealthy targets are on one Kubernetes node or in one zone.
-    Correlated { Restart Job => checks::correlated }
+    /// All unhealthy targets are on one Kubernetes node or in one zone, or they share an overload.
+    Correlated { Restart Job => |facts| checks::correlated(facts).or_else(|| overload::shared(facts)) }
     /// The policy suddenly has far more targets than before.
     Growth { Restart Job Failover => checks::growth }
     /// A node that the target depends on is being remediated.

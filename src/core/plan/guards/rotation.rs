@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Blocked, checks};
+use super::{Blocked, checks, overload};
 use crate::{
     health::HealthState,
     plan::{
@@ -45,7 +45,7 @@ pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     if let Some(held) = stays(facts, rotation, step.stay, "in") {
         return Some(held);
     }
-    if let Some(held) = may_be_overloaded(facts) {
+    if let Some(held) = overload::shared(facts).or_else(|| overload::suspected(facts)) {
         return Some(held);
     }
     let Services::Read(services) = &rotation.services else { return None };
@@ -65,22 +65,6 @@ pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let last = services.iter().find(|service| service.others == 0)?;
     Blocked::because(format!("the pod is the last ready one of Service {}", last.name))
-}
-
-/// Overload looks like a hang, and each pod that leaves adds to the load of the rest. The pod that left first shows which
-/// it is: an overloaded one recovers at once.
-fn may_be_overloaded(facts: &Facts<'_>) -> Option<Blocked> {
-    if facts.target.health.kind == HealthState::Unhealthy {
-        None
-    } else if facts.fleet.relieved > 0 {
-        Blocked::because(
-            "another pod recovered when it left its Services, so the fleet may be overloaded: add replicas",
-        )
-    } else if facts.fleet.just_left > 0 {
-        Blocked::because("another pod has just left its Services: waiting to see whether it was only overloaded")
-    } else {
-        None
-    }
 }
 
 /// Before a rule fires, a pod leaves only for another that is known to be healthy.
@@ -159,10 +143,10 @@ pub(super) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
     )
 }
 
-/// Only a target that is known to be healthy returns to rotation.
+/// Only a target that is known to be healthy, or to have been overloaded, returns to rotation.
 pub(super) fn is_well(facts: &Facts<'_>) -> Option<Blocked> {
     let kind = facts.target.health.kind;
-    (kind != HealthState::Healthy)
+    (kind != HealthState::Healthy && !overload::is_relieved(facts))
         .then(|| Blocked { why: format!("the target is {} now", kind.name()), until: None })
 }
 

@@ -9,6 +9,7 @@ mod guards;
 mod job;
 mod kept;
 mod limits;
+mod overload;
 mod peers;
 mod progress;
 mod record;

@@ -31,7 +31,7 @@ fn service(name: &str, others: u32) -> ServiceFacts {
 }
 
 /// An unhealthy full node that serves in the Service `rpc`, with two others.
-fn serving() -> Given {
+pub(super) fn serving() -> Given {
     facts().pod(|pod| {
         pod.rotation = Rotation {
             switch: Switch::Label,
@@ -44,7 +44,7 @@ fn serving() -> Given {
 }
 
 /// A target that this policy took out of rotation `millis` ago.
-fn out(millis: u64) -> Given {
+pub(super) fn out(millis: u64) -> Given {
     serving().pod(|pod| {
         pod.rotation.place = Place::Out;
         pod.rotation.by = "policy-1".into();
@@ -52,7 +52,7 @@ fn out(millis: u64) -> Given {
     })
 }
 
-fn held(given: &Given, step: Step) -> Vec<Guard> {
+pub(super) fn held(given: &Given, step: Step) -> Vec<Guard> {
     all(&given.as_facts(), step).into_iter().filter(|said| said.held.is_some()).map(|said| said.guard).collect()
 }
 

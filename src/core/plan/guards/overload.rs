@@ -1,0 +1,61 @@
+//! Overload looks like a hang, and each pod that leaves its Services or restarts adds to the load of the rest. The pod that
+//! left first shows which it is: an overloaded one recovers at once.
+
+use super::Blocked;
+use crate::{
+    health::HealthState,
+    plan::{Facts, Place, escalation::current_record, ledger},
+};
+
+/// A node that fails most requests for another reason rarely answers well for this long (milliseconds).
+const RELIEVED_AFTER: u64 = 30_000;
+
+/// Before a rule fires, a second pod leaves only if the first was not overloaded.
+pub(super) fn suspected(facts: &Facts<'_>) -> Option<Blocked> {
+    if facts.target.health.kind == HealthState::Unhealthy {
+        None
+    } else if facts.fleet.relieved > 0 {
+        Blocked::because(
+            "another pod recovered when it left its Services, so the fleet may be overloaded: add replicas",
+        )
+    } else {
+        awaits_first_pod(facts)
+    }
+}
+
+fn awaits_first_pod(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because("another pod has just left its Services: waiting to see whether it was only overloaded")
+        .filter(|_| facts.fleet.just_left > 0)
+}
+
+/// No step helps a pod that shares an overload, however long that lasts. One that does not answer at all is repaired.
+pub(super) fn shared(facts: &Facts<'_>) -> Option<Blocked> {
+    if !fails_like_the_others(facts) {
+        return None;
+    }
+    let returned_every_time = facts.live.pod.place() == Place::In
+        && facts.policy.escalation.reroute.is_some_and(|of| ledger::rerouted_enough(&current_record(facts), &of));
+    if facts.fleet.any_relieved || returned_every_time {
+        return Blocked::because(
+            "the pods answer only now and then, and recover outside their Services, so they are overloaded: add replicas",
+        );
+    }
+    awaits_first_pod(facts)
+}
+
+/// Whether a pod that left its Services answers well without load, while the others fail under it. It does not have to
+/// wait until it is healthy.
+pub(in crate::plan) fn is_relieved(facts: &Facts<'_>) -> bool {
+    let mut critical = facts.target.health.critical();
+    fails_like_the_others(facts)
+        && critical.all(|finding| finding.clearing && facts.now.mono.since(finding.observed_at) >= RELIEVED_AFTER)
+}
+
+/// Whether the target answers now and then and has no other fault, and at least half of several targets fail.
+fn fails_like_the_others(facts: &Facts<'_>) -> bool {
+    let (health, failing) = (&facts.target.health, facts.fleet.suspect + facts.fleet.unhealthy);
+    health.critical().next().is_some()
+        && health.critical().all(|finding| finding.intermittent)
+        && failing >= 2
+        && 2 * failing >= facts.fleet.targets
+}
