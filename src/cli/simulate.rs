@@ -21,7 +21,7 @@ use mainstay_core::{
     policy::{self, NetworkPlan, Policy},
     signal::text::line,
 };
-use mainstay_manifests::check::{self, Weight};
+use mainstay_manifests::check;
 use mainstay_resources::{Duration, Family, policy::Mode};
 
 use super::{
@@ -101,8 +101,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         return Ok(ExitCode::from(1));
     }
-    for warning in report.findings.iter().filter(|finding| finding.weight == Weight::Warning) {
-        warn(&warning.to_string());
+    for finding in &report.findings {
+        warn(&finding.to_string());
     }
     let (mut policy, mut network) =
         subject(args, &texts.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join("\n---\n"))?;

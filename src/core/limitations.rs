@@ -1,4 +1,5 @@
-//! PURE. What a policy could not do if a pod failed now, and why. Its condition `Limited`, `check` and `explain` show this.
+//! PURE. What a policy could not do if a pod failed now, and why. Its condition `Limited`, `check`, `explain` and
+//! `simulate` show this.
 
 use std::collections::BTreeMap;
 

@@ -5,5 +5,6 @@
 mod canary;
 mod orders;
 pub mod runner;
+mod simulate;
 mod unavailable_api_server;
 mod witness;
