@@ -11,7 +11,7 @@ DEMO_CHAIN ?= wasmd
 # These have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
 ALL_FEATURES = -p mainstay-benches -p mainstay-simulation-tests
 # The profile `test` optimises these crates. Their unit tests compile in a quarter of the time without that.
-OPTIMISED = net core demo telemetry apiserver signing
+OPTIMISED = net core demo telemetry apiserver signing operator
 # Many tests wait most of their time, so more of them run at once than there are cores.
 TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 8 $(FILTER)
 

@@ -1,7 +1,7 @@
 //! PURE. Says where a policy of the demonstration waits less than its preset.
 
 use mainstay_core::policy::{self, Policy, Trigger};
-use mainstay_resources::{Duration, NetworkSpec, NodeHealthPolicy};
+use mainstay_resources::{DecodeStrictly, Duration, Network, NodeHealthPolicy};
 use serde_json::Value;
 
 use super::{DemoError, FLEET, stage::documents};
@@ -12,10 +12,10 @@ pub(super) fn describe(name: &str) -> Result<String, DemoError> {
     let find = |kind: &str, name: &str| {
         objects.iter().find(|of| of["kind"] == kind && of["metadata"]["name"] == name).cloned().unwrap_or_default()
     };
-    let object: NodeHealthPolicy =
-        serde_json::from_value(find("NodeHealthPolicy", name)).map_err(std::io::Error::from)?;
-    let network = find("Network", &object.spec.network)["spec"].take();
-    let network: NetworkSpec = serde_json::from_value(network).map_err(std::io::Error::from)?;
+    let object =
+        NodeHealthPolicy::decode_strictly(find("NodeHealthPolicy", name)).map_err(std::io::Error::other)?;
+    let network =
+        Network::decode_strictly(find("Network", &object.spec.network)).map_err(std::io::Error::other)?.spec;
     let own = policy::validate(&object, &network).map_err(std::io::Error::other)?;
     let base = policy::preset(&network, own.role);
     let rules = base.rules.into_iter().map(|(rule, _)| rule).collect();

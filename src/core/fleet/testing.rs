@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use mainstay_resources::Family;
+use mainstay_resources::{DecodeStrictly, Family, Network, NodeHealthPolicy};
 use serde_json::{Value, json};
 
 use super::PodView;
@@ -11,7 +11,7 @@ use crate::policy::{NetworkPlan, Policy, validate, validate_network};
 pub fn network(name: &str, family: &str, admits: &[&str]) -> NetworkPlan {
     let network = json!({"apiVersion": "", "kind": "Network", "metadata": {"name": name, "uid": name},
         "spec": {"family": family, "chainId": "x", "allowedNamespaces": admits}});
-    validate_network(&serde_json::from_value(network).unwrap()).unwrap()
+    validate_network(&Network::decode_strictly(network).unwrap()).unwrap()
 }
 
 /// For full nodes of the network `net` with the label `app: x`, in the namespace `n`, and with `more` in its spec.
@@ -20,9 +20,11 @@ pub fn policy(name: &str, family: Family, more: &Value) -> Policy {
     spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     let policy = json!({"apiVersion": "", "kind": "NodeHealthPolicy",
         "metadata": {"name": name, "namespace": "n", "uid": name}, "spec": spec});
-    validate(&serde_json::from_value(policy).unwrap(), family).unwrap()
+    validate(&NodeHealthPolicy::decode_strictly(policy).unwrap(), family).unwrap()
 }
 
+// Inline, so that its decoder is compiled with the test that calls it, without optimisation.
+#[inline]
 pub fn pod(namespace: &str, uid: &str, app: &str) -> Arc<PodView> {
     let pod = json!({"metadata": {"name": uid, "namespace": namespace, "uid": uid, "labels": {"app": app}},
         "spec": {"containers": []}, "status": {"phase": "Running"}});
