@@ -137,7 +137,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         return Diagnosis::new(Cause::Upstream, evidence);
     }
     // A node that stands still falls behind as well.
-    let critical = health.findings.iter().filter(|finding| finding.severity >= Severity::Critical);
+    let critical = health.critical();
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, of.signal == Some(Signal::HeadLag)));
     let Some(finding) = first else {

@@ -1,6 +1,6 @@
 //! Faults that look like health for a while, or that outlast a repair.
 
-use mainstay_demo::drill::{Outcome, Report};
+use mainstay_demo::drill::{Outcome, Promise, Report};
 
 use super::run;
 
@@ -99,12 +99,14 @@ fn claims_of_peers_restart_no_validator_no_node_in_a_halt_and_none_of_several() 
 #[test]
 fn lasting_overload_is_paged_and_hardly_made_worse() {
     for pods in [2, 6] {
-        // H1 is not checked: a pod that fails a third of its polls may have a few good ones in a row.
         let report = run(&format!(
             "workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: {{overload: {{load: 150}}}}, targets: [nodes]}}],
              expect: alert, causes: [Failing, Hung], for: 10m"
         ));
         assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+        // A pod that fails a third of its polls may have a few good ones in a row, and count as healthy.
+        let mut broken = report.broken_promises.iter();
+        assert!(broken.all(|broken| broken.promise == Promise::NeverGreenWhileDown), "{report:#?}");
         // A third of the requests fails whatever is done.
         assert!(100 * report.bad_requests < 39 * report.requests, "{report:#?}");
     }

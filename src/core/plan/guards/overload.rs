@@ -28,7 +28,7 @@ fn awaits_first_pod(facts: &Facts<'_>) -> Option<Blocked> {
         .filter(|_| facts.fleet.just_left > 0)
 }
 
-/// No step helps a pod that shares an overload, however long that lasts. One that does not answer at all is repaired.
+/// No step helps a pod that shares an overload, however long that lasts. This spares none that does not answer at all.
 pub(super) fn shared(facts: &Facts<'_>) -> Option<Blocked> {
     if !fails_like_the_others(facts) {
         return None;

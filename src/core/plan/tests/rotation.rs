@@ -198,7 +198,7 @@ fn a_dry_run_records_re_routing_once() {
     assert_eq!(step_of(&later), Some(Step::Restart));
 }
 
-fn ask<'a>(given: &'a Given, uid: &str, attempt: i32, step: Step) -> Ask<'a> {
+pub(super) fn ask<'a>(given: &'a Given, uid: &str, attempt: i32, step: Step) -> Ask<'a> {
     Ask {
         installation: US,
         policy: &given.policy,
