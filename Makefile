@@ -11,9 +11,11 @@ DEMO_CHAIN ?= wasmd
 # These have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
 ALL_FEATURES = -p mainstay-benches -p mainstay-simulation-tests
 # The profile `test` optimises these crates. Their unit tests compile in a quarter of the time without that.
-OPTIMISED = net core demo telemetry apiserver signing operator
-# Many tests wait most of their time, so more of them run at once than there are cores.
-TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 8 $(FILTER)
+OPTIMISED = operator core telemetry signing demo apiserver net
+# These have no unit tests either.
+WITHOUT_TESTS = api local-cluster test-support
+# Many tests wait most of their time, so more run at once than there are cores. Still more would starve the compiler.
+TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 4 $(FILTER)
 
 .PHONY: help demo demo-cluster demo-failover down image test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
 
@@ -47,7 +49,7 @@ else
 endif
 
 test-unit: $(OPTIMISED:%=test-unit-%)
-	cargo test --lib --workspace --exclude mainstay-api $(OPTIMISED:%=--exclude mainstay-%) $(TEST_ARGUMENTS)
+	cargo test --lib --workspace $(addprefix --exclude mainstay-,$(WITHOUT_TESTS) $(OPTIMISED)) $(TEST_ARGUMENTS)
 
 # One crate at a time, so that each is linked with the others as they are built already.
 test-unit-%:

@@ -1,5 +1,7 @@
 //! PURE. Custom resource definitions: schema, rules and columns.
 
+use std::sync::OnceLock;
+
 use kube::core::cel::apply_defaults;
 use serde_json::{Map, Value, json};
 
@@ -9,7 +11,8 @@ use super::{rules::Rules, schema};
 #[derive(Debug)]
 pub struct Definition {
     schema: Value,
-    rules: Rules,
+    /// Compiled at their first use, because most kinds are never written.
+    rules: OnceLock<Rules>,
     /// Whether a rule concerns anything but the spec.
     has_rules_beside_spec: bool,
     /// `additionalPrinterColumns`.
@@ -22,7 +25,7 @@ pub struct Definition {
 pub type Problem = (String, String);
 
 impl Definition {
-    /// Compiles an entry of `spec.versions`.
+    /// Reads an entry of `spec.versions`.
     pub fn new(version: &Value) -> Self {
         let mut schema = version["schema"]["openAPIV3Schema"].clone();
         // The API server adds these to every schema.
@@ -35,7 +38,7 @@ impl Definition {
         let mut fields = schema["properties"].as_object().into_iter().flatten();
         let has_rules_beside_spec = fields.any(|(name, field)| name != "spec" && has_rules(field));
         Self {
-            rules: Rules::new(&schema),
+            rules: OnceLock::new(),
             has_rules_beside_spec,
             schema,
             columns: all("additionalPrinterColumns"),
@@ -59,7 +62,8 @@ impl Definition {
         let blocked = errors.iter().any(|error| error.blocks_rules);
         let mut problems: Vec<_> = errors.into_iter().map(|error| (error.path, error.message)).collect();
         if !blocked && (!unchanged || self.has_rules_beside_spec) {
-            problems.extend(self.rules.broken(&without_nulls(object), before));
+            let rules = self.rules.get_or_init(|| Rules::new(&self.schema));
+            problems.extend(rules.broken(&without_nulls(object), before));
         }
         problems
     }

@@ -1,15 +1,25 @@
-//! Evaluates the CEL rules of a definition as the API server does.
+//! Evaluates the CEL rules and the patterns of a definition as the API server does.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use kube::core::cel::{CompiledSchema, compile_schema, validate_compiled};
-use serde_json::{Value, json};
+use regex::Regex;
+use serde_json::Value;
+
+// Compiling takes longer than many simulations, and a process may start thousands of API servers with the same definitions.
+static SCHEMAS: Cache<CompiledSchema> = Cache::new();
+static PATTERNS: Cache<Option<Regex>> = Cache::new();
 
 #[derive(Debug)]
-pub struct Rules(CompiledSchema);
+pub struct Rules(Arc<CompiledSchema>);
 
 impl Rules {
     /// Compiles the rules of a schema.
     pub fn new(schema: &Value) -> Self {
-        Self(compile_schema(schema))
+        Self(SCHEMAS.get_or_compile(&schema.to_string(), || compile_schema(schema)))
     }
 
     /// Path and message of every violated rule, including rules that compare with the object `before`.
@@ -19,11 +29,24 @@ impl Rules {
     }
 }
 
-/// Whether a pattern of a schema matches, by the engine that also evaluates the rules.
+/// Whether a pattern of a schema matches, by the engine that the rules use too. An invalid pattern matches nothing.
 pub fn matches(pattern: &str, text: &str) -> bool {
-    let rule = format!("self.matches({})", json!(pattern));
-    let schema = json!({"type": "string", "x-kubernetes-validations": [{"rule": rule}]});
-    validate_compiled(&compile_schema(&schema), &json!(text), None).is_ok()
+    let compiled = PATTERNS.get_or_compile(pattern, || Regex::new(pattern).ok());
+    compiled.as_ref().as_ref().is_some_and(|regex| regex.is_match(text))
+}
+
+/// What was compiled, by its source text.
+struct Cache<T>(Mutex<BTreeMap<String, Arc<T>>>);
+
+impl<T> Cache<T> {
+    const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+
+    fn get_or_compile(&self, source: &str, compile: impl FnOnce() -> T) -> Arc<T> {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(known.entry(source.to_owned()).or_insert_with(|| Arc::new(compile())))
+    }
 }
 
 #[cfg(test)]
@@ -36,5 +59,6 @@ mod tests {
         assert!(!matches("^(100|[1-9]?[0-9])%$", "101%"));
         assert!(matches(r"^a\.b$", "a.b"));
         assert!(!matches(r"^a\.b$", "axb"));
+        assert!(!matches("(", "("));
     }
 }

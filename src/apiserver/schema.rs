@@ -4,6 +4,8 @@ use std::collections::HashSet;
 
 use serde_json::{Map, Value};
 
+use super::rules;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaError {
     pub path: String,
@@ -125,7 +127,7 @@ impl Errors {
         if let Some(least) = schema["minLength"].as_u64().filter(|least| (length as u64) < *least) {
             self.push(path, format!("{path} in body should be at least {least} chars long"));
         }
-        if let Some(pattern) = schema["pattern"].as_str().filter(|pattern| !matches(pattern, text)) {
+        if let Some(pattern) = schema["pattern"].as_str().filter(|pattern| !rules::matches(pattern, text)) {
             self.push(path, format!("{path} in body should match '{pattern}'"));
         }
     }
@@ -185,11 +187,6 @@ fn type_of(value: &Value) -> &'static str {
         Value::Array(_) => "array",
         Value::Object(_) => "object",
     }
-}
-
-/// Uses CEL's `matches`, so that patterns and rules have the same engine.
-fn matches(pattern: &str, text: &str) -> bool {
-    super::rules::matches(pattern, text)
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! The custom resource definitions, as the API server accepts them.
 
+use std::sync::LazyLock;
+
 use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
@@ -10,6 +12,11 @@ use crate::{
 
 /// Every definition, as the API server accepts it.
 pub fn all() -> Vec<Value> {
+    static ALL: LazyLock<Vec<Value>> = LazyLock::new(generate_all);
+    ALL.clone()
+}
+
+fn generate_all() -> Vec<Value> {
     let kinds = [
         FailoverGroup::crd(),
         Network::crd(),

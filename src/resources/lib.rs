@@ -9,6 +9,8 @@
 
 mod approval;
 pub mod crds;
+#[cfg(debug_assertions)]
+pub mod decoders;
 mod duration;
 mod failover;
 mod governance;

@@ -25,8 +25,8 @@ const WITH_FLOATS: &[&str] = &[
     "analysis/report/",
 ];
 
-/// The lease is the election's own, and commands act with the caller's credentials.
-const MAY_NAME_KINDS: &[&str] = &["operator/cluster/", "operator/leader/", "cli/"];
+/// The lease is the election's own, and commands act with the caller's credentials. `decoders.rs` exports no kind.
+const MAY_NAME_KINDS: &[&str] = &["operator/cluster/", "operator/leader/", "cli/", "resources/decoders.rs"];
 
 /// Besides those and the API server in memory: a signer writes its own record, behind a policy that lets it do nothing else.
 const MAY_CALL_THE_API: &[&str] =
