@@ -11,7 +11,8 @@ DEMO_CHAIN ?= wasmd
 # These have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
 ALL_FEATURES = -p mainstay-benches -p mainstay-simulation-tests
 # The profile `test` optimises these crates. Their unit tests compile in a quarter of the time without that.
-OPTIMISED = operator core telemetry signing demo apiserver net
+# The longest come early, but not first: the other tests wait until cargo has built the first.
+OPTIMISED = net operator core telemetry signing demo apiserver
 # These have no unit tests either.
 WITHOUT_TESTS = api local-cluster test-support
 # Many tests wait most of their time, so more run at once than there are cores. Still more would starve the compiler.

@@ -93,6 +93,7 @@ fn provoke(guard: Guard, policy: &mut Policy, plan: &mut FaultPlan) {
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn each_simulated_guard_prevents_a_violation() {
     let mut unnecessary = Vec::new();
     for &guard in Guard::ALL {

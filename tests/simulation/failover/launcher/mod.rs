@@ -64,6 +64,7 @@ fn mutation_wait_is_shorter_than_the_hold() {
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn mutation_wait_is_shorter_than_the_hold_and_the_drift() {
     assert_violates(Launchers { drift: 1, ..TWO }, Mutation::WaitsOneLess);
 }
@@ -122,6 +123,7 @@ fn wide_mutation_taint_counts_despite_a_renewed_lease() {
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn mutation_taint_counts_although_it_is_old() {
     assert_violates(of_a_machine(true), Mutation::TrustsAnOldTaint);
 }

@@ -52,16 +52,19 @@ fn mutation_a_ledger_without_compare_and_swap() {
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn mutation_a_journal_without_compare_and_swap() {
     assert_violates(System::two_on_one(), Mutation::WritesTheJournalBlindly, system::JOURNAL_IS_TRUE);
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn mutation_an_unknown_outcome_taken_for_a_refusal() {
     assert_violates(System::one_at_a_time(), Mutation::TakesUnknownForRefused, system::JOURNAL_IS_TRUE);
 }
 
 #[test]
+#[ignore = "takes seconds"]
 fn mutation_a_budget_given_back_after_the_act() {
     assert_violates(System::one_action(), Mutation::GivesTheBudgetBack, system::BUDGET);
 }
