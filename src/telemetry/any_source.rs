@@ -20,6 +20,7 @@ use super::{
     execution::Execution,
     http_json::HttpJson,
     onchain::{OnChain, OnChainQuery},
+    peer_heads::PeerHeads,
     scrape::Scrape,
     simple::{Api, Simple},
     solana::Solana,
@@ -76,25 +77,19 @@ impl AnySource {
             Self::OnChain(Box::new(OnChain::new(client, family, references, chain.clone(), matter, timeout)))
         };
         let simple = |port: &PortName, api| Self::Simple(Box::new(Simple::new(endpoint(port), api)));
-        Some(match &source.kind {
+        let mut source = match &source.kind {
             SourceKind::CometBft { port, rest } => {
                 let others = references.iter().filter_map(|reference| reference.rest.clone());
                 let others = others.map(|url| Endpoint::new(client.clone(), Ok(url), timeout));
                 let asked: Vec<_> = rest.as_ref().map(|port| at(port, "")).into_iter().chain(others).collect();
                 let rest = (!asked.is_empty()).then(|| Rest::new(asked, chain.clone()));
-                let mut source = CometBft::new(endpoint(port), chain, rest);
-                source.peer_heads.is_wanted = references.is_empty();
-                Self::CometBft(Box::new(source))
+                Self::CometBft(Box::new(CometBft::new(endpoint(port), chain, rest)))
             }
             SourceKind::Execution(port) => Self::Execution(Box::new(Execution::new(endpoint(port), chain))),
             SourceKind::Consensus(port) => {
                 Self::Consensus(Box::new(Consensus::new(endpoint(port), chain, source.options.validators.clone())))
             }
-            SourceKind::Substrate(port) => {
-                let mut source = Substrate::new(endpoint(port), chain);
-                source.peer_heads.is_wanted = references.is_empty();
-                Self::Substrate(Box::new(source))
-            }
+            SourceKind::Substrate(port) => Self::Substrate(Box::new(Substrate::new(endpoint(port), chain))),
             SourceKind::Solana { port, vote_account } => {
                 Self::Solana(Box::new(Solana::new(endpoint(port), chain, vote_account.clone())))
             }
@@ -126,7 +121,22 @@ impl AnySource {
                 Self::HttpJson(Box::new(HttpJson::new(at(port, path), chain, &source.options, picks, signals)))
             }
             SourceKind::Prometheus { .. } => return None,
-        })
+        };
+        if let Some(peer_heads) = source.peer_heads() {
+            peer_heads.is_wanted = references.is_empty();
+        }
+        Some(source)
+    }
+
+    /// A beacon node has none: its `sync_distance` follows the clock, and grows in a halt too.
+    fn peer_heads(&mut self) -> Option<&mut PeerHeads> {
+        match self {
+            Self::CometBft(source) => Some(&mut source.peer_heads),
+            Self::Execution(source) => Some(&mut source.peer_heads),
+            Self::Substrate(source) => Some(&mut source.peer_heads),
+            Self::Solana(source) => Some(&mut source.peer_heads),
+            _ => None,
+        }
     }
 
     /// The source that polls a reference node of a network; `None` for a family without one.

@@ -18,6 +18,7 @@ use super::{
     forks,
     heights::Heights,
     number::{self, Hex, Quantity},
+    peer_heads::PeerHeads,
     readiness,
     report::{Report, flag},
     source::{Asked, Expected, Node},
@@ -35,6 +36,7 @@ pub struct Execution {
     heights: Heights,
     /// The Unix time of the last fork that the node knows.
     fork: Option<u64>,
+    pub(crate) peer_heads: PeerHeads,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -69,7 +71,15 @@ struct Pool {
 impl Execution {
     /// `chain` is the chain ID in decimal digits.
     pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self { endpoint, chain, support: Support::new(), last: None, heights: Heights::new(), fork: None }
+        Self {
+            endpoint,
+            chain,
+            support: Support::new(),
+            last: None,
+            heights: Heights::new(),
+            fork: None,
+            peer_heads: PeerHeads::new(),
+        }
     }
 
     async fn head(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
@@ -138,6 +148,11 @@ impl Execution {
         let syncing = ask!(self.support, "eth_syncing", session.call::<Syncing>("eth_syncing", json!([])));
         if let Some(progress) = syncing.as_ref().ok().and_then(Syncing::progress) {
             report.set(SYNC_PROGRESS, Value::Whole(progress));
+        }
+        let now = report.clock.mono();
+        if self.last.as_ref().is_some_and(|head| self.peer_heads.is_due(head.number.0, now)) {
+            let highest = syncing.as_ref().ok().and_then(Syncing::highest_block);
+            report.reported.peers_head = self.peer_heads.note(highest, now);
         }
         // Besu 26.2 to 26.8 answers `false` throughout a snap sync, while its latest block is genesis (besu issue 10961).
         let is_first_sync = self.last.as_ref().is_some_and(|head| head.number.0 == 0)

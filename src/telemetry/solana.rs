@@ -15,6 +15,7 @@ use super::{
     execution::ratio,
     heights::Heights,
     number,
+    peer_heads::PeerHeads,
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::{Support, ask},
@@ -30,6 +31,7 @@ pub struct Solana {
     heights: Heights,
     /// The last vote, and when it was first seen.
     voted: Option<(u64, mainstay_core::signal::Mono)>,
+    pub(crate) peer_heads: PeerHeads,
 }
 
 #[derive(Deserialize)]
@@ -76,6 +78,7 @@ impl Solana {
             verified: None,
             heights: Heights::new(),
             voted: None,
+            peer_heads: PeerHeads::new(),
         }
     }
 
@@ -166,12 +169,18 @@ impl Node for Solana {
         }
         report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
         // "ok", or an error with the number of slots that it is behind.
+        let mut behind = None;
         match session.call::<String>("getHealth", json!([])).await {
             Ok(_) => report.set(Signal::Syncing, flag(false)),
             Err(AskError::Unusable(Unknown::Invalid(why))) if why.contains("behind") || why.contains("-32005") => {
                 report.set(Signal::Syncing, flag(true));
+                behind = slots_behind(&why);
             }
             Err(error) => report.put(Signal::Syncing, Err(error.unknown())),
+        }
+        if self.peer_heads.is_due(slot, clock.mono()) {
+            let peers_head = behind.map(|behind| slot.saturating_add(behind));
+            report.reported.peers_head = self.peer_heads.note(peers_head, clock.mono());
         }
         let finalized = session.call::<u64>("getSlot", json!([{"commitment": "finalized"}])).await;
         if let Ok(finalized) = &finalized {
@@ -197,6 +206,12 @@ impl Node for Solana {
     }
 }
 
+/// The number in "Node is behind by 42 slots": its distance from the last slot that the cluster has confirmed. Solana's
+/// documentation calls this text unstable, so another one only means that the distance is unknown.
+fn slots_behind(error: &str) -> Option<u64> {
+    error.split_once("behind by ")?.1.split_once(" slots")?.0.parse().ok()
+}
+
 /// 32 bytes in base 58, as Solana writes hashes.
 fn base58(text: &str) -> Option<Hash> {
     let mut bytes = [0_u8; 32];
@@ -207,6 +222,14 @@ fn base58(text: &str) -> Option<Hash> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_whole_number_of_slots_is_read_from_an_error() {
+        assert_eq!(slots_behind("RPC error -32005: Node is behind by 42 slots"), Some(42));
+        for other in ["RPC error -32005: Node is unhealthy", "Node is behind by 4", "Node is behind by -1 slots"] {
+            assert_eq!(slots_behind(other), None, "{other}");
+        }
+    }
 
     #[test]
     fn base58_hashes_are_decoded() {

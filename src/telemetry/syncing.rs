@@ -38,6 +38,12 @@ impl Syncing {
         }
     }
 
+    /// The head that the node syncs towards, which it has from its peers or its consensus client.
+    pub fn highest_block(&self) -> Option<u64> {
+        let Self::Object(object) = self else { return None };
+        object.get("highestBlock").and_then(number::whole).filter(|_| self.holds())
+    }
+
     /// The sum of the numbers that count the node's own work; `None` without any. The starting block and the network's
     /// head are no progress.
     pub fn progress(&self) -> Option<u64> {
