@@ -234,6 +234,8 @@ words! {
         Behind,
         /// It answers with errors.
         Failing,
+        /// It answers only now and then, like its siblings, and they recover without load.
+        Overloaded,
         Starting,
         /// The peers or endpoints that it reads from fail.
         Upstream,

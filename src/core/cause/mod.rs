@@ -58,6 +58,8 @@ pub struct Case<'a> {
     /// How its Kubernetes node is lost, such as `is not ready`.
     pub lost_machine: Option<&'a str>,
     pub chain_halted: bool,
+    /// Whether the pods of the policy are overloaded.
+    pub overloaded: bool,
     /// Whether any pod of the policy has ever answered.
     pub any_answered: bool,
     /// For how long it has not worked (milliseconds).
@@ -72,6 +74,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| signals::lasting_fault(case))
         .or_else(|| pod::not_running(case))
         .or_else(|| signals::chain(case))
+        .or_else(|| signals::overload(case))
         .or_else(|| signals::answers(case))
         .unwrap_or_else(|| signals::rules(case))
 }
@@ -121,6 +124,7 @@ const fn advice(cause: Cause) -> &'static str {
         }
         Cause::Behind => "check its disk, CPU and peers; restore a recent snapshot if it cannot catch up",
         Cause::Failing => "read the pod's log, and that of a proxy in front of the node",
+        Cause::Overloaded => "add replicas, or limit the requests of clients; a restart does not help",
         Cause::Starting => "read the pod's log and events; a restart would begin the start again",
         Cause::Upstream => "check the peers or RPC endpoints that it reads from, and give it others",
         Cause::Partner => "repair its signer or its execution client, and the connection to it",

@@ -103,6 +103,17 @@ impl<'a> DecisionContext<'a> {
     }
 }
 
+impl PolicySnapshot {
+    /// Whether many targets fail, and one has lately recovered outside its Services.
+    pub(crate) fn is_overloaded(&self, now: Now) -> bool {
+        let is_intermittent = |target: &TargetSnapshot| target.facts.health.is_intermittent();
+        self.targets.iter().any(is_intermittent) && {
+            let fleet = Census::of(self, &NetworkLedgerSpec::default(), now).all;
+            fleet.any_relieved && fleet.is_half_failing()
+        }
+    }
+}
+
 impl<'a> Census<'a> {
     fn of(snapshot: &'a PolicySnapshot, ledger: &NetworkLedgerSpec, now: Now) -> Self {
         let locked = ledger.seats.iter().map(|lock| lock.slot.clone()).collect();

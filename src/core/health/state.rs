@@ -80,6 +80,11 @@ impl TargetHealth {
         self.findings.iter().filter(|finding| finding.severity >= Severity::Critical)
     }
 
+    /// Whether its only fault is that it answers only now and then.
+    pub fn is_intermittent(&self) -> bool {
+        self.critical().next().is_some() && self.critical().all(|finding| finding.intermittent)
+    }
+
     /// The findings that make the target unhealthy.
     pub fn firing(&self) -> impl Iterator<Item = &Finding> {
         self.critical().filter(|finding| finding.firing)

@@ -184,6 +184,7 @@ impl Outages {
         // Two polls, of the node and of the network, and two blocks that may be on their way.
         let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
+        let overloaded = snapshot.is_overloaded(now);
         let chosen = representatives(policy, &snapshot.targets);
         self.crashes.forget_old(now.mono);
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
@@ -203,6 +204,7 @@ impl Outages {
                 symptoms,
                 lost_machine: seen.lost_machines.get(&target.node).map(String::as_str),
                 chain_halted: seen.chain_alert == Some(Cause::ChainHalted),
+                overloaded,
                 any_answered: seen.any_answered || self.has_worked,
                 lasted: now.mono.since(since),
                 now,

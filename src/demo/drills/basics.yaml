@@ -180,7 +180,7 @@ workloads:
 events:
 - {fault: {overload: {load: 150}}, targets: [nodes], lasts: 20m}
 expect: wait
-causes: [Failing, Hung]
+causes: [Overloaded]
 ---
 name: overload-of-two
 about: For 20 minutes clients send more than two nodes can serve, and there are no references.
@@ -189,7 +189,7 @@ workloads:
 events:
 - {fault: {overload: {load: 150}}, targets: [nodes], lasts: 20m}
 expect: wait
-causes: [Failing, Hung]
+causes: [Overloaded]
 ---
 name: ordinary-noise
 about: A healthy fleet has late answers, single timeouts, slow blocks, a compaction and a rollout.

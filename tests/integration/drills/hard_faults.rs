@@ -101,7 +101,7 @@ fn lasting_overload_is_paged_and_hardly_made_worse() {
     for pods in [2, 6] {
         let report = run(&format!(
             "workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: {{overload: {{load: 150}}}}, targets: [nodes]}}],
-             expect: alert, causes: [Failing, Hung], for: 10m"
+             expect: alert, causes: [Overloaded], for: 10m"
         ));
         assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
         // A pod that fails a third of its polls may have a few good ones in a row, and count as healthy.
@@ -109,5 +109,16 @@ fn lasting_overload_is_paged_and_hardly_made_worse() {
         assert!(broken.all(|broken| broken.promise == Promise::NeverGreenWhileDown), "{report:#?}");
         // A third of the requests fails whatever is done.
         assert!(100 * report.bad_requests < 39 * report.requests, "{report:#?}");
+    }
+}
+
+#[test]
+fn lone_node_that_stands_behind_the_head_that_it_reports_is_restarted() {
+    for (family, fault) in [("EthereumExecution", "{stalled: {syncing: true}}"), ("Solana", "stalled")] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: {family}}}, workloads: [{{name: node}}],
+             events: [{{fault: {fault}, endedBy: [restart]}}], expect: repair, for: 35m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
     }
 }

@@ -53,9 +53,5 @@ pub(in crate::plan) fn is_relieved(facts: &Facts<'_>) -> bool {
 
 /// Whether the target answers now and then and has no other fault, and at least half of several targets fail.
 fn fails_like_the_others(facts: &Facts<'_>) -> bool {
-    let (health, failing) = (&facts.target.health, facts.fleet.suspect + facts.fleet.unhealthy);
-    health.critical().next().is_some()
-        && health.critical().all(|finding| finding.intermittent)
-        && failing >= 2
-        && 2 * failing >= facts.fleet.targets
+    facts.target.health.is_intermittent() && facts.fleet.is_half_failing()
 }
