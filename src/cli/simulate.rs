@@ -14,13 +14,14 @@ use std::{
 use clap::{ValueEnum, builder::PossibleValuesParser};
 use mainstay_analysis::{
     recording::{Repeats, SIGNED, with_signal},
-    simulation::{self, Fault, SimulationError, SimulationResult},
+    simulation::{self, SimulationResult},
     slashing,
 };
 use mainstay_core::{
     policy::{self, NetworkPlan, Policy},
     signal::text::line,
 };
+use mainstay_demo::drill::{self, SyntheticTelemetry};
 use mainstay_manifests::check;
 use mainstay_resources::{Duration, Family, policy::Mode};
 
@@ -39,7 +40,7 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     policy: Option<String>,
     /// Failure to simulate on a synthetic chain
-    #[arg(long, value_parser = PossibleValuesParser::new(Fault::ALL.map(|(name, _)| name)), conflicts_with = "recordings", required_unless_present_any = ["recordings", "slashing"])]
+    #[arg(long, value_parser = PossibleValuesParser::new(drill::SCENARIOS), conflicts_with = "recordings", required_unless_present_any = ["recordings", "slashing"])]
     scenario: Option<String>,
     /// Recorded telemetry: CSV (`time,target,signal,value`) or the response of Prometheus' `query_range`; with the prefix
     /// `SIGNAL=`, every series of the file is that signal
@@ -158,9 +159,9 @@ fn run_scenario(
     name: &str,
     policy: Policy,
     network: &NetworkPlan,
-) -> Result<SimulationResult, SimulationError> {
-    let fault = Fault::ALL.into_iter().find(|(known, _)| *known == name).map_or(Fault::Hung, |(_, fault)| fault);
-    simulation::run_scenario(fault, args.targets, args.lasts, policy, network, progress())
+) -> Result<SimulationResult, CliError> {
+    let drill = drill::resized_scenario(name, args.targets.try_into()?, args.lasts)?;
+    Ok(simulation::run_scenario(SyntheticTelemetry::new(&drill, &policy, network), policy, network, progress())?)
 }
 
 /// Shows on a terminal how far a long simulation is.

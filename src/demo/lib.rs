@@ -41,7 +41,7 @@ const QUIET: f64 = 12.0;
 pub const NAMES: [&str; SCENARIOS.len()] = {
     let (mut names, mut at) = ([""; SCENARIOS.len()], 0);
     while at < names.len() {
-        names[at] = SCENARIOS[at].name;
+        names[at] = SCENARIOS[at].0;
         at += 1;
     }
     names
@@ -55,6 +55,10 @@ pub enum DemoError {
     Refused(Box<Refusal>),
     #[error("failed to read the manifests of the demonstration: {0}")]
     Manifests(#[from] serde_yaml::Error),
+    #[error(transparent)]
+    Drill(#[from] drill::FormatError),
+    #[error("no scenario is named {0}: see `mainstay demo --help`")]
+    Scenario(String),
     #[error("the operator process ended ({0}); its log ends with:\n{1}")]
     Operator(String, String),
     #[error("these nodes cannot be simulated: {0}")]
@@ -101,7 +105,7 @@ async fn report(
     if described.is_some() {
         print("The full nodes answer the requests in your file. Rules and times are those of the demonstration.");
     }
-    let scenario = Scenario::find(scenario).unwrap_or(&SCENARIOS[0]);
+    let scenario = &Scenario::find(scenario)?;
     print(&shortened_waits::describe(scenario.policy())?);
     let mut stage = Stage::set(env::current_exe()?, definitions, described).await?;
     if !once {
@@ -119,7 +123,7 @@ async fn report(
         stage.forecast(shortage)?;
     }
     stage.log.begin();
-    stage.log.say(scenario.says);
+    stage.log.say(&scenario.says);
     scenario.begin(&stage.machines);
     let ended = stage.ends(scenario).await?;
     print(&format!("\n{ended}"));
@@ -146,7 +150,7 @@ impl Stage {
         let mut blamed_at = None;
         loop {
             self.turn().await?;
-            if scenario.lasts() && self.log.outcome.acted {
+            if scenario.returns && self.log.outcome.acted {
                 scenario.begin(&self.machines);
             }
             let late = self.log.seconds() > QUIET;

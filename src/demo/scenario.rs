@@ -1,6 +1,6 @@
 //! The scenarios of the demonstration, with their expected results.
 
-use super::{chain::Condition, machine::Machines, signer::Signature, trials::Shortage};
+use super::{DemoError, chain::Condition, drill, machine::Machines, signer::Signature, trials::Shortage};
 
 /// Expected result of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,11 +23,12 @@ pub(super) enum End {
 
 #[derive(Debug)]
 pub(super) struct Scenario {
-    pub name: &'static str,
     /// Description of the failure.
-    pub says: &'static str,
+    pub says: String,
     pub end: End,
-    nodes: &'static [&'static str],
+    /// Whether the failure is there again after a restart.
+    pub returns: bool,
+    nodes: Vec<String>,
     fault: Fault,
 }
 
@@ -46,97 +47,56 @@ enum Fault {
 /// Number of blocks that a node is behind in the scenario `behind`.
 const FAR: u64 = 900;
 
-/// The scenarios of `mainstay simulate`, and those that need more than it has.
-pub(super) const SCENARIOS: [Scenario; 12] = [
-    Scenario {
-        name: "hung",
-        says: "full-nodes-1 hangs: its port accepts connections and its readiness probe passes, but its RPC does not respond",
-        end: End::Healed,
-        nodes: &["full-nodes-1"],
-        fault: Fault::Hung,
-    },
-    Scenario {
-        name: "stuck",
-        says: "full-nodes-1 is stuck: it responds, but its head no longer rises",
-        end: End::Healed,
-        nodes: &["full-nodes-1"],
-        fault: Fault::Stuck,
-    },
-    Scenario {
-        name: "wedged",
-        says: "full-nodes-1 is stuck, and gets stuck again after each restart",
-        end: End::Paged,
-        nodes: &["full-nodes-1"],
-        fault: Fault::Stuck,
-    },
-    Scenario {
-        name: "behind",
-        says: "full-nodes-1 is far behind, and catches up",
-        end: End::Held,
-        nodes: &["full-nodes-1"],
-        fault: Fault::Behind,
-    },
-    Scenario {
-        name: "half",
-        says: "three of five full nodes hang at once",
-        end: End::Healed,
-        nodes: &["full-nodes-0", "full-nodes-1", "full-nodes-2"],
-        fault: Fault::Hung,
-    },
-    Scenario {
-        name: "all",
-        says: "all full nodes hang at once",
-        end: End::Healed,
-        nodes: &["full-nodes-"],
-        fault: Fault::Hung,
-    },
-    Scenario {
-        name: "cut",
-        says: "no node can be reached: the cause is the network, or Mainstay itself",
-        end: End::Paged,
-        nodes: &[""],
-        fault: Fault::CutOff,
-    },
-    Scenario {
-        name: "halt",
-        says: "the chain halts: the validators make no more blocks",
-        end: End::Quiet,
-        nodes: &[],
-        fault: Fault::Halt,
-    },
-    Scenario {
-        name: "lost",
-        says: "the machine of the active signer loses its connection to the cluster, and its process keeps signing",
-        end: End::HandedOver,
-        nodes: &[],
-        fault: Fault::Lost,
-    },
-    Scenario {
-        name: "relayer",
-        says: "the network ethereum halts, and the relayer between it and cosmos gets no more events",
-        end: End::ChainBlamed,
-        nodes: &[],
-        fault: Fault::EthereumHalt,
-    },
-    Scenario {
-        name: "disk",
-        says: "the disk of validators-1 fills",
-        end: End::Announced(Shortage::Disk),
-        nodes: &["validators-1"],
-        fault: Fault::RunsOut,
-    },
-    Scenario {
-        name: "jail",
-        says: "validators-1 uses up the missed blocks that the chain allows",
-        end: End::Announced(Shortage::Jail),
-        nodes: &["validators-1"],
-        fault: Fault::RunsOut,
-    },
+/// The scenarios that are drills, and those that need signers, two chains or forecasts.
+pub(super) const SCENARIOS: [(&str, End); 12] = [
+    ("hung", End::Healed),
+    ("stuck", End::Healed),
+    ("wedged", End::Paged),
+    ("behind", End::Held),
+    ("half", End::Healed),
+    ("all", End::Healed),
+    ("cut", End::Paged),
+    ("halt", End::Quiet),
+    ("lost", End::HandedOver),
+    ("relayer", End::ChainBlamed),
+    ("disk", End::Announced(Shortage::Disk)),
+    ("jail", End::Announced(Shortage::Jail)),
 ];
 
 impl Scenario {
-    pub fn find(name: &str) -> Option<&'static Self> {
-        SCENARIOS.iter().find(|scenario| scenario.name == name)
+    pub fn find(name: &str) -> Result<Self, DemoError> {
+        let unknown = || DemoError::Scenario(name.to_owned());
+        let (_, end) = SCENARIOS.into_iter().find(|(known, _)| *known == name).ok_or_else(unknown)?;
+        let (fault, says) = match name {
+            "lost" => (
+                Fault::Lost,
+                "the machine of the active signer loses its connection to the cluster, and its process keeps signing",
+            ),
+            "relayer" => (
+                Fault::EthereumHalt,
+                "the network ethereum halts, and the relayer between it and cosmos gets no more events",
+            ),
+            "disk" => (Fault::RunsOut, "the disk of validators-1 fills"),
+            "jail" => (Fault::RunsOut, "validators-1 uses up the missed blocks that the chain allows"),
+            _ => return Self::of_drill(&drill::scenario(name)?, end).ok_or_else(unknown),
+        };
+        let nodes = (fault == Fault::RunsOut).then(|| "validators-1".to_owned()).into_iter().collect();
+        Ok(Self { says: says.into(), end, returns: false, nodes, fault })
+    }
+
+    /// Its fault and its targets. The times are left out, since the demonstration takes seconds.
+    fn of_drill(drill: &drill::Drill, end: End) -> Option<Self> {
+        let event = drill.events.first()?;
+        let fault = match event.fault {
+            drill::Fault::Hung {} => Fault::Hung,
+            drill::Fault::Stalled { .. } => Fault::Stuck,
+            drill::Fault::Syncing { .. } => Fault::Behind,
+            drill::Fault::OperatorCutOff {} => Fault::CutOff,
+            drill::Fault::ChainHalt {} => Fault::Halt,
+            _ => return None,
+        };
+        let (says, returns) = (drill.about.clone(), event.returns_after.is_some());
+        Some(Self { says, end, returns, nodes: drill.targets_of(event), fault })
     }
 
     /// The name of the policy whose pods fail.
@@ -166,13 +126,8 @@ impl Scenario {
             // Either member may sign: the first term goes to the one that is known to be healthy first.
             return signatures.last().map(|last| format!("signer-{}-0", last.member)).into_iter().collect();
         }
-        names.retain(|name| self.nodes.iter().any(|start| name.starts_with(start)));
+        names.retain(|name| self.fault == Fault::CutOff || self.nodes.contains(name));
         names
-    }
-
-    /// Whether the failure is permanent, so that a restart does not help.
-    pub fn lasts(&self) -> bool {
-        self.name == "wedged"
     }
 }
 
@@ -246,13 +201,12 @@ pub(super) fn command(machines: &Machines, line: &str) -> Typed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use mainstay_analysis::simulation::Fault as Simulated;
 
     #[test]
-    fn every_simulated_fault_has_a_scenario() {
-        let (simulated, others) = SCENARIOS.split_at(Simulated::ALL.len());
-        assert_eq!(others[0].name, "lost");
-        assert!(Simulated::ALL.iter().map(|(name, _)| *name).eq(simulated.iter().map(|scenario| scenario.name)));
+    fn scenarios_begin_with_those_of_the_drills_and_all_can_be_found() {
+        assert_eq!(crate::NAMES[..drill::SCENARIOS.len()], drill::SCENARIOS);
+        let scenarios = crate::NAMES.map(|name| Scenario::find(name).unwrap());
+        assert_eq!(scenarios.map(|scenario| scenario.nodes.len()), [1, 1, 1, 1, 3, 5, 0, 0, 0, 0, 1, 1]);
     }
 
     #[test]

@@ -44,11 +44,11 @@ fn waits(policy: &Policy) -> Vec<(&str, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::SCENARIOS;
+    use crate::scenario::Scenario;
 
     #[test]
     fn every_scenario_names_its_shortened_waits() {
-        for scenario in &SCENARIOS {
+        for scenario in crate::NAMES.map(|name| Scenario::find(name).unwrap()) {
             let text = describe(scenario.policy()).unwrap();
             assert!(text.contains("silent 3s instead of") && text.contains("warmUp 3s instead of"), "{text}");
         }

@@ -9,7 +9,6 @@ mod recorded;
 mod remediation;
 mod result;
 mod run;
-mod scenario;
 mod setup;
 #[cfg(test)]
 mod tests;
@@ -18,8 +17,7 @@ use std::sync::Arc;
 
 pub use recorded::Recording;
 pub use result::{Event, SimulationResult, Track, What};
-pub use run::run;
-pub use scenario::{Fault, Scenario};
+pub use run::{EPOCH, run};
 pub use setup::{SimulationError, run_recording, run_scenario, synthetic_network};
 
 use mainstay_core::{
@@ -31,7 +29,7 @@ use mainstay_core::{
 /// The label that a simulated policy selects.
 const LABEL: (&str, &str) = ("mainstay.dev/simulated", "true");
 /// How long a simulated pod takes to terminate (milliseconds).
-const GRACE: u64 = 10_000;
+pub const GRACE: u64 = 10_000;
 /// The age of the simulated pods at the beginning (milliseconds).
 const AGE: i64 = 86_400_000;
 
@@ -71,7 +69,7 @@ pub struct Pod {
 }
 
 impl Pod {
-    fn new(name: &str, begins_at: i64) -> Self {
+    pub fn new(name: &str, begins_at: i64) -> Self {
         let started = begins_at.saturating_sub(AGE);
         Self { name: name.into(), made: 0, started, terminating: false, serves: true, turned_at: None }
     }

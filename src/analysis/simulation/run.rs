@@ -24,7 +24,7 @@ use super::{
 };
 
 /// The monotonic clock at the beginning: late enough for any history.
-pub(super) const EPOCH: u64 = 1_000_000_000;
+pub const EPOCH: u64 = 1_000_000_000;
 pub(super) const US: &str = "simulated/mainstay";
 /// How long a pod gets no new attempt after a withdrawn one (milliseconds): the operator's shortest delay.
 const WITHDRAWN: i64 = 15_000;

@@ -10,7 +10,7 @@ use mainstay_resources::{
     policy::{Mode, Role},
 };
 
-use super::{Fault, Recording, Scenario, SimulationResult, Stage, run};
+use super::{Recording, SimulationResult, Stage, run};
 use crate::foresight::Foresight;
 
 /// Limit of a simulation (milliseconds): four weeks.
@@ -54,9 +54,7 @@ pub fn synthetic_network(policy: &Policy) -> NetworkPlan {
 
 /// Runs a policy, as in mode `Enforce`, against a fault on a synthetic chain.
 pub fn run_scenario(
-    fault: Fault,
-    targets: u32,
-    lasts: Duration,
+    mut stage: impl Stage,
     policy: Policy,
     network: &NetworkPlan,
     progress: impl FnMut(u64, u64),
@@ -64,10 +62,9 @@ pub fn run_scenario(
     if !policy.follows_the_chain() {
         return Err(SimulationError::Role(policy.role));
     }
-    if lasts.as_millis() > LONGEST {
-        return Err(SimulationError::Long(lasts));
+    if stage.until() > LONGEST {
+        return Err(SimulationError::Long(Duration::from_millis(stage.until())));
     }
-    let mut stage = Scenario::new(fault, targets, network, lasts.as_millis());
     Ok(run(&mut stage, &Policy { mode: Mode::Enforce, ..policy }, network, forecasts(), progress))
 }
 

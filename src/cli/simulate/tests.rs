@@ -181,14 +181,24 @@ fn too_many_targets_are_refused_with_the_limit() {
 }
 
 #[test]
-fn scenario_has_only_the_references_of_the_network() {
-    let restarts = |references: &str| {
+fn lone_stalled_node_is_restarted_only_if_references_or_its_peers_show_the_head() {
+    let restarts = |family: &str, references: &str| {
         let args = Args { targets: 1, lasts: Duration::from_secs(1_800), ..args() };
-        let text = POLICY.replace("blockTime: 6s", &format!("references: [{references}]"));
-        let (policy, network) = subject(&args, &text).unwrap();
+        let network = format!("{family}, chainId: '1', references: [{references}]");
+        let (policy, network) = subject(&args, &POLICY.replace("CometBFT, chainId: hub-1", &network)).unwrap();
         steps(&run_scenario(&args, "stuck", policy, &network).unwrap(), Step::Restart)
     };
-    assert_eq!([restarts(""), restarts("{name: a, url: 'https://a.example'}")], [0, 1]);
+    assert_eq!(restarts("EthereumExecution", ""), 0);
+    assert_eq!(restarts("EthereumExecution", "{name: a, url: 'https://a.example'}"), 1);
+    assert_eq!(restarts("CometBFT", ""), 1);
+}
+
+#[test]
+fn job_ends_a_fault_that_returns_after_restarts() {
+    let text = format!("{POLICY}  remediation: {{restart: {{attempts: 1}}, job: {{cronJob: resync}}}}");
+    let (policy, network) = subject(&args(), &text).unwrap();
+    let result = run_scenario(&args(), "wedged", policy, &network).unwrap();
+    assert!(steps(&result, Step::Job) == 1 && is_well(&result), "{result:?}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ mod beacon;
 mod cometbft;
 mod execution;
 mod services;
-mod solana;
+pub(crate) mod solana;
 mod substrate;
 
 use std::{sync::Arc, time::Duration};

@@ -7,7 +7,7 @@ use super::{CallResult, Node};
 /// Slots between the processed and the finalized one.
 const UNFINALIZED: u64 = 32;
 /// Slots after which `getHealth` fails, and a vote account is delinquent.
-const TOLERATED: u64 = 128;
+pub(crate) const TOLERATED: u64 = 128;
 
 pub(super) fn call(node: &Node, method: &str, params: &Value) -> Option<CallResult> {
     let finalized = node.head.saturating_sub(UNFINALIZED);

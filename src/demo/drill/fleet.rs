@@ -6,7 +6,7 @@ use mainstay_resources::{Duration, policy::Role};
 
 use super::{
     MINUTE, SECOND,
-    format::{Drill, Event, Fault, Owner},
+    format::{Drill, Event, Fault, Owner, Repair},
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
 };
@@ -106,6 +106,20 @@ impl<'a> Fleet<'a> {
 
     pub fn pods_of(&self, workload: usize) -> impl Iterator<Item = (usize, &Node<'a>)> {
         self.nodes.iter().enumerate().filter(move |(_, node)| node.workload == Some(workload))
+    }
+
+    pub fn has_shared_fault(&self, fault: &Fault) -> bool {
+        self.shared_faults.iter().any(|active| active.event.fault == *fault)
+    }
+
+    /// The data of a node are replaced. The faults that this ends do not return.
+    pub fn restore(&mut self, node: usize) {
+        for occurrence in self.occurrences.iter_mut().filter(|of| of.node == Some(node)) {
+            if self.drill.events[occurrence.event].ended_by.contains(&Repair::Restore) {
+                self.nodes[node].end_fault(occurrence.event);
+                occurrence.begins_at = None;
+            }
+        }
     }
 
     /// Whether no fault is present or to come.

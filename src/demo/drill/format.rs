@@ -20,7 +20,7 @@ pub struct Drill {
     #[serde(default)]
     pub(super) network: Network,
     pub(super) workloads: Vec<Workload>,
-    pub(super) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
     pub(super) expect: Expectation,
     #[serde(default, deserialize_with = "known_causes")]
     pub(super) causes: Vec<Cause>,
@@ -78,7 +78,7 @@ pub(super) enum Client {
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "an event")]
-pub(super) struct Event {
+pub(crate) struct Event {
     #[serde(deserialize_with = "name_or_parameters")]
     pub fault: Fault,
     #[serde(default)]
@@ -102,7 +102,7 @@ pub(super) struct Event {
 /// Every variant has braces, so that one rule reads a bare name and a name with parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub(super) enum Fault {
+pub(crate) enum Fault {
     Hung {},
     Closed {},
     Slow {
@@ -158,7 +158,7 @@ pub(super) enum Fault {
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
-pub(super) struct Crash {
+pub(crate) struct Crash {
     pub exit_code: u8,
     pub reason: String,
     pub message: String,
@@ -167,7 +167,7 @@ pub(super) struct Crash {
 
 /// What a fault can happen to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
+pub(crate) enum Scope {
     PodOrReference,
     Pod,
     Workload,
@@ -177,7 +177,7 @@ pub(super) enum Scope {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Repair {
+pub(crate) enum Repair {
     Restart,
     Restore,
     Rewind,
@@ -230,7 +230,7 @@ impl Default for Crash {
 
 impl Drill {
     /// The pods and references that an event happens to.
-    pub(super) fn targets_of(&self, event: &Event) -> Vec<String> {
+    pub(crate) fn targets_of(&self, event: &Event) -> Vec<String> {
         let first = self.workloads.first();
         match event.fault.scope() {
             Scope::Chain | Scope::ControlPlane => Vec::new(),

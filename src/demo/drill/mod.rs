@@ -9,16 +9,23 @@ mod own_policies;
 mod referee;
 mod report;
 mod run;
+mod scenarios;
+mod synthetic_telemetry;
 mod validate;
 
 pub use format::Drill;
+pub(crate) use format::Fault;
 pub use own_policies::OwnPolicies;
 pub use report::{BrokenPromise, Outcome, Promise, Report, Times};
 pub use run::{run, run_all};
+pub use scenarios::{SCENARIOS, resized_scenario, scenario};
 use serde::Deserialize;
+pub use synthetic_telemetry::SyntheticTelemetry;
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
+/// High enough for a sync of days.
+const FIRST_HEIGHT: u64 = 10_000_000;
 
 /// The files of `drills/`, each with its name.
 const CATALOGUE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
-    MINUTE, SECOND,
+    FIRST_HEIGHT, MINUTE, SECOND,
     control_plane::ControlPlane,
     fleet::{Change, Fleet, ListedPod},
     format::{Drill, Fault},
@@ -41,8 +41,6 @@ const OPERATOR_STARTS: u64 = ZERO - 2 * MINUTE;
 const CALM: u64 = 3 * MINUTE;
 /// Interval at which the referee reads Mainstay's objects and notices.
 const READS_EVERY: u64 = 5 * SECOND;
-/// High enough for a sync of days.
-const FIRST_HEIGHT: u64 = 10_000_000;
 
 /// Runs a drill to its end on this thread. The same `seed` gives the same run.
 pub fn run(drill: &Drill, seed: u64) -> Result<Report, DemoError> {
@@ -208,7 +206,7 @@ impl<'a> Run<'a> {
 
     fn run_scripts(&self, pods: &[ListedPod<'_>], at: Moment) {
         let machines = &self.cluster.machines;
-        machines.halt(self.fleet.shared_faults.iter().any(|active| active.event.fault == Fault::ChainHalt {}));
+        machines.halt(self.fleet.has_shared_fault(&Fault::ChainHalt {}));
         machines.set_lost(self.fleet.lost_machines(at.now));
         for node in &self.fleet.nodes {
             if let Some(script) = node.script(at.now) {

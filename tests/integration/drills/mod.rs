@@ -9,6 +9,7 @@ mod hard_faults;
 mod noise;
 mod outcomes;
 mod random_fleets;
+mod scenarios;
 
 use mainstay_demo::drill;
 

@@ -1,0 +1,34 @@
+//! PURE. The drills that `mainstay demo` and `mainstay simulate` know as scenarios.
+
+use mainstay_resources::Duration;
+
+use super::{Drill, FormatError, parse};
+
+pub const SCENARIOS: [&str; 8] = ["hung", "stuck", "wedged", "behind", "half", "all", "cut", "halt"];
+
+const FILE: &str = "scenarios.yaml";
+/// The name of the workload of a resized scenario.
+const WORKLOAD: &str = "node";
+
+/// The drill of one of [`SCENARIOS`]. It has one workload and one event.
+pub fn scenario(name: &str) -> Result<Drill, FormatError> {
+    let mut drills = parse(FILE, include_str!("../drills/scenarios.yaml"))?.into_iter();
+    drills
+        .find(|drill| drill.name.strip_prefix("scenario-") == Some(name))
+        .ok_or_else(|| FormatError { file: FILE.into(), problem: format!("no scenario is named {name}") })
+}
+
+/// A scenario with the pods `node-0` and following. Its fault still hits one of them, half or all.
+pub fn resized_scenario(name: &str, pods: usize, length: Duration) -> Result<Drill, FormatError> {
+    let mut drill = scenario(name)?;
+    let (hit, before) = (drill.targets_of(&drill.events[0]).len(), drill.workloads[0].pods);
+    let hit = match hit {
+        0 | 1 => hit,
+        _ if hit == before => pods,
+        _ => pods.div_ceil(2),
+    };
+    let workload = &mut drill.workloads[0];
+    (workload.name, workload.pods) = (WORKLOAD.into(), pods);
+    drill.events[0].targets = workload.pod_names().into_iter().take(hit).collect();
+    Ok(Drill { length, ..drill })
+}
