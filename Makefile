@@ -82,6 +82,7 @@ bench: ## Runs a measurement: NAME=signer. `make suites` lists them.
 lint: ## Checks the format, clippy's pedantic lints, licences and shell scripts.
 	cargo fmt --all --check
 	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* $$(git ls-files 'tests/*.sh')
+	git apply --check --unidiff-zero tests/integration/drills/mechanisms.patch
 	scripts/with cargo-deny -- cargo deny check bans licenses sources
 	cargo clippy --quiet --workspace --all-targets --keep-going -- -D warnings
 	@# What users build has none of the features that tests enable.

@@ -21,6 +21,8 @@ const CHAINS: [(&str, &[&str]); 5] = [
 ];
 /// Failing drills that are printed in full.
 const SHOWN: usize = 5;
+/// Progress is printed after this many drills.
+const PROGRESS_EVERY: usize = 250;
 
 struct Fleet {
     pods: usize,
@@ -109,7 +111,8 @@ fn random_drill(seed: u64) -> String {
     let role = pick(random, &["FullNode", "FullNode", "FullNode", "FullNode", "Sentry", "Validator"]);
     let pods = random.usize(1..=6);
     let faulty = if random.bool() { 1 } else { random.usize(1..=pods) };
-    let (is_validator, reports_peers) = (role == "Validator", matches!(family, "CometBFT" | "Substrate"));
+    let (is_validator, reports_peers) =
+        (role == "Validator", matches!(family, "CometBFT" | "Substrate" | "Solana"));
     let fleet = Fleet { pods, references: random.usize(..=3), is_validator, reports_peers, faulty };
     let (mut event, mut expect) = random_fault(random, &fleet);
     if event["fault"] != "chainHalt" {
@@ -122,11 +125,13 @@ fn random_drill(seed: u64) -> String {
         expect = "alert";
     }
     let owner = pick(random, &["StatefulSet", "StatefulSet", "Deployment", "Operator"]);
+    // In a first start, no pod has ever answered.
+    let is_new = events[0]["fault"] == "starting" && random.bool();
     let drill = json!({
         "name": format!("random-{seed}"),
         "about": "A random fleet with a random fault.",
         "network": {"family": family, "blockTime": pick(random, block_times), "references": fleet.references},
-        "workloads": [{"name": "nodes", "role": role, "pods": pods, "owner": owner}],
+        "workloads": [{"name": "nodes", "role": role, "pods": pods, "owner": owner, "new": is_new}],
         "events": events,
         "expect": expect,
         "causes": ["Unknown"],
@@ -142,23 +147,27 @@ fn promises_hold_on_random_fleets() {
     let first = number("FIRST_SEED", 0);
     let texts: Vec<_> = (first..first + number("RUNS", 300)).map(random_drill).collect();
     let drills: Vec<_> = texts.iter().flat_map(|text| drill::parse("random", text).unwrap()).collect();
-    let mut failures = BTreeMap::new();
+    let (mut failures, most_failures, mut done) = (BTreeMap::new(), number("MOST_FAILURES", 50), 0);
     let note = |index: usize, report: Result<Report, DemoError>| {
-        for broken in report?.broken_promises {
+        for broken in report.unwrap().broken_promises {
             let failure =
                 format!("# {} broke {} at {}s: {}\n", drills[index].name, broken.promise, broken.at, broken.how);
             eprint!("{failure}");
             failures.entry(index).or_insert_with(String::new).push_str(&failure);
         }
-        Ok::<_, DemoError>(())
+        done += 1;
+        if done % PROGRESS_EVERY == 0 {
+            eprintln!("{done} of {} fleets, {} failed", drills.len(), failures.len());
+        }
+        if (failures.len() as u64) < most_failures { Ok(()) } else { Err("enough failures") }
     };
-    drill::run_all(&drills, 1, note).unwrap();
+    drill::run_all(&drills, 1, note).unwrap_or_else(|why| eprintln!("stopped: {why}"));
     let shown: Vec<_> =
         failures.iter().take(SHOWN).map(|(index, failure)| failure.clone() + &texts[*index]).collect();
-    let (failed, all) = (failures.len(), drills.len());
+    let failed = failures.len();
     assert!(
         failed == 0,
-        "{failed} of {all} fleets failed; the first, for `mainstay drill FILE`:\n{}",
+        "{failed} of {done} fleets failed; the first, for `mainstay drill FILE`:\n{}",
         shown.join("---\n")
     );
 }
