@@ -1,6 +1,7 @@
 //! PURE. Why a target does not work: a cause, its evidence in plain words, and what a person can do.
 
 mod pod;
+mod shared;
 mod signals;
 #[cfg(test)]
 mod tests;
@@ -10,11 +11,12 @@ use std::{fmt, sync::Arc};
 pub use mainstay_resources::reported::Cause;
 pub(crate) use pod::has_not_recovered_from_exit;
 use serde::{Deserialize, Serialize};
+pub use shared::SharedFault;
 
 use crate::{
     fleet::{PodView, TargetSnapshot},
     policy::Policy,
-    signal::{Mono, Now, Signal, Unknown, text::first_bytes},
+    signal::{Fault, Mono, Now, Signal, Unknown, text::first_bytes},
 };
 
 /// The longest evidence (bytes).
@@ -41,6 +43,8 @@ pub struct Symptoms {
     pub silent_since: Option<Mono>,
     /// Why its newest answer is unusable, or why it cannot be asked.
     pub problem: Option<Unknown>,
+    /// What shows that its last failure was its own fault.
+    pub fault: Option<Fault>,
     /// Blocks behind the network.
     pub lag: Option<u64>,
     pub has_no_peers: bool,
@@ -58,8 +62,7 @@ pub struct Case<'a> {
     /// How its Kubernetes node is lost, such as `is not ready`.
     pub lost_machine: Option<&'a str>,
     pub chain_halted: bool,
-    /// Whether the pods of the policy are overloaded.
-    pub overloaded: bool,
+    pub shared_fault: Option<SharedFault>,
     /// Whether any pod of the policy has ever answered.
     pub any_answered: bool,
     /// For how long it has not worked (milliseconds).
@@ -74,7 +77,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| signals::lasting_fault(case))
         .or_else(|| pod::not_running(case))
         .or_else(|| signals::chain(case))
-        .or_else(|| signals::overload(case))
+        .or_else(|| shared::diagnose(case))
         .or_else(|| signals::answers(case))
         .unwrap_or_else(|| signals::rules(case))
 }

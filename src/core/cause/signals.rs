@@ -80,12 +80,6 @@ pub(super) fn chain(case: &Case<'_>) -> Option<Diagnosis> {
     None
 }
 
-pub(super) fn overload(case: &Case<'_>) -> Option<Diagnosis> {
-    let evidence = "it answers only now and then, like other pods, and one recovered outside its Services";
-    (case.overloaded && case.target.facts.health.is_intermittent())
-        .then(|| Diagnosis::new(Cause::Overloaded, evidence))
-}
-
 /// A target that gives no answer, or a useless one.
 pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
     let symptoms = case.symptoms;

@@ -79,6 +79,7 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
         has_answered: has_answered(target),
         silent_since: silence.map(|last| last.since),
         problem: problem(Signal::Reachable).or_else(|| problem(Signal::Head)),
+        fault: values.fault,
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         has_no_peers: micros(Signal::Peers) == Some(0),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 pub use shared::{Extent, SharedOutage};
 
 use crate::{
-    cause::{Case, Cause, Diagnosis, Symptoms, diagnose},
+    cause::{Case, Cause, Diagnosis, SharedFault, Symptoms, diagnose},
     fleet::{PolicySnapshot, TargetSnapshot},
     health::{Finding, HealthState},
     plan::{Blocked, Guard, PodFacts, Refusal},
@@ -184,7 +184,7 @@ impl Outages {
         // Two polls, of the node and of the network, and two blocks that may be on their way.
         let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
-        let overloaded = snapshot.is_overloaded(now);
+        let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
         let chosen = representatives(policy, &snapshot.targets);
         self.crashes.forget_old(now.mono);
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
@@ -204,7 +204,7 @@ impl Outages {
                 symptoms,
                 lost_machine: seen.lost_machines.get(&target.node).map(String::as_str),
                 chain_halted: seen.chain_alert == Some(Cause::ChainHalted),
-                overloaded,
+                shared_fault,
                 any_answered: seen.any_answered || self.has_worked,
                 lasted: now.mono.since(since),
                 now,

@@ -20,6 +20,8 @@ const BEGIN: u64 = 86_400;
 pub enum Answer {
     Well,
     Silent,
+    /// Silent, although its port accepts the connection.
+    Hung,
     Error,
     OtherChain,
     Behind(u64),
@@ -129,6 +131,7 @@ impl Bench {
             let poll = match answer(index, self.second) {
                 Answer::Well => poll(Ok(1), Ok(height)),
                 Answer::Silent => poll(Ok(0), Err(Unknown::NoAnswer)),
+                Answer::Hung => Poll { unanswered: true, ..poll(Ok(0), Err(Unknown::NoAnswer)) },
                 Answer::Error => unusable(Unknown::Invalid("HTTP 500".into())),
                 Answer::OtherChain => unusable(Unknown::WrongChain("testnet".into())),
                 Answer::Behind(lag) => poll(Ok(1), Ok(height - lag)),

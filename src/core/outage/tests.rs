@@ -2,7 +2,7 @@ use serde_json::json;
 
 use super::{
     testing::{
-        Answer::{self, Behind, NotAsked, Silent, Stuck, Well},
+        Answer::{self, Behind, Hung, NotAsked, Silent, Stuck, Well},
         Bench,
     },
     *,
@@ -175,9 +175,9 @@ fn download_in_an_init_container_is_a_message_and_the_node_then_has_its_warm_up(
 fn all_targets_down_is_one_page_also_during_a_repair() {
     let mut bench = Bench::full_nodes(3);
     bench.repairing = true;
-    assert_eq!(bench.run_all(100, |_, _| Silent), Some(90));
+    assert_eq!(bench.run_all(100, |_, _| Hung), Some(90));
     bench.repairing = false;
-    bench.run_all(900, |_, _| Silent);
+    bench.run_all(900, |_, _| Hung);
     let shared = bench.outages.shared().unwrap();
     assert_eq!((bench.count_pages(), shared.extent, shared.cause), (1, Extent::All, Cause::Hung));
     assert!(shared.text.starts_with("Hung (node-0, node-1, node-2): "), "{}", shared.text);

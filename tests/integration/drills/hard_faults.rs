@@ -122,3 +122,15 @@ fn lone_node_that_stands_behind_the_head_that_it_reports_is_restarted() {
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
     }
 }
+
+#[test]
+fn pods_that_mainstay_cannot_reach_are_not_called_hung() {
+    for references in [0, 2] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: {references}}}, workloads: [{{name: nodes, pods: 2}}],
+             events: [{{fault: operatorCutOff, lasts: 4m}}], expect: wait, causes: [Configuration], for: 5m"
+        ));
+        let causes: Vec<_> = report.pages.iter().map(|page| page.cause.as_deref()).collect();
+        assert_eq!((causes, report.restarts), (vec![Some("Configuration")], 0), "{report:#?}");
+    }
+}

@@ -1,0 +1,50 @@
+//! Causes that only the comparison of several pods shows. In one pod alone, each looks like a hang.
+
+use std::collections::BTreeMap;
+
+use super::{Case, Cause, Diagnosis, Symptoms};
+use crate::{
+    fleet::{PolicySnapshot, TargetSnapshot},
+    signal::Now,
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SharedFault {
+    Overload,
+    /// All pods answered before and are ready, and none accepts Mainstay's connections.
+    Unreachable,
+}
+
+impl SharedFault {
+    /// `symptoms`: those of the targets that are not healthy, by uid.
+    pub fn find(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> Option<Self> {
+        let is_unreachable = |target: &TargetSnapshot| {
+            let symptoms = symptoms.get(&target.facts.uid);
+            symptoms.is_some_and(|of| {
+                of.has_answered && of.pod.ready && of.silent_since.is_some() && of.fault.is_none()
+            })
+        };
+        if snapshot.targets.len() > 1 && snapshot.targets.iter().all(is_unreachable) {
+            return Some(Self::Unreachable);
+        }
+        snapshot.is_overloaded(now).then_some(Self::Overload)
+    }
+}
+
+pub(super) fn diagnose(case: &Case<'_>) -> Option<Diagnosis> {
+    match case.shared_fault? {
+        SharedFault::Overload => {
+            let evidence = "it answers only now and then, like other pods, and one recovered outside its Services";
+            case.target.facts.health.is_intermittent().then(|| Diagnosis::new(Cause::Overloaded, evidence))
+        }
+        SharedFault::Unreachable => {
+            let evidence = "Mainstay can connect to no pod of the policy any more, although all are ready";
+            let advice = "check NetworkPolicies and the network between Mainstay and the pods: they may work well";
+            // A partition may end by itself.
+            Some(Diagnosis {
+                lasting: false,
+                ..Diagnosis::new(Cause::Configuration, evidence).with_advice(advice)
+            })
+        }
+    }
+}
