@@ -3,10 +3,12 @@
 use crate::policy::{Rule, Trigger};
 use crate::signal::Mono;
 
-/// A node flaps when it has failed this many times, with at most [`RELAPSE_WITHIN`] of good answers in between. Pauses
-/// that are further apart are noise.
+/// A node flaps when it has failed this many times, each time while it was suspect or within [`RELAPSE_WITHIN`] of good
+/// answers. Pauses that are further apart are noise.
 const FLAPPING: u8 = 6;
 const RELAPSE_WITHIN: u64 = 20_000;
+/// Until then it stays suspect for this long per failure, so that a few lucky answers do not end the count.
+const SUSPECT_PER_FAILURE: u64 = 10_000;
 /// A node that flaps has recovered after this long without a failure (milliseconds): one that fails a third of its
 /// requests often has a good minute by chance.
 const RECOVERY_FROM_FLAPPING: u64 = 120_000;
@@ -119,6 +121,11 @@ impl Hold {
         if reading == RuleMatch::Breach && self.rule_match != RuleMatch::Breach {
             let is_recent = self.phase != Phase::Calm || began.since(self.turned_at) <= RELAPSE_WITHIN;
             let is_relapse = self.rule_match == RuleMatch::Clear;
+            // That longer suspicion must not bring a step closer, or noise would add up to one.
+            if is_relapse && matches!(self.phase, Phase::Breaching { .. }) && now >= self.recovers_at(stale_after)
+            {
+                self.phase = Phase::Calm;
+            }
             self.runs = if is_recent { self.runs.saturating_add(is_relapse.into()).max(1) } else { 1 };
             self.run_since = began;
         }
@@ -136,7 +143,7 @@ impl Hold {
                     Phase::Firing { since }
                 }
                 (Phase::Breaching { .. }, RuleMatch::Clear | RuleMatch::Between)
-                    if !self.bridges_gaps || now >= self.recovers_at(stale_after) =>
+                    if !self.bridges_gaps || now >= self.suspect_until(stale_after) =>
                 {
                     Phase::Calm
                 }
@@ -163,7 +170,7 @@ impl Hold {
             },
             (Phase::Calm, RuleMatch::Unknown) if self.window.bits == 0 => None,
             (_, RuleMatch::Unknown) => Some(self.turned_at.plus(stale_after)),
-            (Phase::Breaching { .. }, _) => Some(self.recovers_at(stale_after)),
+            (Phase::Breaching { .. }, _) => Some(self.suspect_until(stale_after)),
             (Phase::Firing { .. }, RuleMatch::Clear) => Some(self.recovers_at(rule.clear_for)),
             _ => None,
         }
@@ -173,6 +180,12 @@ impl Hold {
     fn recovers_at(&self, after: u64) -> Mono {
         let flaps = self.bridges_gaps && self.runs >= FLAPPING;
         self.turned_at.plus(if flaps { after.max(RECOVERY_FROM_FLAPPING) } else { after })
+    }
+
+    /// When good readings end a breach that has not fired.
+    fn suspect_until(&self, stale_after: u64) -> Mono {
+        let repeated = if self.runs > 1 { self.runs.min(FLAPPING).into() } else { 0 };
+        self.recovers_at(stale_after.max(SUSPECT_PER_FAILURE * repeated))
     }
 
     /// A rule that fires because n of m samples breached keeps firing while n of them do, whatever the newest one shows.
@@ -219,8 +232,8 @@ mod tests {
     use super::*;
     use crate::{policy::Condition, signal::Signal};
 
-    /// After how many seconds of good answers the last of these failures, which are 10 s apart, is over.
-    fn recovery_after(failures: u64) -> Option<u64> {
+    /// The phase in each of 400 seconds, if the node fails in these.
+    fn phases(failures: &[u64]) -> Vec<Phase> {
         let rule = Rule {
             name: "silent".into(),
             signal: Signal::Reachable,
@@ -231,18 +244,27 @@ mod tests {
             severity: mainstay_resources::policy::Severity::Critical,
         };
         let mut hold = Hold::new(true, Mono(0));
-        let mut read = |reading, second: u64| {
+        let read = |second: u64| {
+            let reading = if failures.contains(&second) { RuleMatch::Breach } else { RuleMatch::Clear };
             hold.step(&rule, reading, Mono(second * 1000), 15_000, Mono(second * 1000));
             hold.phase()
         };
-        for second in (0..10 * failures - 5).step_by(5) {
-            read(if second % 10 == 0 { RuleMatch::Breach } else { RuleMatch::Clear }, second);
-        }
-        (0..200).find(|good| read(RuleMatch::Clear, 10 * failures - 5 + good) == Phase::Calm)
+        (0..400).map(read).collect()
     }
 
     #[test]
-    fn node_that_flaps_needs_two_minutes_of_good_answers() {
-        assert_eq!([1, 5, 6, 30].map(recovery_after), [15, 15, 120, 120].map(Some));
+    fn each_failure_needs_more_good_answers_and_flapping_needs_two_minutes() {
+        let recovery_after = |count: usize| {
+            let failures: Vec<_> = (0..).step_by(10).take(count).collect();
+            phases(&failures).into_iter().skip(10 * count - 9).position(|phase| phase == Phase::Calm)
+        };
+        assert_eq!([1, 2, 5, 6, 15].map(recovery_after), [15, 20, 50, 120, 120].map(Some));
+    }
+
+    #[test]
+    fn failure_after_a_good_stretch_keeps_the_node_suspect_and_begins_a_new_breach() {
+        let phases = phases(&[0, 10, 20, 45]);
+        assert!(!phases[..85].contains(&Phase::Calm));
+        assert_eq!(phases[45], Phase::Breaching { since: Mono(45_000), frozen: 0 });
     }
 }
