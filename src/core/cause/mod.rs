@@ -47,6 +47,8 @@ pub struct Symptoms {
     pub fault: Option<Fault>,
     /// Blocks behind the network.
     pub lag: Option<u64>,
+    /// The age of its newest block (milliseconds).
+    pub block_age: Option<u64>,
     pub has_no_peers: bool,
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.

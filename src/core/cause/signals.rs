@@ -102,7 +102,11 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
         return Some(Diagnosis::new(Cause::Starting, "it has not answered since its container was restarted"));
     }
     if symptoms.has_answered {
-        return Some(Diagnosis::new(Cause::Hung, "it answered before, and no longer does"));
+        let diagnosis = Diagnosis::new(Cause::Hung, "it answered before, and no longer does");
+        let may_be_cut_off = symptoms.fault.is_none() && symptoms.pod.ready;
+        let advice =
+            "it is ready and accepts no connection from Mainstay: check NetworkPolicies, then read the pod's log";
+        return Some(if may_be_cut_off { diagnosis.with_advice(advice) } else { diagnosis });
     }
     if case.target.facts.hung {
         return Some(Diagnosis::new(Cause::Hung, "its port accepts connections, and does not answer"));
@@ -141,7 +145,11 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, of.signal == Some(Signal::HeadLag)));
     let Some(finding) = first else {
-        return if symptoms.has_answered || !symptoms.pod.ready {
+        // Without another head to compare with, no rule shows a lag.
+        let rises = case.now.mono.since(case.target.facts.head_risen_at) < BRIEF;
+        return if let Some(age) = symptoms.block_age.filter(|age| rises && *age > 2 * BRIEF) {
+            Diagnosis::new(Cause::Behind, format!("its head rises, but its newest block is {} s old", age / 1000))
+        } else if symptoms.has_answered || !symptoms.pod.ready {
             Diagnosis::new(Cause::Unknown, &health.unknown).with_advice("check the policy's telemetry")
         } else {
             Diagnosis::new(Cause::Starting, "it has not been observed yet")

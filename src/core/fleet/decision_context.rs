@@ -104,13 +104,11 @@ impl<'a> DecisionContext<'a> {
 }
 
 impl PolicySnapshot {
-    /// Whether many targets fail, and one has lately recovered outside its Services.
+    /// Whether many targets answer only now and then, and one has lately recovered outside its Services.
     pub(crate) fn is_overloaded(&self, now: Now) -> bool {
-        let is_intermittent = |target: &TargetSnapshot| target.facts.health.is_intermittent();
-        self.targets.iter().any(is_intermittent) && {
-            let fleet = Census::of(self, &NetworkLedgerSpec::default(), now).all;
-            fleet.any_relieved && fleet.is_half_failing()
-        }
+        let intermittent = self.targets.iter().filter(|target| target.facts.health.is_intermittent()).count();
+        intermittent >= self.targets.len().div_ceil(2).max(2)
+            && Census::of(self, &NetworkLedgerSpec::default(), now).all.any_relieved
     }
 }
 

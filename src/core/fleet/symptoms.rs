@@ -81,6 +81,7 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
         problem: problem(Signal::Reachable).or_else(|| problem(Signal::Head)),
         fault: values.fault,
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
+        block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]

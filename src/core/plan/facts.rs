@@ -126,14 +126,6 @@ pub struct FleetFacts {
     pub any_relieved: bool,
 }
 
-impl FleetFacts {
-    /// Whether at least half of several targets fail.
-    pub const fn is_half_failing(&self) -> bool {
-        let failing = self.suspect + self.unhealthy;
-        failing >= 2 && 2 * failing >= self.targets
-    }
-}
-
 /// How far a node has come with its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -134,3 +134,18 @@ fn pods_that_mainstay_cannot_reach_are_not_called_hung() {
         assert_eq!((causes, report.restarts), (vec![Some("Configuration")], 0), "{report:#?}");
     }
 }
+
+#[test]
+fn lone_node_that_falls_behind_without_references_is_paged_as_behind() {
+    let report =
+        run("workloads: [{name: node}], events: [{fault: lagging}], expect: alert, causes: [Behind], for: 15m");
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
+
+#[test]
+fn restarted_pod_beside_one_that_syncs_is_not_called_overloaded() {
+    let report = run("workloads: [{name: nodes, pods: 2}], expect: wait, causes: [Hung, Behind], for: 6m,
+        events: [{fault: syncing, lasts: 40m}, {fault: hung, targets: [nodes-1], at: 1m, endedBy: [restart]}]");
+    let is_overloaded = report.pages.iter().any(|page| page.cause.as_deref() == Some("Overloaded"));
+    assert!(report.restarts == 1 && !is_overloaded, "{report:#?}");
+}

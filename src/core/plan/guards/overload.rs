@@ -53,5 +53,6 @@ pub(in crate::plan) fn is_relieved(facts: &Facts<'_>) -> bool {
 
 /// Whether the target answers now and then and has no other fault, and at least half of several targets fail.
 fn fails_like_the_others(facts: &Facts<'_>) -> bool {
-    facts.target.health.is_intermittent() && facts.fleet.is_half_failing()
+    let failing = facts.fleet.suspect + facts.fleet.unhealthy;
+    facts.target.health.is_intermittent() && failing >= 2 && 2 * failing >= facts.fleet.targets
 }
