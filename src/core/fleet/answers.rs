@@ -11,7 +11,7 @@ use crate::{
 pub(super) struct Answers {
     /// Its last usable answer since one of its containers started.
     pub last: Option<Mono>,
-    /// Whether this process saw a container of it start. Otherwise it may have answered before this process began.
+    /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
 }
 
@@ -26,6 +26,8 @@ impl Answers {
         if pod.restarts > before.restarts || before.is_pending() {
             *self = Self::new(true);
         }
+        // The kubelet may notice the end of a start before the next poll does.
+        self.saw_start |= !before.ready && self.last.is_none();
     }
 
     /// Notes a poll of the source that provides `reachable`, and returns what shows that a failure is the target's fault.
