@@ -298,6 +298,7 @@ fn target_facts(
         },
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && silence.is_some_and(|since| target.answers.last <= Some(since)),
+        down: !target.pod.ready && silence.is_some_and(|since| target.answers.last <= Some(since)),
         never_healthy: health.is_none_or(|health| health.until <= target.first_seen),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),

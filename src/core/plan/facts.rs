@@ -62,6 +62,9 @@ pub struct TargetFacts {
     /// Whether its port accepts connections, and has not answered once since the problem began.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hung: bool,
+    /// Whether it does not answer and is not ready either, so that the fault is not in Mainstay's network.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub down: bool,
     /// Whether this pod has not been seen healthy once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_healthy: bool,

@@ -71,6 +71,7 @@ pub fn facts() -> Given {
             start: super::Start::Done,
             running_for: None,
             hung: false,
+            down: false,
             never_healthy: false,
             first_seen: ago(10 * HOUR),
             health_before: 0,

@@ -149,3 +149,21 @@ fn restarted_pod_beside_one_that_syncs_is_not_called_overloaded() {
     let is_overloaded = report.pages.iter().any(|page| page.cause.as_deref() == Some("Overloaded"));
     assert!(report.restarts == 1 && !is_overloaded, "{report:#?}");
 }
+
+#[test]
+fn two_nodes_with_closed_ports_are_restarted_while_a_reference_advances() {
+    let report = run_keeping_the_promises(
+        "network: {references: 1}, workloads: [{name: nodes, pods: 2}],
+         events: [{fault: closed, targets: [nodes], endedBy: [restart]}], expect: repair, for: 12m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 2), "{report:#?}");
+}
+
+#[test]
+fn start_that_began_before_mainstay_did_is_not_restarted_as_it_ends() {
+    let report = run_keeping_the_promises(
+        "network: {blockTime: 1s}, workloads: [{name: nodes, pods: 4, new: true}],
+         events: [{fault: starting, lasts: 8m}, {fault: operatorDown, lasts: 190s}], expect: wait, for: 9m",
+    );
+    assert_eq!(report.restarts, 0, "{report:#?}");
+}

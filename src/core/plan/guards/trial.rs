@@ -6,13 +6,14 @@ use super::{Blocked, checks};
 use crate::{plan::Facts, signal::Signal};
 
 pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    checks::telemetry_lost(facts).filter(|_| !(facts.target.hung && may_try(facts)))
+    checks::telemetry_lost(facts).filter(|_| !(is_certainly_silent(facts) && may_try(facts)))
 }
 
 pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
-    let serves_nothing = facts.target.hung || (facts.fleet.healthy_others > 0 && (stands || is_silent(facts)));
+    let serves_nothing =
+        is_certainly_silent(facts) || (facts.fleet.healthy_others > 0 && (stands || is_silent(facts)));
     checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
 }
 
@@ -23,6 +24,11 @@ pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
         return checks::joined_network_stalled(facts);
     }
     checks::network_stalled(facts)
+}
+
+/// Whether its silence needs no healthy sibling as evidence.
+fn is_certainly_silent(facts: &Facts<'_>) -> bool {
+    facts.target.hung || facts.target.down
 }
 
 fn is_silent(facts: &Facts<'_>) -> bool {
