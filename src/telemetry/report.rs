@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mainstay_core::signal::{Mono, Poll, Reported, Signal, Unknown, Value};
+use mainstay_core::signal::{Mono, Poll, Reported, Signal, Timeout, Unknown, Value};
 use mainstay_net::{Clock, Failure};
 
 use super::ask::AskError;
@@ -73,7 +73,12 @@ impl<'a> Report<'a> {
             self.set(Signal::Reachable, Value::Whole(0));
         }
         self.rest(&error.unknown());
-        Poll { unanswered: matches!(error, AskError::Failed(Failure::Silent { connected: true })), ..self.end() }
+        let timeout = match error {
+            AskError::Failed(Failure::Silent { connected: true }) => Some(Timeout::Answer),
+            AskError::Failed(Failure::Silent { connected: false }) => Some(Timeout::Connection),
+            _ => None,
+        };
+        Poll { timeout, ..self.end() }
     }
 
     /// Ends the poll without a request.
@@ -92,7 +97,7 @@ impl<'a> Report<'a> {
             observed_at: self.observed_at,
             values: self.values,
             reported: self.reported,
-            unanswered: false,
+            timeout: None,
         }
     }
 }

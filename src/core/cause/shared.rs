@@ -24,7 +24,9 @@ impl SharedFault {
                 of.has_answered && of.pod.ready && of.silent_since.is_some() && of.fault.is_none()
             })
         };
-        if snapshot.targets.len() > 1 && snapshot.targets.iter().all(is_unreachable) {
+        // A firewall may refuse connections too, but in a lone pod that is more likely a process that has closed its port.
+        let is_unusual = snapshot.targets.len() > 1 || snapshot.targets.iter().any(|target| target.facts.cut_off);
+        if is_unusual && snapshot.targets.iter().all(is_unreachable) {
             return Some(Self::Unreachable);
         }
         snapshot.is_overloaded(now).then_some(Self::Overload)

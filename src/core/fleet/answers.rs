@@ -3,7 +3,7 @@
 use super::PodView;
 use crate::{
     plan::Start,
-    signal::{Fault, Mono, Poll, Signal, Unknown},
+    signal::{Fault, Mono, Poll, Signal, Timeout, Unknown},
 };
 
 /// The answers of one target.
@@ -13,12 +13,22 @@ pub(super) struct Answers {
     pub last: Option<Mono>,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
+    silence: Option<Silence>,
+}
+
+/// What the port of a target that does not answer has done with connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Silence {
+    Accepted,
+    Refused,
+    /// Neither, since the last answer.
+    Dropped,
 }
 
 impl Answers {
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
-        Self { last: None, saw_start: is_new }
+        Self { last: None, saw_start: is_new, silence: None }
     }
 
     /// Notes a change of the pod's status.
@@ -40,19 +50,34 @@ impl Answers {
         of_policy: &mut Option<Mono>,
         errors_count_for: Option<u64>,
     ) -> Option<Fault> {
-        match poll.value(Signal::Reachable)? {
+        let reachable = poll.value(Signal::Reachable)?;
+        let before = self.silence.take();
+        match reachable {
             Ok(value) if value.whole() == Some(1) => {
                 self.last = Some(poll.observed_at);
                 *of_policy = self.last.max(*of_policy);
                 None
             }
-            Ok(_) => (poll.unanswered && of_policy.is_some()).then_some(Fault::Hung),
+            Ok(_) => {
+                let silence = self.silence.insert(match poll.timeout {
+                    Some(Timeout::Answer) => Silence::Accepted,
+                    // The kernel drops connections once the listen queue of a hung process is full.
+                    Some(Timeout::Connection) => before.unwrap_or(Silence::Dropped),
+                    None => Silence::Refused,
+                });
+                (*silence == Silence::Accepted && of_policy.is_some()).then_some(Fault::Hung)
+            }
             Err(Unknown::Invalid(_)) => {
                 let by_another = of_policy.filter(|at| Some(*at) > self.last)?;
                 (poll.asked_at.since(by_another) <= errors_count_for?).then_some(Fault::Errors)
             }
             Err(_) => None,
         }
+    }
+
+    /// Whether the node may work well, and only Mainstay's packets do not reach it.
+    pub fn may_be_cut_off(&self, pod: &PodView) -> bool {
+        pod.ready && self.silence == Some(Silence::Dropped)
     }
 
     /// How far the node has come with its start. Clients open their API last, after a download, a migration or a replay

@@ -282,7 +282,7 @@ fn target_facts(
     let risen_at =
         if syncing { values.peak(Signal::Head).map(|(_, at)| at) } else { values.last_rise(Signal::Head) };
     let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
-    let silence = silences.next().map(|finding| finding.breach_since);
+    let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
     TargetFacts {
         pace,
         pod: target.pod.name.clone(),
@@ -297,8 +297,9 @@ fn target_facts(
             target.answers.start(&target.pod, values.fault)
         },
         running_for: target.pod.running_since.map(|since| server.since(since)),
-        hung: values.fault == Some(Fault::Hung) && silence.is_some_and(|since| target.answers.last <= Some(since)),
-        down: !target.pod.ready && silence.is_some_and(|since| target.answers.last <= Some(since)),
+        hung: values.fault == Some(Fault::Hung) && is_silent,
+        down: !target.pod.ready && is_silent,
+        cut_off: target.answers.may_be_cut_off(&target.pod),
         never_healthy: health.is_none_or(|health| health.until <= target.first_seen),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),

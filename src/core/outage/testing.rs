@@ -11,7 +11,7 @@ use crate::{
     fleet::{Fleet, Key, PodView, PolicySnapshot, TargetKey, Touched, testing},
     plan::Refusal,
     policy::{NetworkPlan, Policy, Reference},
-    signal::{Mono, Now, Poll, Server, Signal, Unknown, Value, Wall},
+    signal::{Mono, Now, Poll, Server, Signal, Timeout, Unknown, Value, Wall},
 };
 
 const BEGIN: u64 = 86_400;
@@ -131,7 +131,7 @@ impl Bench {
             let poll = match answer(index, self.second) {
                 Answer::Well => poll(Ok(1), Ok(height)),
                 Answer::Silent => poll(Ok(0), Err(Unknown::NoAnswer)),
-                Answer::Hung => Poll { unanswered: true, ..poll(Ok(0), Err(Unknown::NoAnswer)) },
+                Answer::Hung => Poll { timeout: Some(Timeout::Answer), ..poll(Ok(0), Err(Unknown::NoAnswer)) },
                 Answer::Error => unusable(Unknown::Invalid("HTTP 500".into())),
                 Answer::OtherChain => unusable(Unknown::WrongChain("testnet".into())),
                 Answer::Behind(lag) => poll(Ok(1), Ok(height - lag)),

@@ -65,6 +65,9 @@ pub struct TargetFacts {
     /// Whether it does not answer and is not ready either, so that the fault is not in Mainstay's network.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub down: bool,
+    /// Whether it is ready, and its port has neither accepted nor refused a connection since its last answer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_off: bool,
     /// Whether this pod has not been seen healthy once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_healthy: bool,

@@ -72,6 +72,7 @@ pub fn facts() -> Given {
             running_for: None,
             hung: false,
             down: false,
+            cut_off: false,
             never_healthy: false,
             first_seen: ago(10 * HOUR),
             health_before: 0,

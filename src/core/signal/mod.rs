@@ -19,5 +19,5 @@ pub use lag_trend::LagTrend;
 pub use latest_values::{Fault, LastKnown, Latest, LatestValues};
 pub use peer_observation::PeerObservation;
 pub use reported::{AppState, Block, Hash, Identity, Reported, Upgrade};
-pub use sample::{Poll, Reading, Sample, Unknown, Value};
+pub use sample::{Poll, Reading, Sample, Timeout, Unknown, Value};
 pub use time::{Mono, Now, Server, Wall};

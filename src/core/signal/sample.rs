@@ -80,8 +80,16 @@ pub struct Poll {
     pub values: Vec<(Signal, Result<Value, Unknown>)>,
     /// Facts about the chain.
     pub reported: Reported,
-    /// The port accepted the connection and then did not answer, so the path to it works.
-    pub unanswered: bool,
+    /// What the poll was waiting for, if its time ran out.
+    pub timeout: Option<Timeout>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Timeout {
+    /// The port neither accepted nor refused a connection, as behind a `NetworkPolicy`.
+    Connection,
+    /// The port accepted the connection, so the path to it works.
+    Answer,
 }
 
 /// Milliseconds, displayed as seconds.

@@ -8,7 +8,7 @@ use mainstay_analysis::simulation::{EPOCH, GRACE, Pod, Stage};
 use mainstay_core::{
     plan::Step,
     policy::{NetworkPlan, Policy, SourceKind},
-    signal::{Mono, Poll, Signal, Unknown, Value},
+    signal::{Mono, Poll, Signal, Timeout, Unknown, Value},
 };
 use mainstay_resources::Family;
 
@@ -117,10 +117,11 @@ impl Stage for SyntheticTelemetry<'_> {
         let index = self.index_of(&pod.name).filter(|_| !pod.terminating)?;
         let script = self.fleet.nodes[index].script(self.at.now)?;
         if self.fleet.has_shared_fault(&Fault::OperatorCutOff {}) {
-            return Some(self.answer(None, false));
+            return Some(Poll { timeout: Some(Timeout::Connection), ..self.answer(None, false) });
         }
         if let Some((fault, _)) = script.symptoms.request_faults.first() {
-            return Some(Poll { unanswered: *fault == RequestFault::Hang, ..self.answer(None, false) });
+            let timeout = (*fault == RequestFault::Hang).then_some(Timeout::Answer);
+            return Some(Poll { timeout, ..self.answer(None, false) });
         }
         let (head, syncing) = match script.condition {
             Condition::Syncing(head) => (head, true),

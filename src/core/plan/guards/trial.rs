@@ -6,7 +6,19 @@ use super::{Blocked, checks};
 use crate::{plan::Facts, signal::Signal};
 
 pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    checks::telemetry_lost(facts).filter(|_| !(is_certainly_silent(facts) && may_try(facts)))
+    let lost = checks::telemetry_lost(facts).filter(|_| !(is_certainly_silent(facts) && may_try(facts)));
+    lost.or_else(|| cut_off(facts))
+}
+
+/// The answers of references say nothing about the path to a pod. Those of its siblings do.
+fn cut_off(facts: &Facts<'_>) -> Option<Blocked> {
+    if !facts.target.cut_off || facts.fleet.healthy_others > 0 || facts.target.by_hand || !is_silent(facts) {
+        return None;
+    }
+    Blocked::because(
+        "the pod is ready, and no connection of Mainstay reaches it: check NetworkPolicies; if the node hangs, delete the \
+         pod yourself",
+    )
 }
 
 pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
