@@ -12,12 +12,13 @@
 //!
 //! **Blocks carry times.** One recent block outranks any number of votes for an old head, if its node has the same hash as
 //! they have at a common height. Without that comparison it may be on a fork, and the old votes prove no health.
-//! Where nodes report no times, as on Substrate, a head that rises is recent, and one that has stood for long is old.
+//! A head that stands while another goes on is old too. Where nodes report no times, as on Substrate, one that rises is recent.
 //!
 //! **Peers** take the place of the reference head for nodes that serve clients, while no voter rises and they claim a higher one.
 
 mod blocks;
 mod network;
+mod old_head;
 mod peer_claim;
 mod quorum;
 mod reachability;

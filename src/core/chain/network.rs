@@ -10,6 +10,7 @@ use mainstay_resources::Family;
 use super::{
     Comparison, DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     blocks::Blocks,
+    old_head::OldHead,
     peer_claim::PeerClaim,
     quorum::{Ballot, ENOUGH_REFERENCES, Quorum, lower_median},
     reachability::{Witness, longest},
@@ -251,12 +252,15 @@ impl Chain {
         self.block_time.saturating_mul(SLOW_BLOCKS).max(60_000)
     }
 
+    fn old_head(&self) -> OldHead {
+        OldHead::new(self.block_time, self.slow_block())
+    }
+
     /// Excludes votes for an old head, if a voter that agrees with the others' blocks has a recent and higher one.
     fn outrank_old_votes(&mut self, now: Mono) {
-        // Twice as long, so that voters of a slow chain do not outrank each other by turns.
-        let (recent, old) = (self.slow_block(), self.slow_block().saturating_mul(2));
+        let (recent, old) = (self.slow_block(), self.old_head());
         let (mut verified, mut unverified) = (None, None);
-        if self.votes().any(|vote| vote.is_older_than(old) && vote.fresh(now).is_some()) {
+        if self.votes().any(|vote| old.is_outranked(vote, Some(u64::MAX), now)) {
             let references = self.references.iter().map(|(name, (_, vote))| (Who::Reference(name.clone()), vote));
             let own = self.own_votes().map(|(voter, vote)| (Who::Own(voter.clone()), vote));
             for (who, vote) in references.chain(own).filter(|(_, vote)| vote.had_recent_block(recent)) {
@@ -273,7 +277,7 @@ impl Chain {
         for vote in references.chain(self.own.values_mut().map(|own| &mut own.vote)) {
             // The comparison is forgotten when the chain has moved on.
             let ahead = if vote.outranked { verified.max(unverified) } else { verified };
-            vote.outranked = vote.is_older_than(old) && vote.fresh(now) < ahead;
+            vote.outranked = old.is_outranked(vote, ahead, now);
         }
         let counted = self.references.values().filter(|(_, vote)| vote.counted.is_some());
         self.unverified_head = unverified.filter(|_| counted.count() < ENOUGH_REFERENCES);
@@ -387,8 +391,9 @@ impl Chain {
         let witness = self.witnesses.iter().flatten().find(|witness| witness.who.as_ref() != Some(subject));
         // Nodes that share an old head do not vouch for each other while another claims a recent block.
         let is_doubted = |quorum: &Quorum| {
-            own.is_some_and(|vote| vote.is_older_than(self.slow_block().saturating_mul(2)))
-                && self.unverified_head > Some(quorum.height.saturating_add(SLOW_BLOCKS))
+            let old = self.old_head();
+            self.unverified_head >= Some(quorum.height.saturating_add(old.lead))
+                && own.is_some_and(|vote| old.is_outranked(vote, self.unverified_head, now))
         };
         let mut reference = quorum.filter(|quorum| !is_doubted(quorum)).map(|quorum| quorum.with(record));
         reference = self.peers_head.filter(|_| node.is_some_and(|node| node.heeds_peers)).or(reference);

@@ -147,8 +147,12 @@ impl Vote {
     /// Whether its latest block is older than this (milliseconds): by the block's time, or else because its head has stood
     /// for that long.
     pub fn is_older_than(&self, age: u64) -> bool {
-        let has_stood = || self.head.is_some_and(|(_, at)| at.since(self.reached_at) > age);
-        self.skew.map_or_else(has_stood, |skew| skew > 0 && !self.is_current(age))
+        self.skew.map_or_else(|| self.has_stood_for(age), |skew| skew > 0 && !self.is_current(age))
+    }
+
+    /// Whether its answers have had the same head for longer than this (milliseconds).
+    pub fn has_stood_for(&self, span: u64) -> bool {
+        self.head.is_some_and(|(_, at)| at.since(self.reached_at) > span)
     }
 
     /// Whether it had a recent block at its last answer: by the block's time, or else by a rise of its head.
