@@ -145,6 +145,11 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, of.signal == Some(Signal::HeadLag)));
     let Some(finding) = first else {
+        if case.target.chain.split {
+            let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");
+            return diagnosis
+                .with_advice("compare its blocks with a public node's, and give the Network references");
+        }
         // Without another head to compare with, no rule shows a lag.
         let rises = case.now.mono.since(case.target.facts.head_risen_at) < BRIEF;
         return if let Some(age) = symptoms.block_age.filter(|age| rises && *age > 2 * BRIEF) {

@@ -47,6 +47,8 @@ pub struct Split {
     pub sides: Vec<(Hash, Vec<String>)>,
     /// Whether a majority agrees, so that the nodes on the wrong chain are known.
     pub decided: bool,
+    /// Whether own nodes are on several sides, so that one of them is wrong whichever side is right.
+    pub divides_own_nodes: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -209,7 +211,8 @@ impl Blocks {
         let mut sides: Vec<_> = sides.into_iter().collect();
         sides.sort_by_key(|(hash, voters)| (Reverse((votes(hash), voters.len())), *hash));
         let (most, all) = (votes(&sides[0].0), counted.values().map(Side::votes).sum::<u32>());
-        Some(Split { height: *height, sides, decided: most >= 2 && most * 2 > all })
+        let divides_own_nodes = counted.values().filter(|side| side.has_own_nodes()).count() > 1;
+        Some(Split { height: *height, sides, decided: most >= 2 && most * 2 > all, divides_own_nodes })
     }
 }
 

@@ -68,6 +68,7 @@ enum Who {
 
 /// What the health rules of a target need to know about the rest of its network.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "each answers the question of another rule or guard")]
 pub struct NetworkView {
     /// The network's head according to the other voters; `None` if there are none.
     pub reference: Option<ReferenceHead>,
@@ -88,6 +89,8 @@ pub struct NetworkView {
     pub upgrade: Option<Upgrade>,
     /// Voters disagree about the chain, and no majority shows which side is right.
     pub split: bool,
+    /// Own nodes are on several sides of that split.
+    pub may_be_forked: bool,
     /// The Unix time of the last fork that any voter has scheduled; 0 if none. The first upgraded client is a minority.
     pub fork: u64,
 }

@@ -412,6 +412,7 @@ impl Chain {
             state: None,
             upgrade: own.and_then(Vote::last_upgrade).or(self.upgrade.as_ref()).cloned(),
             split: self.split.as_ref().is_some_and(|split| !split.decided),
+            may_be_forked: self.split.as_ref().is_some_and(|split| !split.decided && split.divides_own_nodes),
             fork: self.fork,
         }
     }

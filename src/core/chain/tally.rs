@@ -26,6 +26,10 @@ impl Side {
         self.references + self.own.values().map(|(nodes, _)| nodes).sum::<u32>()
     }
 
+    pub fn has_own_nodes(&self) -> bool {
+        !self.own.is_empty()
+    }
+
     pub fn votes(&self) -> u32 {
         self.references + self.own.values().map(|(_, votes)| votes).sum::<u32>()
     }

@@ -68,6 +68,7 @@ impl AgingSample {
         let course = Self::of(Signal::Head, seen, view)?;
         let compared = if signal == Signal::AppHash { view.state } else { view.block };
         let shows = match course.shows {
+            Ok(_) if view.may_be_forked && !compared.is_some_and(|of| of.differs()) => Err(Unknown::Split),
             Ok(_) => compared.map(AgingValue::Compared).ok_or(Unknown::NoReference),
             Err(why) => Err(why),
         };

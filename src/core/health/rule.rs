@@ -105,6 +105,11 @@ impl RuleState {
         self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset())
     }
 
+    /// Whether this node or another is on a fork, and nothing shows which.
+    pub fn may_be_forked(&self) -> bool {
+        self.course.shows == Err(Unknown::Split)
+    }
+
     pub fn blindness(&self) -> String {
         if (self.rule.signal, self.course.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
             return "its port does not offer the API of the policy's source: check the family and the port".into();
@@ -144,7 +149,7 @@ impl RuleState {
     fn keep_difference(&self, sample: AgingSample, seen: &LatestValues) -> AgingSample {
         let differed = matches!(self.course.shows, Ok(AgingValue::Compared(comparison)) if comparison.differs());
         let stands = || seen.peak(Signal::Head).is_some_and(|(_, since)| since <= self.course.observed_at);
-        if differed && sample.shows == Err(Unknown::NoReference) && stands() {
+        if differed && matches!(sample.shows, Err(Unknown::NoReference | Unknown::Split)) && stands() {
             return AgingSample { shows: self.course.shows.clone(), ..sample };
         }
         sample

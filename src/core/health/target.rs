@@ -156,10 +156,13 @@ impl TargetState {
         }
     }
 
-    /// Quarantine rules do not count: not knowing whether a node is on a fork is no reason to doubt the rest.
+    /// Quarantine rules count only if there is a fork: having no block to compare is no reason to doubt the rest.
     fn find_blind_rule(&self) -> Option<&RuleState> {
-        let mut critical = self.rules.iter().filter(|state| state.rule().severity == Severity::Critical);
-        critical.find(|state| state.blind(self.has_fresh_head))
+        self.rules.iter().find(|state| match state.rule().severity {
+            Severity::Warning => false,
+            Severity::Critical => state.blind(self.has_fresh_head),
+            Severity::Quarantine => state.may_be_forked(),
+        })
     }
 
     /// Updates the findings, and the reason for `Unknown`.

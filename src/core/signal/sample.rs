@@ -58,6 +58,8 @@ pub enum Unknown {
     NoReference,
     #[error("two sources contradict each other")]
     Disagree,
+    #[error("the nodes follow different chains, and no majority shows which is right")]
+    Split,
 }
 
 /// The current value of a signal, if it is known.
