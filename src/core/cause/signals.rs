@@ -154,6 +154,8 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         let rises = case.now.mono.since(case.target.facts.head_risen_at) < BRIEF;
         return if let Some(age) = symptoms.block_age.filter(|age| rises && *age > 2 * BRIEF) {
             Diagnosis::new(Cause::Behind, format!("its head rises, but its newest block is {} s old", age / 1000))
+        } else if symptoms.has_no_peers && !rises {
+            Diagnosis::new(Cause::Upstream, "it has no peers, and gets no new blocks")
         } else if symptoms.has_answered || !symptoms.pod.ready {
             Diagnosis::new(Cause::Unknown, &health.unknown).with_advice("check the policy's telemetry")
         } else {

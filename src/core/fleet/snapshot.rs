@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::RemediationRef;
+use mainstay_resources::{RemediationRef, reported::Cause};
 
 use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
 use crate::{
@@ -59,12 +59,21 @@ pub struct NetworkSnapshot {
     pub head: Option<ReferenceHead>,
     /// Since when it has stalled.
     pub stalled_since: Option<Mono>,
+    /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
+    pub lacks_peers: bool,
     /// The last result of each reference.
     pub references: Vec<(String, Result<u64, Unknown>)>,
     /// The chain's planned upgrade, and whether its height is near or passed.
     pub upgrade: Option<(Upgrade, bool)>,
     /// The disagreement between voters about the chain.
     pub split: Option<Split>,
+}
+
+impl NetworkSnapshot {
+    /// The cause that the alert about a stall names.
+    pub const fn cause_of_stall(&self) -> Cause {
+        if self.lacks_peers { Cause::Upstream } else { Cause::ChainHalted }
+    }
 }
 
 impl TargetSnapshot {
@@ -136,10 +145,13 @@ impl Fleet {
 
     pub fn network(&self, name: &str, now: Mono) -> Option<NetworkSnapshot> {
         let entry = self.networks.get(name)?;
+        let stalled_since = entry.chain.stalled_since(now);
+        let is_unconfirmed = stalled_since.is_some() && entry.chain.references().all(|(_, head)| head.is_err());
         Some(NetworkSnapshot {
             plan: Arc::clone(&entry.plan),
             head: entry.chain.head(),
-            stalled_since: entry.chain.stalled_since(now),
+            stalled_since,
+            lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: entry.chain.upgrade().map(|upgrade| {
                 let head = entry.chain.head().map_or(0, |head| head.height);
                 (upgrade.clone(), is_near(upgrade, head, &entry.plan))

@@ -23,10 +23,21 @@ impl Fleet {
 
     /// How many pods report the head of a network, up to two: one has nothing to be compared with.
     pub fn count_nodes(&self, network: &str) -> usize {
-        let voting =
-            self.policies.values().filter(|entry| entry.policy.network == network && entry.voting.is_some());
-        let mut pods = voting.flat_map(|entry| entry.targets.keys());
+        let mut pods = self.nodes_of(network).map(|target| &target.pod.uid);
         pods.next().map_or(0, |first| 1 + usize::from(pods.any(|other| other != first)))
+    }
+
+    /// The highest number of peers that a node of the network reports.
+    pub(super) fn most_peers(&self, network: &str, now: Mono) -> Option<u64> {
+        self.nodes_of(network)
+            .filter_map(|target| target.state.latest_values.read(Signal::Peers, now).whole())
+            .max()
+    }
+
+    fn nodes_of(&self, network: &str) -> impl Iterator<Item = &TargetEntry> {
+        let voting =
+            self.policies.values().filter(move |entry| entry.policy.network == network && entry.voting.is_some());
+        voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))
     }
 
     /// The part of the observations that needs no request to the API server.
@@ -42,10 +53,12 @@ impl Fleet {
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
         let chain_alert = self.network(&policy.network, now).and_then(|network| {
-            if network.upgrade.is_some_and(|(_, is_near)| is_near) {
+            if network.upgrade.as_ref().is_some_and(|(_, is_near)| *is_near) {
                 Some(Cause::UpgradeNeeded)
-            } else if network.stalled_since.is_some() || is_witnessed {
+            } else if is_witnessed {
                 Some(Cause::ChainHalted)
+            } else if network.stalled_since.is_some() {
+                Some(network.cause_of_stall())
             } else {
                 network.split.filter(|split| !split.decided).map(|_| Cause::WrongState)
             }

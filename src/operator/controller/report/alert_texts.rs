@@ -23,19 +23,21 @@ pub(super) const POLICY: [ConditionAlert<'static>; 4] = [
 ];
 
 /// Conditions of the chain that have an alert.
-pub(super) const NETWORK: [ConditionAlert<'static>; 8] = [
-    lasting(ConditionType::WitnessedOutage, "has an outage according to its witnesses"),
-    warning(ConditionType::WitnessContradiction, "has a witness that contradicts itself"),
-    warning(ConditionType::VoteMissing, "has a proposal that ends soon without our vote"),
-    warning(ConditionType::UpgradeUnprepared, "has nodes that are not prepared for its upgrade"),
-    warning(ConditionType::SlashingChanged, "has new slashing parameters"),
-    ConditionAlert {
-        key: ConditionType::Stalled,
-        ..caused(Cause::ChainHalted, ConditionType::ChainStalled, "has stalled")
-    },
-    caused(Cause::WrongState, ConditionType::Diverged, "has nodes that disagree about a block"),
-    caused(Cause::UpgradeNeeded, ConditionType::Upgrading, "is about to be upgraded"),
-];
+pub(super) const fn network(cause_of_stall: Cause) -> [ConditionAlert<'static>; 8] {
+    [
+        lasting(ConditionType::WitnessedOutage, "has an outage according to its witnesses"),
+        warning(ConditionType::WitnessContradiction, "has a witness that contradicts itself"),
+        warning(ConditionType::VoteMissing, "has a proposal that ends soon without our vote"),
+        warning(ConditionType::UpgradeUnprepared, "has nodes that are not prepared for its upgrade"),
+        warning(ConditionType::SlashingChanged, "has new slashing parameters"),
+        ConditionAlert {
+            key: ConditionType::Stalled,
+            ..caused(cause_of_stall, ConditionType::ChainStalled, "has stalled")
+        },
+        caused(Cause::WrongState, ConditionType::Diverged, "has nodes that disagree about a block"),
+        caused(Cause::UpgradeNeeded, ConditionType::Upgrading, "is about to be upgraded"),
+    ]
+}
 
 /// An alert for as long as a condition is true.
 const fn lasting(kind: ConditionType, title: &'static str) -> ConditionAlert<'static> {

@@ -124,6 +124,10 @@ fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewConditio
         reason: if stalled { ConditionReason::HeadRests } else { ConditionReason::HeadRises },
         message: match (stalled, snapshot.references.iter().any(|(_, head)| head.is_ok())) {
             (false, _) => String::new(),
+            _ if snapshot.lacks_peers => format!(
+                "{STALLED}. Your nodes have no peers, so the chain may go on without them: check their seeds, their \
+                 persistent peers and the firewall"
+            ),
             (true, true) => format!("{STALLED}. Follow the announcements of the chain"),
             (true, false) => format!(
                 "{STALLED}. No reference confirms it, so your nodes may be stuck instead: compare their height with a \
@@ -200,7 +204,7 @@ fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &
         labels: alert_labels([(AlertLabel::Network, name.clone())]),
         sinks: sinks.into_iter().collect(),
     };
-    let alerts = subject.alerts(&alert_texts::NETWORK, next, known, now);
+    let alerts = subject.alerts(&alert_texts::network(snapshot.cause_of_stall()), next, known, now);
     update(ctx, &network_owner(name), alerts, false, now);
 }
 
