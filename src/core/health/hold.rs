@@ -1,17 +1,8 @@
 //! How long a rule has been breached, and when it fires and clears: `for`, n of m samples, and recovery.
 
+use super::flapping::{Flapping, RECOVERY_FROM_FLAPPING};
 use crate::policy::{Rule, Trigger};
 use crate::signal::Mono;
-
-/// A node flaps when it has failed this many times, each time while it was suspect or within [`RELAPSE_WITHIN`] of good
-/// answers. Pauses that are further apart are noise.
-const FLAPPING: u8 = 6;
-const RELAPSE_WITHIN: u64 = 20_000;
-/// Until then it stays suspect for this long per failure, so that a few lucky answers do not end the count.
-const SUSPECT_PER_FAILURE: u64 = 10_000;
-/// A node that flaps has recovered after this long without a failure (milliseconds): one that fails a third of its
-/// requests often has a good minute by chance.
-const RECOVERY_FROM_FLAPPING: u64 = 120_000;
 
 /// What a reading means to a rule at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,8 +37,10 @@ pub(super) struct Hold {
     turned_at: Mono,
     /// When the last uninterrupted run of breaching readings began.
     run_since: Mono,
-    /// The runs that have closely followed each other, up to that one.
-    runs: u8,
+    /// Counts only if the hold bridges gaps.
+    flapping: Flapping,
+    /// Whether it has not recovered from a failure that was no breach, because it may not be the node's fault.
+    is_in_doubt: bool,
     /// Whether a breach outlasts good readings for as long as a sample is valid.
     pub bridges_gaps: bool,
     window: Window,
@@ -71,7 +64,24 @@ pub(super) enum EvidenceChange {
 impl Hold {
     pub fn new(bridges_gaps: bool, now: Mono) -> Self {
         let (phase, rule_match, window) = (Phase::Calm, RuleMatch::Unknown, Window::default());
-        Self { phase, rule_match, turned_at: now, run_since: now, runs: 0, bridges_gaps, window }
+        let (flapping, is_in_doubt) = (Flapping::default(), false);
+        Self { phase, rule_match, turned_at: now, run_since: now, flapping, is_in_doubt, bridges_gaps, window }
+    }
+
+    /// Notes a failed poll whose reading is unknown. It brings no step closer, but good answers have to outweigh it too.
+    pub fn note_unproven_failure(&mut self, at: Mono) {
+        self.note_failure(at);
+        self.is_in_doubt = self.bridges_gaps;
+    }
+
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt
+    }
+
+    fn note_failure(&mut self, at: Mono) {
+        if self.bridges_gaps {
+            self.flapping.note_failure(at, self.phase != Phase::Calm || self.is_in_doubt);
+        }
     }
 
     /// Since when every reading has breached; `None` if the newest does not.
@@ -118,15 +128,17 @@ impl Hold {
         now: Mono,
     ) -> Option<EvidenceChange> {
         let mut news = None;
+        let has_recovered = self.rule_match == RuleMatch::Clear && now >= self.recovers_at(stale_after);
+        match reading {
+            RuleMatch::Breach => self.note_failure(began),
+            RuleMatch::Clear => self.flapping.note_answer(now),
+            RuleMatch::Between | RuleMatch::Unknown => {}
+        }
         if reading == RuleMatch::Breach && self.rule_match != RuleMatch::Breach {
-            let is_recent = self.phase != Phase::Calm || began.since(self.turned_at) <= RELAPSE_WITHIN;
-            let is_relapse = self.rule_match == RuleMatch::Clear;
-            // That longer suspicion must not bring a step closer, or noise would add up to one.
-            if is_relapse && matches!(self.phase, Phase::Breaching { .. }) && now >= self.recovers_at(stale_after)
-            {
+            // The longer suspicion after several failures must not bring a step closer, or noise would add up to one.
+            if has_recovered && matches!(self.phase, Phase::Breaching { .. }) {
                 self.phase = Phase::Calm;
             }
-            self.runs = if is_recent { self.runs.saturating_add(is_relapse.into()).max(1) } else { 1 };
             self.run_since = began;
         }
         // Each pass either ends a breach or advances it, so the loop terminates.
@@ -151,6 +163,7 @@ impl Hold {
                 (same, _) => same,
             };
             if self.phase == before {
+                self.is_in_doubt &= self.rule_match != RuleMatch::Clear || now < self.suspect_until(stale_after);
                 return news;
             }
             news = match self.phase {
@@ -170,6 +183,7 @@ impl Hold {
             },
             (Phase::Calm, RuleMatch::Unknown) if self.window.bits == 0 => None,
             (_, RuleMatch::Unknown) => Some(self.turned_at.plus(stale_after)),
+            (Phase::Calm, RuleMatch::Clear) if self.is_in_doubt => Some(self.suspect_until(stale_after)),
             (Phase::Breaching { .. }, _) => Some(self.suspect_until(stale_after)),
             (Phase::Firing { .. }, RuleMatch::Clear) => Some(self.recovers_at(rule.clear_for)),
             _ => None,
@@ -178,14 +192,12 @@ impl Hold {
 
     /// When good readings end the breach, if that usually takes `after` milliseconds.
     fn recovers_at(&self, after: u64) -> Mono {
-        let flaps = self.bridges_gaps && self.runs >= FLAPPING;
-        self.turned_at.plus(if flaps { after.max(RECOVERY_FROM_FLAPPING) } else { after })
+        self.turned_at.plus(self.flapping.recovery(after))
     }
 
     /// When good readings end a breach that has not fired.
     fn suspect_until(&self, stale_after: u64) -> Mono {
-        let repeated = if self.runs > 1 { self.runs.min(FLAPPING).into() } else { 0 };
-        self.recovers_at(stale_after.max(SUSPECT_PER_FAILURE * repeated))
+        self.turned_at.plus(self.flapping.doubt(stale_after))
     }
 
     /// A rule that fires because n of m samples breached keeps firing while n of them do, whatever the newest one shows.
@@ -259,6 +271,15 @@ mod tests {
             phases(&failures).into_iter().skip(10 * count - 9).position(|phase| phase == Phase::Calm)
         };
         assert_eq!([1, 2, 5, 6, 15].map(recovery_after), [15, 20, 50, 120, 120].map(Some));
+    }
+
+    #[test]
+    fn few_long_failures_need_two_minutes_and_a_single_one_does_not() {
+        let recovery_with_answers_at = |answers: &[u64]| {
+            let failures: Vec<_> = (0..200).filter(|second| !answers.contains(second)).collect();
+            phases(&failures).into_iter().skip(200).position(|phase| phase == Phase::Calm)
+        };
+        assert_eq!([recovery_with_answers_at(&[]), recovery_with_answers_at(&[90])], [Some(10), Some(120)]);
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! that every `for` ends and every sample goes stale exactly when due.
 
 mod absent;
+mod flapping;
 mod hold;
 mod over_time;
 mod rule;

@@ -102,7 +102,8 @@ impl RuleState {
             Err(Unknown::NoReference) => has_fresh_head,
             _ => false,
         };
-        self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset())
+        self.hold.is_in_doubt()
+            || (self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset()))
     }
 
     /// Whether this node or another is on a fork, and nothing shows which.
@@ -111,6 +112,9 @@ impl RuleState {
     }
 
     pub fn blindness(&self) -> String {
+        if self.hold.rule_match() == RuleMatch::Clear {
+            return "it answers, but polls have failed a short time ago".into();
+        }
         if (self.rule.signal, self.course.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
             return "its port does not offer the API of the policy's source: check the family and the port".into();
         }
@@ -180,6 +184,9 @@ impl RuleState {
         if let Some(course) = arrival {
             self.course = course;
             self.follow_heads(now);
+            if matches!(self.course.shows, Err(Unknown::Invalid(_) | Unknown::NoWitness)) {
+                self.hold.note_unproven_failure(began);
+            }
         }
         let reading = self.rule_match(now);
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
