@@ -343,6 +343,11 @@ impl Chain {
         self.own.get(subject).is_some_and(|own| own.vote.had_recent_block(self.slow_block()))
     }
 
+    /// Whether a block that is so many below the head is recent.
+    pub fn is_recent(&self, lag: u64) -> bool {
+        lag.saturating_mul(self.block_time) <= self.slow_block()
+    }
+
     /// Heights at which every voter should report its block.
     pub fn asks(&self) -> &[u64] {
         self.blocks.asked()

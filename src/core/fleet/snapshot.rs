@@ -284,7 +284,8 @@ fn target_facts(
         && target.state.health().kind == HealthState::Unhealthy
         && !syncing
         && !target.state.health().findings.iter().any(lags)
-        && chain.had_recent_block(&target.voter)
+        // An error cancels its vote, and with it the time of its last block.
+        && (chain.had_recent_block(&target.voter) || values.lag.last().is_some_and(|lag| chain.is_recent(lag)))
     {
         Some(Pace::InStep)
     } else {

@@ -39,6 +39,11 @@ impl LagTrend {
         self.behind_since = stays.then(|| self.behind_since.unwrap_or(at));
     }
 
+    /// The lag at the last rise of the head.
+    pub fn last(&self) -> Option<u64> {
+        (self.last != Mark::default()).then_some(self.last.lag)
+    }
+
     /// Since when the lag has grown or stayed the same.
     pub const fn behind_since(&self) -> Option<Mono> {
         self.behind_since
