@@ -176,12 +176,7 @@ impl Fleet {
         };
         let health = target.state.health();
         let pod = target.pod.name.clone();
-        let rose = !has_head(&entry.policy, target)
-            || target
-                .state
-                .latest_values
-                .peak(Signal::Head)
-                .is_some_and(|(height, _)| target.first_head.is_some_and(|first| height > first));
+        let rose = !awaits_first_block(&entry.policy, target);
         match (health.kind, target.state.healthy_since()) {
             (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
             (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
@@ -198,6 +193,12 @@ impl Fleet {
             }
         }
     }
+}
+
+/// A stalled node is healthy until its second poll, so health alone does not show that a restart has helped.
+fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
+    let heads = target.first_head.zip(target.state.latest_values.peak(Signal::Head));
+    heads.is_none_or(|(first, (highest, _))| highest <= first) && has_head(policy, target)
 }
 
 /// Relayers, signers and Ethereum's validator clients have no head of their own.
@@ -313,7 +314,8 @@ fn target_facts(
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,
         cut_off: target.answers.may_be_cut_off(&target.pod),
-        never_healthy: health.is_none_or(|health| health.until <= target.first_seen),
+        never_healthy: health.is_none_or(|health| health.until <= target.first_seen)
+            || awaits_first_block(policy, target),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),

@@ -68,7 +68,7 @@ pub struct TargetFacts {
     /// Whether it is ready, and its port has neither accepted nor refused a connection since its last answer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cut_off: bool,
-    /// Whether this pod has not been seen healthy once.
+    /// Whether this pod has not been seen healthy once, or its head has never risen.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_healthy: bool,
     /// When it was first seen with this uid.
