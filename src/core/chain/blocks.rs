@@ -193,12 +193,16 @@ impl Blocks {
         Some(compared.at(state.height))
     }
 
-    /// The newest height at which voters disagree; `None` if they agree at the newest height reported by two or more.
+    /// The newest height at which voters disagree; `None` once all sides agree on a later block.
     pub fn split(&self, name: impl Fn(&Who) -> String) -> Option<Split> {
-        let by_two =
-            |(_, sides): &(&u64, &BTreeMap<Hash, Side>)| sides.values().map(Side::voters).sum::<u32>() >= 2;
-        let (height, counted) = self.hashes.0.iter().rev().find(by_two)?;
-        if counted.len() == 1 {
+        let (height, counted) = self.hashes.0.iter().rev().find(|(_, sides)| sides.len() > 1)?;
+        // Voters are polled in turn, so those of one side agree on each new block before the other side has reported it.
+        let sides_at = |later: u64| {
+            let voters = self.known.values().filter(|known| known.at(later).is_some());
+            voters.filter_map(|known| Some(known.at(*height)?.hash)).collect::<BTreeSet<_>>().len()
+        };
+        let mut later = self.hashes.0.keys().rev().take_while(|later| *later > height);
+        if later.any(|later| sides_at(*later) == counted.len()) {
             return None;
         }
         let mut sides = BTreeMap::<Hash, Vec<String>>::new();
