@@ -84,6 +84,11 @@ impl Software {
         }
     }
 
+    /// Signers, relayers and oracles import no blocks, so they have none to catch up on.
+    pub fn imports_blocks(self) -> bool {
+        !matches!(self, Self::Web3Signer | Self::Hermes | Self::Hyperlane | Self::Chainlink | Self::Pyth)
+    }
+
     pub fn is_execution_client(self) -> bool {
         matches!(self, Self::Geth | Self::Besu)
     }

@@ -195,6 +195,10 @@ impl<'a> Node<'a> {
                 _ => at.now - active.since < lasts,
             }
         });
+        // A port may have opened in this very second.
+        if !self.software.imports_blocks() {
+            self.advance_head(at);
+        }
     }
 
     fn advance_head(&mut self, at: Moment) {
@@ -205,7 +209,9 @@ impl<'a> Node<'a> {
             Fault::Syncing { .. } => Some(100 * SYNC_SPEED),
             _ => None,
         });
-        let speed = if self.is_open(at.now) { speeds.min().unwrap_or(100 * CATCHES_UP) } else { 0 };
+        let limit = if self.is_open(at.now) { speeds.min() } else { Some(0) };
+        self.head.take_if(|_| limit.is_none() && !self.software.imports_blocks());
+        let speed = limit.unwrap_or(100 * CATCHES_UP);
         if self.head.is_some() || speed < 100 {
             let (import_time, block) = (self.import_time + (at.now - self.last.now) * speed, 100 * at.block_time);
             self.head = Some(self.height() + import_time / block).filter(|head| *head < at.tip);
