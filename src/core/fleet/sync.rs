@@ -20,6 +20,9 @@ use crate::{
     },
 };
 
+/// A new process may list the policies before the pods, which are not new because of that (milliseconds).
+const PODS_LISTED_WITHIN: u64 = 30_000;
+
 impl Fleet {
     /// Takes over the state of the caches, and returns the probes that should be running.
     pub fn sync(
@@ -125,7 +128,7 @@ impl Fleet {
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
-                        answers: Answers::new(now > entry.since),
+                        answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
                         only_suspected: false,
                         chain_has_risen: false,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
