@@ -65,7 +65,8 @@ pub fn limitations(
         pods(policy, cluster, &mut add);
     }
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
-        let asks_peers = policy.serves_clients() && matches!(network.family, Family::CometBFT | Family::Substrate);
+        let asks_peers =
+            policy.serves_clients() && !matches!(network.family, Family::EthereumConsensus | Family::Other);
         let what = match (policy.follows_the_chain(), cluster.map(|cluster| cluster.nodes)) {
             (true, None | Some(..=1)) if asks_peers => {
                 Some("the stall of a lone pod is repaired only if the node shows that its peers are ahead")
