@@ -167,3 +167,75 @@ fn start_that_began_before_mainstay_did_is_not_restarted_as_it_ends() {
     );
     assert_eq!(report.restarts, 0, "{report:#?}");
 }
+
+#[test]
+fn lone_pod_that_no_connection_reaches_is_restarted_only_if_it_hung_before() {
+    for (references, before, restarts) in [(2, "", 0), (0, "{fault: hung, endedBy: [restart]},", 1)] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: {references}}}, workloads: [{{name: node}}],
+             events: [{before} {{fault: operatorCutOff, at: 20s, lasts: 5m}}], expect: wait, for: 4m"
+        ));
+        assert_eq!(report.restarts, restarts, "{report:#?}");
+    }
+}
+
+#[test]
+fn stalled_majority_of_validators_is_paged_in_time() {
+    let report = run_keeping_the_promises(
+        "network: {family: Substrate, blockTime: 12s}, workloads: [{name: nodes, role: Validator, pods: 3}],
+         events: [{fault: stalled, targets: [nodes-0, nodes-1]}], expect: alert, causes: [Stalled], for: 3m",
+    );
+    assert_eq!(report.outcome, Outcome::AlertedWithCause, "{report:#?}");
+}
+
+#[test]
+fn forked_node_is_not_healthy_and_its_network_is_paged_once() {
+    for pods in [2, 5] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: Substrate}}, workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: forked}}],
+             expect: alert, causes: [WrongState], for: 6m"
+        ));
+        let pages = report.pages.iter().filter(|page| page.title.starts_with("network")).count();
+        assert_eq!((report.outcome, report.restarts, pages), (Outcome::AlertedWithCause, 0, 1), "{report:#?}");
+    }
+}
+
+#[test]
+fn node_without_peers_is_not_paged_as_a_halt_of_the_chain() {
+    let report = run_keeping_the_promises(
+        "workloads: [{name: node}], events: [{fault: {stalled: {peers: 0}}}], expect: alert, causes: [Upstream], for: 6m",
+    );
+    let causes: Vec<_> = report.pages.iter().map(|page| page.cause.as_deref()).collect();
+    assert_eq!(causes, [Some("Upstream")], "{report:#?}");
+}
+
+#[test]
+fn node_that_answers_most_polls_with_errors_is_restarted_beside_a_sibling_and_else_paged() {
+    for (pods, outcome) in [(2, Outcome::Repaired), (1, Outcome::AlertedWithCause)] {
+        let report = run_keeping_the_promises(&format!(
+            "workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: errors, requests: 70, endedBy: [restart]}}],
+             expect: alert, causes: [Failing], for: 12m"
+        ));
+        assert_eq!(report.outcome, outcome, "{report:#?}");
+    }
+}
+
+#[test]
+fn node_that_stays_stalled_is_not_restarted_again_by_a_new_process() {
+    let report = run_keeping_the_promises(
+        "network: {family: EthereumConsensus, references: 2}, workloads: [{name: nodes, role: Sentry, owner: Operator}],
+         events: [{fault: {stalled: {peers: 0}}}, {fault: operatorDown, at: 212s, lasts: 64s}],
+         expect: alert, causes: [Upstream], for: 20m",
+    );
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}
+
+#[test]
+fn failing_pod_is_not_taken_for_starting_by_a_new_process() {
+    let report = run_keeping_the_promises(
+        "network: {family: Substrate, blockTime: 12s, references: 2},
+         workloads: [{name: nodes, role: Sentry, pods: 6, owner: Deployment}], expect: repair, for: 10m,
+         events: [{fault: {errors: {http: 503}}, endedBy: [restart]}, {fault: operatorDown, at: 166s, lasts: 124s}]",
+    );
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}
