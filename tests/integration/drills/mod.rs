@@ -2,12 +2,14 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod binary;
 mod catalogue;
 mod command;
 mod format;
 mod hard_faults;
 mod noise;
 mod outcomes;
+mod random_drill;
 mod random_fleets;
 mod scenarios;
 

@@ -1,8 +1,8 @@
 //! A healthy fleet pays nothing for the presets' speed.
 
-use mainstay_demo::drill::{self, Outcome};
+use serde_json::json;
 
-use super::number;
+use super::{binary::run_drills, number};
 
 #[test]
 #[ignore = "simulates a month"]
@@ -25,8 +25,12 @@ expect: wait
 for: {hours}h
 "
     );
-    let report = drill::run(&drill::parse("noise", &text).unwrap()[0], 1).unwrap();
-    assert_eq!((report.outcome, report.restarts, report.pages.len()), (Outcome::Waited, 0, 0), "{report:#?}");
-    let compactions = hours.div_ceil(6);
-    assert!(u64::from(report.reroutings) <= compactions, "{report:#?}");
+    let report = &run_drills(&[text])[0];
+    assert_eq!(
+        json!([report["outcome"], report["restarts"], report["pages"]]),
+        json!(["waited", 0, []]),
+        "{report:#}"
+    );
+    // Each compaction of a minute is one re-routing, so the shorter pauses have caused none.
+    assert_eq!(report["reroutings"], hours.div_ceil(6), "{report:#}");
 }
