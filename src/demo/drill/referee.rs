@@ -141,9 +141,9 @@ impl<'a> Referee<'a> {
         self.break_promise(Promise::NoHarm, now, how);
     }
 
-    /// The time for which every pod has worked.
+    /// The time for which every pod and the control plane have worked.
     pub fn calm_for(&self, now: u64) -> u64 {
-        now.saturating_sub(self.last_outage.unwrap_or(self.origin))
+        now.saturating_sub(self.last_outage.unwrap_or(self.origin).max(self.last_obstructed))
     }
 
     /// Mainstay has removed the pod `uid` of this node. `is_needed`: that is a part of what ends a fault.
