@@ -206,8 +206,8 @@ impl RuleState {
         }
     }
 
-    /// The finding, if the rule breaches or fires. `is_ready`: the kubelet lets the pod serve.
-    pub fn finding(&self, is_ready: bool) -> Option<Finding> {
+    /// The finding, if the rule breaches or fires. `ready_since`: since when the kubelet lets the pod serve.
+    pub fn finding(&self, ready_since: Option<Mono>) -> Option<Finding> {
         let (breach_since, firing) = match self.hold.phase() {
             Phase::Calm => return None,
             Phase::Breaching { since, .. } => (since, false),
@@ -222,7 +222,7 @@ impl RuleState {
             severity: self.rule.severity,
             firing,
             clearing: self.hold.rule_match() == RuleMatch::Clear,
-            reroutes: !firing && is_ready && self.has_failed_clients(breach_since),
+            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(breach_since, ready)),
             intermittent: self.hold.is_intermittent(breach_since, self.evidence_at),
             breach_since,
             observed_at: self.evidence_at,
@@ -231,13 +231,15 @@ impl RuleState {
     }
 
     /// Whether the samples prove that the node has failed its clients for `reroute.after`.
-    fn has_failed_clients(&self, breach_since: Mono) -> bool {
+    fn has_failed_clients(&self, breach_since: Mono, ready_since: Mono) -> bool {
         let Some(after) = self.serving.reroute_after else { return false };
+        // The closed port of a start has failed no client, and is open once the pod is ready. A lag is still there.
+        let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
+        let lasted = |since: Mono| self.evidence_at.since(since.max(counts_from));
         let since =
             self.hold.run_since().map(|run| self.mark.as_ref().and_then(Mark::overtaken_at).unwrap_or(run));
-        since.is_some_and(|since| self.evidence_at.since(since) >= after)
-            || (self.hold.bridges_gaps
-                && self.evidence_at.since(breach_since) >= after.saturating_mul(INTERMITTENT))
+        since.is_some_and(|since| lasted(since) >= after)
+            || (self.hold.bridges_gaps && lasted(breach_since) >= after.saturating_mul(INTERMITTENT))
     }
 
     fn follow_heads(&mut self, now: Mono) {

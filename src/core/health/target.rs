@@ -12,7 +12,7 @@ use super::{
 };
 use crate::chain::NetworkView;
 use crate::policy::{Condition, Limit, Policy, Rule};
-use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown, Value};
+use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown};
 
 /// The observations and the health of one target: one pod uid under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -167,9 +167,8 @@ impl TargetState {
 
     /// Updates the findings, and the reason for `Unknown`.
     fn report(&mut self) {
-        let is_ready = self.health.kind != HealthState::Healthy
-            && self.latest_values.latest(Signal::Ready).is_some_and(|ready| *ready.value == Ok(Value::Whole(1)));
-        let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(is_ready)).collect();
+        let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
+        let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(ready_since)).collect();
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
         self.health.findings = findings;
         self.health.unknown.clear();
@@ -178,6 +177,14 @@ impl TargetState {
         {
             self.health.unknown = format!("{} cannot be evaluated: {}", state.rule().name, state.blindness());
         }
+    }
+
+    fn ready_since(&self) -> Option<Mono> {
+        self.latest_values
+            .last_known(Signal::Ready)
+            .next()
+            .filter(|ready| ready.micros != 0)
+            .map(|ready| ready.since)
     }
 
     fn outline(&self) -> (HealthState, Vec<(String, bool, bool)>) {

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{binary::run_drills, number};
+use super::{binary::run_drills, number, run};
 
 #[test]
 #[ignore = "simulates a month"]
@@ -13,7 +13,7 @@ fn ordinary_noise_causes_no_restart_no_page_and_rerouting_only_for_long_pauses()
         "
 name: noise
 about: Late answers, single timeouts, pauses, slow blocks, compactions and rollouts.
-workloads: [{{name: nodes, pods: 3}}]
+workloads: [{{name: nodes, pods: 3, startsIn: 30s}}]
 events:
 - {{fault: {{slow: {{latency: 1500ms}}}}, targets: [nodes-0], requests: 2}}
 - {{fault: hung, targets: [nodes-0], lasts: 3s, every: 421s}}
@@ -33,4 +33,14 @@ for: {hours}h
     );
     // Each compaction of a minute is one re-routing, so the shorter pauses have caused none.
     assert_eq!(report["reroutings"], hours.div_ceil(6), "{report:#}");
+}
+
+#[test]
+fn pod_is_not_rerouted_for_the_start_that_it_has_just_ended() {
+    for starts_in in ["30s", "90s"] {
+        let report = run(&format!(
+            "workloads: [{{name: nodes, pods: 3, startsIn: {starts_in}}}], events: [{{fault: rollout}}], expect: wait, for: 6m"
+        ));
+        assert_eq!((report.reroutings, report.restarts, report.pages.len()), (0, 0, 0), "{report:#?}");
+    }
 }
