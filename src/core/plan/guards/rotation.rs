@@ -13,7 +13,7 @@ use crate::{
         Facts, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Step, escalation::current_record,
         ledger,
     },
-    signal::Mono,
+    signal::{Mono, Signal},
 };
 
 /// What decides whether a pod serves.
@@ -115,10 +115,14 @@ fn stays(facts: &Facts<'_>, rotation: &Rotation, stay: u64, place: &str) -> Opti
 pub(super) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
     let step = facts.policy.escalation.reroute?;
     let record = current_record(facts);
-    if !ledger::rerouted_enough(&record, &step) {
-        return None;
+    if ledger::rerouted_enough(&record, &step) {
+        return Blocked::because(format!("all {} re-routings of this incident are used up", record.reroutes));
     }
-    Blocked::because(format!("all {} re-routings of this incident are used up", record.reroutes))
+    // A slow node looks stalled between two of its blocks, and returns with each. Later it would serve old data for good.
+    let is_last = record.reroutes > 0 && i64::from(record.reroutes) + 1 == i64::from(step.attempts);
+    let mut grounds = facts.target.health.grounds();
+    Blocked::because("the last re-routing of this incident is kept until the node is far behind or fails")
+        .filter(|_| is_last && grounds.all(|finding| !finding.firing && finding.signal == Some(Signal::Head)))
 }
 
 /// One change at a time per Service, so that each decision sees settled endpoints.
