@@ -10,8 +10,8 @@ use mainstay_core::{
     health::HealthState,
     outage::{Handling, Outages, Urgency},
     plan::{
-        CronJobFacts, Decision, GroupFacts, Guard, Hours, Live, NodeFacts, OwnFacts, PeerView, PodFacts, Refusal,
-        ServiceFacts, Services, Step, Stop, WorkloadFacts, ledger, propose,
+        CronJobFacts, Decision, Facts, GroupFacts, Guard, Hours, Live, NodeFacts, OwnFacts, PeerView, PodFacts,
+        Refusal, ServiceFacts, Services, Step, Stop, TargetFacts, WorkloadFacts, ledger, propose,
     },
     policy::{NetworkPlan, POD_STALE_AFTER, Policy, Selector},
     signal::{Mono, Now, Server, Wall},
@@ -214,12 +214,24 @@ impl Play {
             let busy = |running: &RunningRemediation| {
                 running.slot == *slot && (!running.is_over() || running.phase == Phase::Withdrawn)
             };
-            if self.remediations.iter().any(busy) {
-                continue;
-            }
+            let has_replaced = |running: &RunningRemediation| {
+                (running.phase, running.order.step) == (Phase::Verifying, Step::Restart)
+                    && running.order.uid != target.facts.uid
+            };
+            let replacement = match self.remediations.iter().filter(|running| busy(running)).collect::<Vec<_>>()[..]
+            {
+                [] => None,
+                [only] if has_replaced(only) => {
+                    Some(TargetFacts { awaits_verification: true, ..target.facts.clone() })
+                }
+                _ => continue,
+            };
             let live = live(snapshot, &pods, slot);
-            match propose(&round.facts(target, &live)) {
+            let facts =
+                Facts { target: replacement.as_ref().unwrap_or(&target.facts), ..round.facts(target, &live) };
+            match propose(&facts) {
                 Decision::Nothing => drop(self.holds.remove(slot)),
+                Decision::Refused(_) if replacement.is_some() => {}
                 Decision::Refused(refusal) => {
                     let track = self.result.tracks.entry(slot.clone()).or_default();
                     *track.held.entry(refusal.guard).or_default() += self.step;

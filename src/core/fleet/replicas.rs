@@ -14,7 +14,7 @@ use std::{
 use mainstay_resources::{NodeRemediation, Phase, TargetIdentity};
 
 use super::PodView;
-use crate::signal::Server;
+use crate::{plan::Step, signal::Server};
 
 /// How much earlier than its cause the creation of a pod may be dated (milliseconds): the times are whole seconds, and that
 /// of a step is an estimate of the API server's clock.
@@ -78,20 +78,32 @@ fn last_steps(journal: &[Arc<NodeRemediation>]) -> BTreeMap<(&str, &str), Vec<La
         })
         .map(|(at, entry)| (&entry.spec.target.uid, *at))
         .collect();
+    // A restart finds its replacement by the former pod, so it stays the last step if that replacement is re-routed.
+    let is_verified =
+        |entry: &NodeRemediation| entry.spec.action.restart.is_some() && entry.phase() == Phase::Verifying;
+    let verified: BTreeSet<_> =
+        journal.iter().filter(|entry| is_verified(entry)).map(|entry| replica_of(entry)).collect();
+    entries.retain(|(_, entry)| {
+        !(Step::of(&entry.spec.action).is_a_rotation() && verified.contains(&replica_of(entry)))
+    });
     let (mut seen, mut steps) = (BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
     for (at, entry) in entries {
-        let (namespace, target) = (entry.metadata.namespace.as_deref().unwrap_or_default(), &entry.spec.target);
-        if seen.insert((namespace, &target.slot)) {
+        let ((namespace, slot), target) = (replica_of(entry), &entry.spec.target);
+        if seen.insert((namespace, slot)) {
             // An alert about a pod that is still ending may be newer than its replacement.
             let at = restarted.get(&target.uid).map_or(at, |at| *at);
-            let numbered = target.slot.rsplit_once('.').filter(|(_, number)| number.parse::<u32>().is_ok());
+            let numbered = slot.rsplit_once('.').filter(|(_, number)| number.parse::<u32>().is_ok());
             // The name of a workload may itself end in a dot and a number.
-            for workload in numbered.map(|(workload, _)| workload).into_iter().chain([target.slot.as_str()]) {
+            for workload in numbered.map(|(workload, _)| workload).into_iter().chain([slot]) {
                 steps.entry((namespace, workload)).or_default().push(LastStep { at, target });
             }
         }
     }
     steps
+}
+
+fn replica_of(entry: &NodeRemediation) -> (&str, &str) {
+    (entry.metadata.namespace.as_deref().unwrap_or_default(), &entry.spec.target.slot)
 }
 
 /// When a step was taken, or else proposed. A user's request counts only once it is accepted: it cannot choose its replica.

@@ -9,8 +9,8 @@ use crate::{
     chain::{Chain, ReferenceHead, Split},
     health::{Finding, HealthState},
     plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, Place, PodFacts,
-        PodPresent, Start, Stop, TargetFacts, WorkloadFacts,
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
+        Start, Stop, TargetFacts, WorkloadFacts,
         ledger::{Ask, Claim},
         may_need_a_step,
     },
@@ -183,13 +183,7 @@ impl Fleet {
             (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
             (HealthState::Suspect | HealthState::Unhealthy, _) => {
                 let evidence = health.findings.first().map(|finding| finding.evidence.clone());
-                let why = format!("{pod}: {}", evidence.unwrap_or_default());
-                // The lock of the restart would keep the pod in its Services for the rest of the verification.
-                if !stays && fails_its_clients(&entry.policy, target) {
-                    Observation::Failed(why)
-                } else {
-                    Observation::NotYet(why)
-                }
+                Observation::NotYet(format!("{pod}: {}", evidence.unwrap_or_default()))
             }
         }
     }
@@ -207,15 +201,6 @@ fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
     policy.follows_the_chain()
         && policy.sources.iter().any(|source| source.kind.signals().contains(&Signal::Head))
         && head.is_none_or(|head| *head.value != Err(Unknown::Unsupported))
-}
-
-/// Whether a pod is in its Services although it hangs or answers with errors, and the policy could take it out.
-fn fails_its_clients(policy: &Policy, target: &TargetEntry) -> bool {
-    policy.escalation.reroute.is_some()
-        && target.pod.ready
-        && target.pod.rotation(Server(0)).place == Place::In
-        && target.state.latest_values.fault.is_some()
-        && target.state.health().firing().any(|finding| finding.signal == Some(Signal::Reachable))
 }
 
 fn chain_facts(network: &NetworkEntry, policy: &Policy, target: &TargetEntry, now: Mono) -> ChainFacts {
@@ -321,6 +306,7 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         by_hand: false,
         stopped: None,
+        awaits_verification: false,
         outage: crate::outage::OutageFacts::default(),
         contested: target.rivals.tied,
         rivals: target.rivals.ahead.clone(),

@@ -56,8 +56,8 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
         return rejoin(facts);
     }
     let firing: Vec<_> = facts.target.health.firing().collect();
-    if firing.is_empty() {
-        return reroute_early(facts);
+    if firing.is_empty() || facts.target.awaits_verification {
+        return only_reroute(facts);
     }
     let outage = &facts.target.outage;
     let mut steps = next_steps(facts).into_iter().filter(|step| *step != Step::Page || !outage.alerted);
@@ -101,8 +101,8 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
     })
 }
 
-/// Re-routing of a target whose rule does not fire yet. No other step follows from it.
-fn reroute_early(facts: &Facts<'_>) -> Decision {
+/// Re-routing of a target for which no other step is due: its rule does not fire yet, or its restart may still succeed.
+fn only_reroute(facts: &Facts<'_>) -> Decision {
     let (step, grounds) = (Step::Reroute, || facts.target.health.grounds());
     if grounds().next().is_none() || !next_steps(facts).contains(&step) {
         return Decision::Nothing;

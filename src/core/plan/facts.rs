@@ -77,6 +77,9 @@ pub struct TargetFacts {
     pub health_before: u64,
     /// When that health began. Steps since then belong to this incident, however long the health lasted.
     pub healthy_since: Mono,
+    /// Whether this pod is the result of a restart that is still being verified.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_verification: bool,
     /// Whether the step was requested manually, so that the mode does not matter.
     pub by_hand: bool,
     /// What stopped the last attempt after its guards had let it pass, if an operator may have to act: a disruption budget,

@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             by_hand: false,
             stopped: None,
+            awaits_verification: false,
             outage: crate::outage::OutageFacts::default(),
             contested: false,
             rivals: Vec::new(),

@@ -60,6 +60,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let journal = journal_of(&ctx, &snapshot);
     for target in &mut snapshot.targets {
         target.facts.stopped = stopped(&journal, target);
+        target.facts.awaits_verification = target.may_need_a_step() && awaits_verification(&journal, target);
     }
     report::observe(&ctx, &object, &mut snapshot, now).await;
     let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
@@ -111,7 +112,8 @@ async fn decide<'a>(
     let mut again = TICK;
     for target in &snapshot.targets {
         let open = open.contains(target.facts.slot.as_str());
-        let mut decision = if open { Decision::Nothing } else { round.propose(target) };
+        let is_busy = open && !target.facts.awaits_verification;
+        let mut decision = if is_busy { Decision::Nothing } else { round.propose(target) };
         if let Decision::Proposed(proposal) = &decision
             && let Some(refusal) = withdrawn(journal, target, proposal.step, now)
         {
@@ -134,6 +136,10 @@ async fn decide<'a>(
         if let Decision::Refused(refusal) = &decision {
             report::refusal(&ctx.metrics, refusal.guard);
             again = again.min(retry_after(refusal, target, now.mono));
+            // Its status shows the restart that is under way.
+            if open {
+                decision = Decision::Nothing;
+            }
         }
         let acting = open || matches!(&decision, Decision::Proposed(_));
         let asked = asked.contains(target.facts.slot.as_str());
@@ -299,6 +305,16 @@ fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<
     let status = last.first()?.status.as_ref()?;
     let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), RemediationReason::Refused.name()];
     by_cluster.contains(&status.reason.as_str()).then(|| format!("{}: {}", status.reason, status.message))
+}
+
+/// Whether the only running remediation of its replica is the restart of the pod before it.
+fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> bool {
+    let of_replica = journal.iter().filter(|entry| entry.spec.target.slot == target.facts.slot);
+    let running: Vec<_> = of_replica.filter(|entry| !entry.phase().is_final()).collect();
+    let [only] = running[..] else { return false };
+    only.phase() == Phase::Verifying
+        && only.spec.action.restart.is_some()
+        && only.spec.target.uid != target.facts.uid
 }
 
 /// The cached journal entries of a policy.

@@ -1,6 +1,6 @@
 //! Concurrency locks: which remediations may be acting now.
 
-use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef};
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep};
 
 use crate::{plan::Step, policy::Policy, signal::Server};
 
@@ -31,7 +31,9 @@ pub fn rotation_refused(
     services: &[String],
 ) -> Option<String> {
     let here = || ledger.seats.iter().filter(|lock| lock.policy.namespace == policy.id.namespace);
-    if here().any(|lock| lock.slot == slot) {
+    // The pod that a restart has created may catch up or fail for minutes, and must not serve meanwhile.
+    let is_own_restart = |lock: &LedgerSeat| lock.step == SeatStep::Restart && lock.policy.uid == policy.id.uid;
+    if here().any(|lock| lock.slot == slot && !is_own_restart(lock)) {
         return Some(format!("another remediation of {slot} is in progress"));
     }
     let shares = |lock: &&LedgerSeat| {

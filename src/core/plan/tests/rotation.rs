@@ -237,6 +237,20 @@ fn one_change_at_a_time_per_service_does_not_block_restarts() {
 }
 
 #[test]
+fn replacement_can_only_be_re_routed_until_its_restart_is_verified() {
+    let verified = |given: Given| {
+        let ledger = ledger::take(&given.ledger, &ask(&given, "r1", 1, Step::Restart)).unwrap();
+        given.with(|given| (given.ledger, given.target.awaits_verification) = (ledger, true))
+    };
+    let given = verified(serving());
+    assert_eq!(step_of(&given), Some(Step::Reroute));
+    let taken = ledger::take(&given.ledger, &ask(&given, "r2", 2, Step::Reroute)).unwrap();
+    assert_eq!(refused(&taken, &ask(&given, "r3", 3, Step::Rejoin)), Some(Guard::MaxConcurrent));
+    let without_restart = verified(out(HOUR)).with(|given| given.policy.escalation.restart = None);
+    assert_eq!(step_of(&without_restart), None, "not even a page");
+}
+
+#[test]
 fn only_re_routings_that_were_done_count() {
     let given = serving();
     let mut record = given.ledger.clone();
