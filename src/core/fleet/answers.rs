@@ -16,6 +16,15 @@ pub(super) struct Answers {
     silence: Option<Silence>,
 }
 
+/// The answers of all targets of a policy, since its ports last changed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct PolicyAnswers {
+    /// The last usable one that this process got.
+    pub last: Option<Mono>,
+    /// Whether this or an earlier process got one.
+    pub ever: bool,
+}
+
 /// What the port of a target that does not answer has done with connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Silence {
@@ -42,12 +51,12 @@ impl Answers {
 
     /// Notes a poll of the source that provides `reachable`, and returns what shows that a failure is the target's fault.
     ///
-    /// `of_policy`: the last usable answer of any target of the policy. `errors_count_for`: for how long (milliseconds)
-    /// that speaks against a target with an unusable one; `None` for roles whose work is not to answer.
+    /// `errors_count_for`: for how long (milliseconds) a usable answer of another target speaks against one with an unusable
+    /// answer; `None` for roles whose work is not to answer.
     pub fn note(
         &mut self,
         poll: &Poll,
-        of_policy: &mut Option<Mono>,
+        of_policy: &mut PolicyAnswers,
         errors_count_for: Option<u64>,
     ) -> Option<Fault> {
         let reachable = poll.value(Signal::Reachable)?;
@@ -55,7 +64,7 @@ impl Answers {
         match reachable {
             Ok(value) if value.whole() == Some(1) => {
                 self.last = Some(poll.observed_at);
-                *of_policy = self.last.max(*of_policy);
+                *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true };
                 None
             }
             Ok(_) => {
@@ -65,10 +74,10 @@ impl Answers {
                     Some(Timeout::Connection) => before.unwrap_or(Silence::Dropped),
                     None => Silence::Refused,
                 });
-                (*silence == Silence::Accepted && of_policy.is_some()).then_some(Fault::Hung)
+                (*silence == Silence::Accepted && of_policy.ever).then_some(Fault::Hung)
             }
             Err(Unknown::Invalid(_)) => {
-                let by_another = of_policy.filter(|at| Some(*at) > self.last)?;
+                let by_another = of_policy.last.filter(|at| Some(*at) > self.last)?;
                 (poll.asked_at.since(by_another) <= errors_count_for?).then_some(Fault::Errors)
             }
             Err(_) => None,

@@ -44,7 +44,7 @@ mod watched;
 
 use admission::Selected;
 pub use admission::{Excluded, Memory};
-use answers::Answers;
+use answers::{Answers, PolicyAnswers};
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
 pub use pod::{Owner, PodView};
@@ -112,8 +112,7 @@ struct PolicyEntry {
     voting: Option<u8>,
     /// When it was first seen.
     since: Mono,
-    /// The last usable answer of any of its targets, since its sources last changed.
-    answered_at: Option<Mono>,
+    answers: PolicyAnswers,
     targets: BTreeMap<String, Box<TargetEntry>>,
     /// The number of its targets over time.
     sizes: Sizes,
@@ -211,7 +210,7 @@ impl Fleet {
         let values = &mut target.state.latest_values;
         if values.rank_of(Signal::Reachable) == Some(rank) {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
-            values.fault = target.answers.note(poll, &mut entry.answered_at, errors_count_for);
+            values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
         if entry.voting == Some(rank) {
             let seen = seen(poll, asked.stale_after());

@@ -290,7 +290,8 @@ fn target_facts(
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.first_seen),
-        start: if entry.answered_at.is_none() && !target.pod.is_pending() {
+        // An earlier process's answers show that the port is the right one, but not that a closed one has been open.
+        start: if entry.answers.last.is_none() && values.fault != Some(Fault::Hung) && !target.pod.is_pending() {
             Start::NoPodHasAnswered
         } else {
             target.answers.start(&target.pod, values.fault)

@@ -16,9 +16,16 @@ use crate::{
 impl Fleet {
     /// Whether any pod of a policy has answered.
     pub fn any_answered(&self, policy: &Key) -> bool {
-        self.policies.get(policy).is_some_and(|entry| {
-            entry.answered_at.is_some() || entry.targets.values().any(|target| has_answered(target))
-        })
+        self.policies
+            .get(policy)
+            .is_some_and(|entry| entry.answers.ever || entry.targets.values().any(|target| has_answered(target)))
+    }
+
+    /// Notes that a pod of a policy has answered an earlier process, on the ports that the policy has now.
+    pub fn note_earlier_answer(&mut self, policy: &Key) {
+        if let Some(entry) = self.policies.get_mut(policy) {
+            entry.answers.ever = true;
+        }
     }
 
     /// How many pods report the head of a network, up to two: one has nothing to be compared with.

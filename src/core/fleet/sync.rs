@@ -7,8 +7,8 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyEntry, Selected, Sizes, SlotHistory, TargetEntry,
-    Wanted, claims::Claims, probes, slot_of, votes::voters,
+    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, Selected, Sizes,
+    SlotHistory, TargetEntry, Wanted, claims::Claims, probes, slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -84,7 +84,7 @@ impl Fleet {
                         let ports =
                             |policy: &Policy| policy.sources.iter().map(|of| of.kind.clone()).collect::<Vec<_>>();
                         if ports(&entry.policy) != ports(policy) {
-                            entry.answered_at = None;
+                            entry.answers = PolicyAnswers::default();
                         }
                         (entry.policy, entry.voting) = (Arc::new(policy.clone()), policy.voting_rank());
                     }
@@ -96,7 +96,7 @@ impl Fleet {
                             policy: Arc::new(policy.clone()),
                             voting: policy.voting_rank(),
                             since: now,
-                            answered_at: None,
+                            answers: PolicyAnswers::default(),
                             targets: BTreeMap::new(),
                             sizes: Sizes::default(),
                             history: SlotHistory::default(),

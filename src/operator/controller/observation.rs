@@ -7,11 +7,12 @@ use std::{
 };
 
 use mainstay_core::{
-    fleet::{Touched, Wanted, assign_replicas},
+    fleet::{Key, Touched, Wanted, assign_replicas},
     policy::{NetworkPlan, Policy, Reference, validate_network},
     signal::{Mono, Poll, Signal},
 };
 use mainstay_net::Client;
+use mainstay_resources::NodeHealthPolicy;
 use mainstay_telemetry::{
     AnySource, ComparedHeights, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every,
 };
@@ -124,10 +125,8 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .filter_map(|network| validate_network(network).ok())
         .filter(|plan| !ctx.is_of_another_shard(&plan.name))
         .collect();
-    let policies: Vec<Policy> = ctx
-        .stores
-        .policies
-        .list()
+    let stored = ctx.stores.policies.list();
+    let policies: Vec<Policy> = stored
         .iter()
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
@@ -142,6 +141,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let (wanted, policies) = {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, &pods, seen_at, now);
+        stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
         (wanted, fleet.evaluated())
     };
     super::labelling::wake(ctx);
@@ -149,6 +149,14 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     probes.follow_references(ctx, &networks, stop);
     let out = probes.out.clone();
     probes.queries.follow(ctx, &policies, &out, stop);
+}
+
+/// The key of a policy whose status shows that a pod has answered on today's ports. That outlasts a restart of Mainstay.
+fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
+    let meta = &policy.metadata;
+    let status = policy.status.as_ref().filter(|status| status.observed_generation == meta.generation)?;
+    let (namespace, name) = (meta.namespace.clone()?, meta.name.clone()?);
+    (status.answered_before || status.counts.healthy > 0).then_some(Key { namespace, name })
 }
 
 impl Probes {

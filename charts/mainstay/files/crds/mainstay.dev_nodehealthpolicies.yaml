@@ -1319,6 +1319,9 @@ spec:
           status:
             description: Observed state of the targets, written by the leader on changes.
             properties:
+              answeredBefore:
+                description: 'While no target is healthy: whether one has answered on the policy''s ports before.'
+                type: boolean
               conditions:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,

@@ -159,6 +159,7 @@ pub async fn policy(
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
     next.conditions = reported.into_iter().chain([limited]).chain(ahead).map(shown).collect();
     next.outages = reviewed.listed;
+    next.answered_before = next.counts.healthy == 0 && ctx.fleet().any_answered(&Key::of(policy));
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
@@ -176,7 +177,7 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
         return;
     }
     let whole = status.clone();
-    status.outages.clear();
+    (status.outages, status.answered_before) = Default::default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
     }
