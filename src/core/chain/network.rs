@@ -61,7 +61,7 @@ pub struct Chain {
     peer_claim: Option<PeerClaim>,
     /// That claim, while it shows that the chain has gone on without the voters.
     peers_head: Option<ReferenceHead>,
-    /// Whether the head has stood for `stalledAfter` according to own nodes alone.
+    /// Whether the head has stood for `stalledAfter` according to own nodes, and references that are behind them.
     stands_unconfirmed: bool,
 }
 
@@ -230,8 +230,7 @@ impl Chain {
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.stalled = self.stalled_since(now).is_some();
-        self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now)
-            && self.references.values().all(|(_, vote)| vote.counted.is_none());
+        self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now) && !self.has_current_reference();
         self.upgrade = planned(self.references.values().map(|(_, vote)| vote), self.own_votes(), now);
         self.split = self.blocks.split(|who| match who {
             Who::Reference(name) => name.clone(),
@@ -239,6 +238,13 @@ impl Chain {
         });
         self.ask(now);
         before != (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some())
+    }
+
+    /// A reference that is behind an own node says nothing about the present.
+    fn has_current_reference(&self) -> bool {
+        let known = self.own_votes().filter_map(|(_, vote)| vote.counted).max().unwrap_or(0);
+        let mut heads = self.references.values().filter_map(|(_, vote)| vote.counted);
+        heads.any(|head| head.saturating_add(self.old_head().lead) > known)
     }
 
     /// Time (milliseconds) within which a running chain rises again: several blocks and polls, and half of `stalledAfter`.
