@@ -69,6 +69,8 @@ pub struct Case<'a> {
     pub any_answered: bool,
     /// For how long it has not worked (milliseconds).
     pub lasted: u64,
+    /// Its last diagnosis in this outage.
+    pub before: Option<&'a Diagnosis>,
     pub now: Now,
 }
 

@@ -162,6 +162,10 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
             Diagnosis::new(Cause::Starting, "it has not been observed yet")
         };
     };
+    // A rule that is about to clear says less than the failure did: the end of a long start would be called a hang.
+    if let Some(before) = case.before.filter(|_| finding.clearing) {
+        return before.clone();
+    }
     match of_finding(finding) {
         Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
             Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))

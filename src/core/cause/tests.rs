@@ -39,6 +39,17 @@ fn crash_names_the_known_line_and_its_meaning() {
 }
 
 #[test]
+fn crash_that_the_kubelet_reports_after_a_failed_poll_is_no_hang() {
+    let mut bench = Bench::full_nodes(2);
+    bench.run(5, |_| Silent);
+    assert_eq!(bench.diagnosis().cause, Cause::Hung);
+    bench.crash("Error", "");
+    bench.run(600, |_| Silent);
+    let paged = bench.outage().diagnosis.to_string();
+    assert_eq!(paged, "Unknown: a container crashes again and again: Error (exit 1)");
+}
+
+#[test]
 fn exit_explains_nothing_once_the_node_has_answered_again() {
     let mut bench = Bench::full_nodes(2);
     bench.crash("OOMKilled", "");

@@ -3,7 +3,7 @@
 //! It asks only whether a replica works and whether something is being done, so no guard and no unknown value can keep an
 //! outage silent. [`Outages::observe`] comes before the decisions about steps, and [`Outages::review`] after them.
 
-mod crashes;
+mod repeats;
 mod replica;
 mod shared;
 #[cfg(test)]
@@ -13,8 +13,8 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crashes::Crashes;
 use mainstay_resources::policy::{Role, Severity};
+use repeats::RecentOutages;
 pub use replica::Outage;
 use replica::{RECOVERY, State};
 use serde::{Deserialize, Serialize};
@@ -54,7 +54,7 @@ pub const fn patience(role: Role) -> u64 {
 pub struct Outages {
     /// Every replica, so that one without a pod is noticed.
     replicas: BTreeMap<String, Option<Box<Outage>>>,
-    crashes: Crashes,
+    recent: RecentOutages,
     shared: Option<SharedOutage>,
     /// Since when no target works.
     idle_since: Option<Mono>,
@@ -186,7 +186,7 @@ impl Outages {
 
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
         let chosen = representatives(policy, &snapshot.targets);
-        self.crashes.forget_old(now.mono);
+        self.recent.forget_old(now.mono);
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
         let mut diagnosed_targets = Vec::new();
         for (index, target) in snapshot.targets.iter().enumerate() {
@@ -198,6 +198,7 @@ impl Outages {
             let Some(entry) = self.replicas.get_mut(slot) else { continue };
             let symptoms = seen.symptoms.get(&target.facts.uid);
             let since = entry.as_ref().map_or_else(|| failing_since(target, now.mono), |outage| outage.since);
+            let before = entry.as_ref().map(|outage| outage.current.clone());
             let case = symptoms.map(|symptoms| Case {
                 policy,
                 target,
@@ -207,6 +208,7 @@ impl Outages {
                 shared_fault,
                 any_answered: seen.any_answered || self.has_worked,
                 lasted: now.mono.since(since),
+                before: before.as_ref(),
                 now,
             });
             let diagnosis = case.as_ref().map(diagnose);
@@ -215,21 +217,21 @@ impl Outages {
                 continue;
             }
             if let Some(outage) = entry {
-                outage.crashing_pod.take_if(|uid| *uid != target.facts.uid);
+                outage.repetition.take_if(|(uid, _)| *uid != target.facts.uid);
             }
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
                 let outage = entry.get_or_insert_with(begin);
-                if self.crashes.note(slot, outage.since, &case) {
-                    outage.crashing_pod = Some(target.facts.uid.clone());
+                if let Some(repetition) = self.recent.note(outage, &case).filter(|_| !outage.keeps_crashing()) {
+                    outage.repetition = Some((target.facts.uid.clone(), repetition));
                 }
-                let explains_less = outage.crashing_pod.is_some() && diagnosis.depth() < 2;
+                let explains_less = outage.keeps_crashing() && diagnosis.depth() < 2;
                 let diagnosis =
                     if explains_less { Diagnosis::of_repeated_crashes(&case.symptoms.pod) } else { diagnosis };
                 outage.note_failure(&case, diagnosis, noise);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
-                let recovery = if outage.crashing_pod.is_some() { crashes::RECOVERY } else { RECOVERY };
+                let recovery = if outage.repetition.is_some() { repeats::RECOVERY } else { RECOVERY };
                 if outage.in_state(now.mono) >= recovery {
                     *entry = None;
                 }
@@ -337,7 +339,7 @@ impl Outages {
             let is_overdue = outage.is_overdue(patience, now);
             if outage.progresses && another_serves {
                 outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
-            } else if is_overdue || is_hopeless || outage.crashing_pod.is_some() {
+            } else if is_overdue || is_hopeless || outage.repetition.is_some() {
                 outage.urgency = Some(Urgency::Page);
             }
         }

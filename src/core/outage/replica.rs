@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use super::{MINUTE, Urgency};
+use super::{MINUTE, Urgency, repeats::Repetition};
 use crate::{
-    cause::{Case, Cause, Diagnosis},
+    cause::{Case, Cause, Diagnosis, has_not_recovered_from_exit},
     plan::SyncFacts,
     signal::Mono,
 };
@@ -16,7 +16,7 @@ const FAILED_IN_ALL: u64 = 3 * MINUTE;
 /// After fewer failures, the current one has to be a relapse before it is reported.
 const FLAPPING: u32 = 3;
 /// A shorter failure is a pause, and does not add to the time without work: a pause of 10 s is `Suspect` for up to 25 s.
-const RELAPSE: u64 = MINUTE / 2;
+pub(super) const RELAPSE: u64 = MINUTE / 2;
 /// The lag is noted once a minute, and compared with the oldest of this many.
 const LAGS: usize = 6;
 /// Without a lag, a sync makes progress if it moved within this time.
@@ -45,8 +45,8 @@ pub struct Outage {
     /// When an init container was last seen running.
     initialised_at: Option<Mono>,
     pub(super) progresses: bool,
-    /// The uid of its pod, if that crashes again and again.
-    pub(super) crashing_pod: Option<String>,
+    /// The uid of its pod, if that has outages again and again.
+    pub(super) repetition: Option<(String, Repetition)>,
     /// The Kubernetes node of a pod that does not answer.
     pub(super) silent_on: Option<String>,
     pub(super) absent_since: Option<Mono>,
@@ -80,7 +80,7 @@ impl Outage {
             lags: VecDeque::new(),
             initialised_at: None,
             progresses: false,
-            crashing_pod: None,
+            repetition: None,
             silent_on: None,
             absent_since: None,
             was_repaired: false,
@@ -93,7 +93,11 @@ impl Outage {
 
     /// Whether it has worked in between several times.
     pub const fn flaps(&self) -> bool {
-        self.failures >= FLAPPING
+        self.failures >= FLAPPING || matches!(self.repetition, Some((_, Repetition::Failures)))
+    }
+
+    pub(super) const fn keeps_crashing(&self) -> bool {
+        matches!(self.repetition, Some((_, Repetition::Crashes)))
     }
 
     /// Whether it fails right now.
@@ -121,10 +125,15 @@ impl Outage {
         now.since(self.state_since)
     }
 
+    /// While it fails.
+    pub(super) const fn time_without_work(&self, now: Mono) -> u64 {
+        self.failed_before + self.in_state(now)
+    }
+
     pub(super) fn is_overdue(&self, patience: u64, now: Mono) -> bool {
         self.fails()
             && now.since(self.since) >= patience
-            && self.failed_before + self.in_state(now) >= patience.min(FAILED_IN_ALL)
+            && self.time_without_work(now) >= patience.min(FAILED_IN_ALL)
             && (self.flaps() || self.in_state(now) >= RELAPSE)
     }
 
@@ -132,6 +141,10 @@ impl Outage {
     pub(super) fn note_failure(&mut self, case: &Case<'_>, diagnosis: Diagnosis, noise: u64) {
         let pod = &case.symptoms.pod;
         self.enter(State::Failing, case.now.mono);
+        // A poll may fail before the kubelet reports the exit that explains it.
+        if self.diagnosis.cause == Cause::Hung && self.urgency.is_none() && has_not_recovered_from_exit(case) {
+            self.diagnosis = diagnosis.clone();
+        }
         self.note_diagnosis(diagnosis);
         self.note_progress(case, noise);
         let is_silent = case.symptoms.silent_since.is_some() || pod.terminating || !pod.ready;
@@ -178,7 +191,7 @@ impl Outage {
         let works_on_a_stage =
             facts.syncing && !rises && matches!(facts.sync, SyncFacts::MovedAt(at) if is_recent(at));
         let starts = self.current.cause == Cause::Starting && self.start_is_in_time(case);
-        self.progresses = self.crashing_pod.is_none() && (starts || works_on_a_stage || (rises && catches_up));
+        self.progresses = !self.keeps_crashing() && (starts || works_on_a_stage || (rises && catches_up));
     }
 
     fn diagnosis_is_a_lag(&self, syncing: bool) -> bool {

@@ -98,6 +98,14 @@ fn errors_and_flapping_are_outages() {
 }
 
 #[test]
+fn short_outages_of_one_pod_add_up_to_one_page() {
+    let mut bench = Bench::full_nodes(2);
+    let paged_after = bench.run(3_600, |second| if second % 240 < 100 { Silent } else { Well });
+    assert!(paged_after.is_some_and(|seconds| (1_000..1_400).contains(&seconds)), "{paged_after:?}");
+    assert_eq!(bench.count_pages(), 1, "it has worked for two minutes, as before each outage");
+}
+
+#[test]
 fn single_timeouts_and_pauses_of_a_minute_are_no_outage() {
     let noise = |_, second: u64| if second % 600 < 60 || second % 200 == 110 { Silent } else { Well };
     for role in ["FullNode", "Validator"] {
