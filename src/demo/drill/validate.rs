@@ -126,6 +126,13 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
         let (fits, needed) = match event.fault {
             Fault::Backlog {} => (matches!(software, Software::Hermes | Software::Hyperlane), "a relayer"),
             Fault::Syncing { first: true } => (software.is_execution_client(), "an execution client for `first`"),
+            Fault::Unready {} => (
+                matches!(
+                    software,
+                    Software::Besu | Software::Lighthouse | Software::Web3Signer | Software::Chainlink
+                ),
+                "a health check of its own: Besu, a beacon node, Web3Signer or Chainlink",
+            ),
             Fault::Overload { .. } => (workload.has_service(), "a workload with a Service"),
             _ => continue,
         };
