@@ -36,7 +36,7 @@ fn validators_that_all_stand_without_references_are_neither_healthy_nor_restarte
 fn replacement_that_fails_too_leaves_its_service_and_is_paged() {
     let report = run_keeping_the_promises(
         "network: {family: Solana, blockTime: 400ms}, workloads: [{name: nodes, pods: 2}],
-         events: [{fault: errors, endedBy: [patch]}], expect: alert, causes: [Failing], for: 12m",
+         events: [{fault: errors, endedBy: [patch]}], expect: alert, causes: [Failing], for: 15m",
     );
     assert_eq!(
         (report.outcome, report.restarts, report.reroutings),
@@ -238,4 +238,57 @@ fn failing_pod_is_not_taken_for_starting_by_a_new_process() {
          events: [{fault: {errors: {http: 503}}, endedBy: [restart]}, {fault: operatorDown, at: 166s, lasts: 124s}]",
     );
     assert_eq!(report.restarts, 1, "{report:#?}");
+}
+
+#[test]
+fn node_that_falls_behind_is_out_of_its_service_once_it_is_far_behind() {
+    let report = run(
+        "workloads: [{name: nodes, pods: 2}], events: [{fault: lagging}], expect: alert, causes: [Behind], for: 11m",
+    );
+    let last_move = report.timeline.iter().rfind(|entry| entry.text.ends_with("its Service"));
+    assert!(last_move.is_some_and(|entry| entry.text.contains(" out of ")), "{report:#?}");
+}
+
+#[test]
+fn end_of_a_long_start_is_not_paged_as_a_hang() {
+    for fault in ["starting", "initializing"] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: 2}}, workloads: [{{name: node, role: Validator}}],
+             events: [{{fault: {fault}, lasts: 4m}}], expect: wait, causes: [Starting], for: 6m"
+        ));
+        assert!(report.pages.iter().all(|page| page.cause.as_deref() != Some("Hung")), "{report:#?}");
+    }
+}
+
+#[test]
+fn replacement_leaves_its_service_while_it_catches_up_and_its_restart_still_succeeds() {
+    for owner in ["StatefulSet", "Deployment"] {
+        let report = run_keeping_the_promises(&format!(
+            "workloads: [{{name: nodes, pods: 2, owner: {owner}}}], expect: repair, for: 15m,
+             events: [{{fault: hung, endedBy: [restart]}}, {{fault: syncing, afterRestart: true, lasts: 4m}}]"
+        ));
+        // A restart that cannot be verified is paged.
+        let counts = (report.restarts, report.reroutings, report.pages.len());
+        assert_eq!((report.outcome, counts), (Outcome::Repaired, (1, 2, 0)), "{report:#?}");
+        assert!(report.bad_requests < 200, "{report:#?}");
+    }
+}
+
+#[test]
+fn only_node_that_hangs_is_restarted_by_a_process_that_it_has_never_answered() {
+    for (fault, restarts) in [("hung", 1), ("closed", 0)] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: 2}}, workloads: [{{name: node}}], expect: wait, for: 6m,
+             events: [{{fault: {fault}, endedBy: [restart]}}, {{fault: operatorDown, at: 1m, lasts: 5s}}]"
+        ));
+        assert_eq!(report.restarts, restarts, "{report:#?}");
+    }
+}
+
+#[test]
+fn reference_that_is_behind_a_stalled_node_does_not_make_it_healthy() {
+    run_keeping_the_promises(
+        "network: {references: 1}, workloads: [{name: node}], expect: wait, for: 8m,
+         events: [{fault: stalled, targets: [references]}, {fault: stalled, at: 2m}]",
+    );
 }
