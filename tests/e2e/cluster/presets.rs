@@ -9,6 +9,11 @@ use mainstay_test_support::cluster::{
 };
 use serde_json::json;
 
+/// One interval of the polls, and `reroute.after` (milliseconds).
+const LEAVES_WITHIN: i64 = 15_000;
+/// The requests to the API server, the endpoint controller, and kube-proxy, which writes its rules once a second.
+const KUBERNETES_FOLLOWS_WITHIN: i64 = 2_000;
+
 #[test]
 #[ignore = "needs the local cluster"]
 fn hung_node_of_two_without_references_leaves_its_service_and_is_restarted() {
@@ -43,7 +48,8 @@ fn hung_node_of_two_without_references_leaves_its_service_and_is_restarted() {
     assert_eq!(pod, "full-1");
     let failed = client.seen().into_iter().filter(|(at, who)| who.is_err() && at < removed_at);
     let last_failure = failed.map(|(at, _)| at).max().expect("a request to the hung node");
-    assert!(last_failure < removed_at - 60_000, "it got requests until its restart");
-    println!("the last request to the hung node began {} ms after the fault", last_failure - hung_at);
+    let served_for = last_failure - hung_at;
+    println!("the last request to the hung node began {served_for} ms after the fault");
+    assert!(served_for <= LEAVES_WITHIN + KUBERNETES_FOLLOWS_WITHIN, "it got requests for {served_for} ms");
     assert_eq!(scenario.forbidden(), Vec::<String>::new());
 }

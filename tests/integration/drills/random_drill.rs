@@ -125,10 +125,25 @@ fn random_control_plane_fault(random: &mut Rng) -> Value {
     json!({"fault": pick(random, &faults), "at": at, "lasts": lasts})
 }
 
-/// Whether only its earlier answers distinguish this fault from a first start or a wrong port. A new process has none.
+/// Whether only its last answers distinguish this fault from a start or from a halt of the chain. A new process has none.
 fn needs_memory(event: &Value, fleet: &Fleet) -> bool {
     event["endedBy"] == json!(["restart"])
-        && (event["fault"] == "closed" || (event["fault"] != "stalled" && !fleet.has_healthy_pod()))
+        && (event["fault"] == "closed"
+            || (event["fault"] != "stalled" && !fleet.has_evidence() && !fleet.has_healthy_pod()))
+}
+
+/// The presets' times hold for one pod that fails completely, while Mainstay itself has no fault.
+fn time_goals(events: &[Value], fleet: &Fleet, block_time: &str) -> Value {
+    let ([event], true, 1) = (events, fleet.serves_clients(), fleet.faulty) else { return json!({}) };
+    let has_sibling = fleet.has_healthy_pod();
+    match event["fault"].as_str() {
+        _ if event["endedBy"] != json!(["restart"]) || event["requests"].is_number() => json!({}),
+        Some("hung") if !has_sibling => json!({"restart": "200s"}),
+        Some("stalled") if has_sibling && block_time == "6s" => json!({"reroute": "35s", "restart": "200s"}),
+        // Errors and slow answers have parameters.
+        Some("hung") | None if has_sibling => json!({"reroute": "15s", "restart": "200s"}),
+        _ => json!({}),
+    }
 }
 
 /// The drill as one line of YAML.
@@ -163,14 +178,17 @@ pub fn random_drill(seed: u64) -> String {
     let owner = pick(random, &["StatefulSet", "StatefulSet", "Deployment", "Operator"]);
     // In a first start, no pod has ever answered.
     let is_new = events[0]["fault"] == "starting" && random.bool();
+    let block_time = pick(random, block_times);
+    let within = if expect == "repair" { time_goals(&events, &fleet, block_time) } else { json!({}) };
     let drill = json!({
         "name": format!("random-{seed}"),
         "about": "A random fleet with a random fault.",
-        "network": {"family": family, "blockTime": pick(random, block_times), "references": fleet.references},
+        "network": {"family": family, "blockTime": block_time, "references": fleet.references},
         "workloads": [{"name": "nodes", "role": role, "pods": pods, "owner": owner, "new": is_new}],
         "events": events,
         "expect": expect,
         "causes": ["Unknown"],
+        "within": within,
         // Long enough for a second restart, and for a repair after the presets' longest wait.
         "for": if expect == "repair" { "70m" } else { "30m" },
     });

@@ -1,4 +1,6 @@
-//! The four promises of `docs/drills.md` on random fleets, with the shipped presets.
+//! The four promises of `docs/drills.md`, and the times to a re-routing and a restart, on random fleets, with the shipped presets.
+
+use serde_json::Value;
 
 use super::{binary::run_drills, number, random_drill::random_drill};
 
@@ -7,22 +9,31 @@ const SHOWN: usize = 5;
 /// The fleets of one process. The first batches are smaller, so that a broken build fails soon.
 const LARGEST_BATCH: u64 = 250;
 
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
+
+fn describe_faults(report: &Value) -> Vec<String> {
+    let [promises, goals] = ["brokenPromises", "missedGoals"].map(|field| report[field].as_array().unwrap());
+    let broken = |of: &Value| format!("broke {} at {}s: {}", text(&of["promise"]), of["at"], text(&of["how"]));
+    let missed = |goal: &Value| format!("missed the goal: {}", text(goal));
+    promises.iter().map(broken).chain(goals.iter().map(missed)).collect()
+}
+
 #[test]
 #[ignore = "simulates days"]
 fn promises_hold_on_random_fleets() {
     let (first, runs, most_failures) = (number("FIRST_SEED", 0), number("RUNS", 300), number("MOST_FAILURES", 50));
     let (mut failures, mut done) = (Vec::new(), 0);
     while done < runs && (failures.len() as u64) < most_failures {
-        let end = runs.min(done + done.clamp(8, LARGEST_BATCH));
+        let end = runs.min(done + done.clamp(1, LARGEST_BATCH));
         let drills: Vec<_> = (first + done..first + end).map(random_drill).collect();
         for (report, drill) in run_drills(&drills).iter().zip(drills) {
-            let promises = report["brokenPromises"].as_array().unwrap();
-            for broken in promises {
-                let [name, promise, how] =
-                    [&report["name"], &broken["promise"], &broken["how"]].map(|of| of.as_str().unwrap());
-                eprintln!("# {name} broke {promise} at {}s: {how}", broken["at"]);
+            let faults = describe_faults(report);
+            for fault in &faults {
+                eprintln!("# {} {fault}", text(&report["name"]));
             }
-            failures.extend((!promises.is_empty()).then_some(drill));
+            failures.extend((!faults.is_empty()).then_some(drill));
         }
         done = end;
         eprintln!("{done} of {runs} fleets, {} failed", failures.len());
