@@ -156,7 +156,7 @@ fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
     let meta = &policy.metadata;
     let status = policy.status.as_ref().filter(|status| status.observed_generation == meta.generation)?;
     let (namespace, name) = (meta.namespace.clone()?, meta.name.clone()?);
-    (status.answered_before || status.counts.healthy > 0).then_some(Key { namespace, name })
+    status.answered_before.then_some(Key { namespace, name })
 }
 
 impl Probes {

@@ -22,7 +22,7 @@ pub struct NodeHealthPolicyStatus {
     /// The replicas that have not worked for a minute or have an alert, at most 32.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<OutageStatus>,
-    /// While no target is healthy: whether one has answered on the policy's ports before.
+    /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,

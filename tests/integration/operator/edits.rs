@@ -33,6 +33,18 @@ async fn pause_blocks_a_restart_until_it_is_removed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn answers_on_the_former_port_justify_no_restart() {
+    let scenario = Scenario::of_full_nodes(1, &json!({})).await;
+    sleep(WARM_UP).await;
+    // Simulated nodes have one port. By its name it is another, and hung it is like one that speaks no HTTP.
+    scenario.hang("full-nodes-0");
+    scenario.edit_policy(FULL_NODES, &json!({"telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}]})).await;
+    sleep(WARM_UP).await;
+    scenario.assert_removed(&[]);
+    scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
 async fn restart_keeps_its_settings_when_the_policy_is_paused_and_edited() {
     let scenario = start_restart().await;
     // Shorter than the grace period of the pod: the restart would fail by it.

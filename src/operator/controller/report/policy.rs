@@ -159,7 +159,8 @@ pub async fn policy(
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
     next.conditions = reported.into_iter().chain([limited]).chain(ahead).map(shown).collect();
     next.outages = reviewed.listed;
-    next.answered_before = next.counts.healthy == 0 && ctx.fleet().any_answered(&Key::of(policy));
+    // An older CRD would refuse every status with this field.
+    next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
