@@ -259,9 +259,14 @@ impl Fleet {
             }
         }
         for (key, PolicyEntry { policy, targets, history, .. }) in &mut self.policies {
+            let mut any_flaps = false;
             for target in targets.values_mut().filter(|target| target.due <= now) {
                 let view = view(&self.networks, policy, &target.voter, now);
                 target.evaluate(key, &view, history, now, &mut touched);
+                any_flaps |= target.state.is_flapping();
+            }
+            if any_flaps {
+                share_flapping(targets);
             }
         }
         touched
@@ -319,6 +324,14 @@ impl TargetEntry {
             HealthState::Suspect => self.only_suspected && problem_since.is_none(),
             HealthState::Unhealthy | HealthState::Unknown => false,
         };
+    }
+}
+
+/// Where most pods answer only now and then, a few good answers of another one that fails are luck too.
+fn share_flapping(targets: &mut BTreeMap<String, Box<TargetEntry>>) {
+    let flapping = targets.values().filter(|target| target.state.is_flapping()).count();
+    if flapping >= targets.len().div_ceil(2).max(2) {
+        targets.values_mut().for_each(|target| target.state.assume_flapping());
     }
 }
 

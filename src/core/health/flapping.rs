@@ -38,11 +38,19 @@ impl Flapping {
         self.answers_since.get_or_insert(at);
     }
 
-    /// For how long good answers must last to end a breach (milliseconds), if that usually takes `usual`.
-    pub fn recovery(self, usual: u64) -> u64 {
+    pub fn is_flapping(self) -> bool {
         // A node that fails nearly every request has few runs, but long ones.
         let has_lasted = self.runs > 1 && self.failed.1.since(self.failed.0) >= RECOVERY_FROM_FLAPPING;
-        if self.runs >= FLAPPING || has_lasted { usual.max(RECOVERY_FROM_FLAPPING) } else { usual }
+        self.runs >= FLAPPING || has_lasted
+    }
+
+    pub fn assume(&mut self) {
+        self.runs = self.runs.max(FLAPPING);
+    }
+
+    /// For how long good answers must last to end a breach (milliseconds), if that usually takes `usual`.
+    pub fn recovery(self, usual: u64) -> u64 {
+        if self.is_flapping() { usual.max(RECOVERY_FROM_FLAPPING) } else { usual }
     }
 
     /// The same until the node counts as healthy, where no rule has fired.

@@ -78,9 +78,24 @@ impl Hold {
         self.is_in_doubt
     }
 
+    /// Whether it has not recovered from its last failure.
+    fn has_failed(&self) -> bool {
+        self.bridges_gaps && (self.phase != Phase::Calm || self.is_in_doubt)
+    }
+
+    pub fn is_flapping(&self) -> bool {
+        self.has_failed() && self.flapping.is_flapping()
+    }
+
+    pub fn assume_flapping(&mut self) {
+        if self.has_failed() {
+            self.flapping.assume();
+        }
+    }
+
     fn note_failure(&mut self, at: Mono) {
         if self.bridges_gaps {
-            self.flapping.note_failure(at, self.phase != Phase::Calm || self.is_in_doubt);
+            self.flapping.note_failure(at, self.has_failed());
         }
     }
 

@@ -92,6 +92,14 @@ impl RuleState {
         self.hold.phase()
     }
 
+    pub fn is_flapping(&self) -> bool {
+        self.hold.is_flapping()
+    }
+
+    pub fn assume_flapping(&mut self) {
+        self.hold.assume_flapping();
+    }
+
     /// Whether the rule cannot be evaluated although it should be. A preset rule on a signal that the node's software does
     /// not offer does not apply, and a node that has a fresh head needs no other to be compared with. A rule written by a
     /// user always applies.

@@ -126,6 +126,16 @@ impl TargetState {
         (self.health.kind == HealthState::Healthy).then_some(self.health.since)
     }
 
+    /// Whether it has failed again and again, and has not recovered yet.
+    pub fn is_flapping(&self) -> bool {
+        self.health.kind != HealthState::Healthy && self.rules.iter().any(RuleState::is_flapping)
+    }
+
+    /// If it fails now, it needs as many good answers as if it had failed again and again.
+    pub fn assume_flapping(&mut self) {
+        self.rules.iter_mut().for_each(RuleState::assume_flapping);
+    }
+
     /// The current reading of a signal. Derived signals are computed, and an unconfirmed missing answer is unknown.
     pub fn read(&self, signal: Signal, view: &NetworkView, now: Mono) -> Reading {
         super::rule::read(signal, &self.latest_values, view, now)

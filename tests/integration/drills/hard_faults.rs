@@ -292,3 +292,20 @@ fn reference_that_is_behind_a_stalled_node_does_not_make_it_healthy() {
          events: [{fault: stalled, targets: [references]}, {fault: stalled, at: 2m}]",
     );
 }
+
+#[test]
+fn pod_that_pauses_as_all_pods_are_cut_off_is_not_restarted() {
+    let report = run_keeping_the_promises(
+        "workloads: [{name: nodes, pods: 2}], expect: wait, for: 4m,
+         events: [{fault: hung, lasts: 9s}, {fault: operatorCutOff, at: 8s, lasts: 5m}]",
+    );
+    assert_eq!(report.restarts, 0, "{report:#?}");
+}
+
+#[test]
+fn lucky_answers_make_no_pod_of_an_overloaded_fleet_healthy() {
+    run_keeping_the_promises(
+        "network: {family: EthereumConsensus, references: 2}, workloads: [{name: nodes, pods: 5, owner: Deployment}],
+         events: [{fault: {overload: {load: 238}}, targets: [nodes]}], expect: wait, for: 6m",
+    );
+}
