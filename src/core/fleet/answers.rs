@@ -29,6 +29,8 @@ pub(super) struct PolicyAnswers {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Silence {
     Accepted,
+    /// Accepted, and then dropped: the kernel does that once the listen queue of a hung process is full.
+    NoLongerAccepted,
     Refused,
     /// Neither, since the last answer.
     Dropped,
@@ -68,13 +70,14 @@ impl Answers {
                 None
             }
             Ok(_) => {
-                let silence = self.silence.insert(match poll.timeout {
-                    Some(Timeout::Answer) => Silence::Accepted,
-                    // The kernel drops connections once the listen queue of a hung process is full.
-                    Some(Timeout::Connection) => before.unwrap_or(Silence::Dropped),
-                    None => Silence::Refused,
+                let silence = self.silence.insert(match (poll.timeout, before) {
+                    (Some(Timeout::Answer), _) => Silence::Accepted,
+                    (Some(Timeout::Connection), Some(Silence::Accepted)) => Silence::NoLongerAccepted,
+                    (Some(Timeout::Connection), _) => before.unwrap_or(Silence::Dropped),
+                    (None, _) => Silence::Refused,
                 });
-                (*silence == Silence::Accepted && of_policy.ever).then_some(Fault::Hung)
+                let has_accepted = matches!(silence, Silence::Accepted | Silence::NoLongerAccepted);
+                (has_accepted && of_policy.ever).then_some(Fault::Hung)
             }
             Err(Unknown::Invalid(_)) => {
                 let by_another = of_policy.last.filter(|at| Some(*at) > self.last)?;
@@ -84,9 +87,12 @@ impl Answers {
         }
     }
 
-    /// Whether the node may work well, and only Mainstay's packets do not reach it.
-    pub fn may_be_cut_off(&self, pod: &PodView) -> bool {
-        pod.ready && self.silence == Some(Silence::Dropped)
+    /// Whether the node may work well, and only Mainstay's packets do not reach it. If that holds for a sibling, a port
+    /// that has accepted connections may have had only a pause when the partition began.
+    pub fn may_be_cut_off(&self, pod: &PodView, sibling_may_be: bool) -> bool {
+        pod.ready
+            && (self.silence == Some(Silence::Dropped)
+                || (sibling_may_be && self.silence == Some(Silence::NoLongerAccepted)))
     }
 
     /// How far the node has come with its start. Clients open their API last, after a download, a migration or a replay

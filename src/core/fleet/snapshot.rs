@@ -123,10 +123,11 @@ impl Fleet {
         // Sorted first, because snapshots are too large to move around.
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);
+        let any_cut_off = sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let targets = sorted
             .into_iter()
             .map(|(_, target)| TargetSnapshot {
-                facts: target_facts(entry, target, &network.chain, now, server),
+                facts: target_facts(entry, target, &network.chain, any_cut_off, now, server),
                 live: cached(&target.pod, server),
                 chain: chain_facts(network, &entry.policy, target, now),
                 joined: joined(&self.networks, &entry.policy, target, now),
@@ -254,6 +255,7 @@ fn target_facts(
     entry: &PolicyEntry,
     target: &TargetEntry,
     chain: &Chain,
+    any_cut_off: bool,
     now: Mono,
     server: Server,
 ) -> TargetFacts {
@@ -299,7 +301,7 @@ fn target_facts(
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,
-        cut_off: target.answers.may_be_cut_off(&target.pod),
+        cut_off: target.answers.may_be_cut_off(&target.pod, any_cut_off),
         never_healthy: health.is_none_or(|health| health.until <= target.first_seen)
             || awaits_first_block(policy, target),
         first_seen: target.first_seen,

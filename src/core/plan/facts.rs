@@ -65,7 +65,7 @@ pub struct TargetFacts {
     /// Whether it does not answer and is not ready either, so that the fault is not in Mainstay's network.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub down: bool,
-    /// Whether it is ready, and its port has neither accepted nor refused a connection since its last answer.
+    /// Whether it is ready and drops connections, and nothing shows that its process is the reason.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cut_off: bool,
     /// Whether this pod has not been seen healthy once, or its head has never risen.
