@@ -11,7 +11,9 @@ use mainstay_core::{
 use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationRef};
 
 use super::{context::Context, report, rotation};
-use crate::cluster::{self, JobState, OrderState, journal, ledger as ledgers, watch::Key};
+use crate::cluster::{
+    self, JobState, OrderState, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key,
+};
 
 mod act;
 mod look;
@@ -262,13 +264,15 @@ impl<'a> RunningRemediation<'a> {
     /// The identity of its concurrency lock in the ledger.
     fn claim(&self) -> ledger::Claim<'_> {
         let spec = &self.object.spec;
+        let acted_at = self.object.status.as_ref().and_then(|status| status.acted_at);
         ledger::Claim {
             remediation: &self.uid,
             policy: &spec.policy.uid,
             slot: &spec.target.slot,
             attempt: self.attempt(),
             step: self.order.step,
-            acted_at: self.object.status.as_ref().and_then(|status| status.acted_at).map(Server),
+            // The estimated clock may have been behind and be exact later, which would shorten cooldowns and budgets.
+            acted_at: acted_at.map(|at| Server(at).plus(CLOCK_RESOLUTION)),
         }
     }
 

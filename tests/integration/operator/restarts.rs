@@ -39,6 +39,23 @@ async fn hung_full_node_is_evicted_after_three_minutes_and_verified() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn limits_count_from_no_earlier_than_the_eviction_although_dates_have_whole_seconds() {
+    let mut scenario = Scenario::empty();
+    scenario.add_full_nodes(3, &json!({}));
+    // So that no request of the operator falls on a whole second.
+    sleep(std::time::Duration::from_millis(913)).await;
+    scenario.start_operator();
+    scenario.wait_until_healthy(3).await;
+    scenario.hang("full-nodes-1");
+    scenario.wait_until_restarted("full-nodes-1").await;
+
+    let evicted_at = scenario.fleet.cluster.now() - scenario.elapsed() + scenario.removals()[0].at;
+    let recorded = scenario.ledger()["actions"][0]["at"].as_i64().unwrap();
+    assert!(recorded >= evicted_at.as_millisecond(), "{recorded} is before {}", evicted_at.as_millisecond());
+    scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
 async fn two_hung_nodes_of_five_are_restarted_one_after_the_other() {
     let scenario = Scenario::of_full_nodes(5, &json!({})).await;
     let hung = ["full-nodes-0", "full-nodes-2"];

@@ -1320,7 +1320,7 @@ spec:
             description: Observed state of the targets, written by the leader on changes.
             properties:
               answeredBefore:
-                description: 'While no target is healthy: whether one has answered on the policy''s ports before.'
+                description: Whether a target has ever answered on the ports that the policy has now.
                 type: boolean
               conditions:
                 description: |-

@@ -11,7 +11,7 @@ use mainstay_core::signal::{Mono, Server};
 /// The largest difference (milliseconds) between clocks that agree. A `Date` has whole seconds, and an answer takes time.
 pub const APART: u64 = 5_000;
 /// A `Date` header has whole seconds, rounded down (milliseconds).
-const RESOLUTION: u64 = 1_000;
+pub const RESOLUTION: u64 = 1_000;
 /// The length of an interval (milliseconds). Each counts once, so that a burst of answers from one server has no extra
 /// weight.
 const INTERVAL: u64 = 10_000;

@@ -16,6 +16,7 @@ use tower::util::MapResponseLayer;
 
 pub use cache_age::{CacheAge, Pulse};
 pub use connection::client_builder;
+pub use estimate::RESOLUTION as CLOCK_RESOLUTION;
 pub use server_clock::ServerClock;
 pub use skew::Skew;
 
