@@ -331,7 +331,9 @@ impl TargetEntry {
 fn share_flapping(targets: &mut BTreeMap<String, Box<TargetEntry>>) {
     let flapping = targets.values().filter(|target| target.state.is_flapping()).count();
     if flapping >= targets.len().div_ceil(2).max(2) {
-        targets.values_mut().for_each(|target| target.state.assume_flapping());
+        for target in targets.values_mut() {
+            target.state.assume_flapping();
+        }
     }
 }
 
