@@ -146,6 +146,13 @@ fn time_goals(events: &[Value], fleet: &Fleet, block_time: &str) -> Value {
     }
 }
 
+/// When all of several pods hang, the page comes at once, also during a repair: after 90 s without work, and the polls.
+fn page_goal(events: &[Value], fleet: &Fleet) -> Option<Value> {
+    let [event] = events else { return None };
+    let hangs = event["fault"] == "hung" && event["lasts"].is_null() && event["requests"].is_null();
+    (hangs && fleet.pods > 1 && !fleet.has_healthy_pod()).then(|| json!({"page": "2m"}))
+}
+
 /// The drill as one line of YAML.
 pub fn random_drill(seed: u64) -> String {
     let random = &mut Rng::with_seed(seed);
@@ -179,7 +186,8 @@ pub fn random_drill(seed: u64) -> String {
     // In a first start, no pod has ever answered.
     let is_new = events[0]["fault"] == "starting" && random.bool();
     let block_time = pick(random, block_times);
-    let within = if expect == "repair" { time_goals(&events, &fleet, block_time) } else { json!({}) };
+    let repair_goals = if expect == "repair" { time_goals(&events, &fleet, block_time) } else { json!({}) };
+    let within = page_goal(&events, &fleet).unwrap_or(repair_goals);
     let drill = json!({
         "name": format!("random-{seed}"),
         "about": "A random fleet with a random fault.",

@@ -1,4 +1,4 @@
-//! The four promises of `docs/drills.md`, and the times to a re-routing and a restart, on random fleets, with the shipped presets.
+//! The four promises of `docs/drills.md`, and the times to a re-routing, a restart and a page, on random fleets, with the shipped presets.
 
 use serde_json::Value;
 
