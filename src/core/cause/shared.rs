@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use super::{Case, Cause, Diagnosis, Symptoms};
 use crate::{
     fleet::{PolicySnapshot, TargetSnapshot},
-    signal::Now,
+    signal::{Fault, Now},
 };
+
+/// Shorter failures (milliseconds) of all pods may be pauses that coincide.
+const LASTING: u64 = 60_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SharedFault {
@@ -29,14 +32,25 @@ impl SharedFault {
         if is_unusual && snapshot.targets.iter().all(is_unreachable) {
             return Some(Self::Unreachable);
         }
-        snapshot.is_overloaded(now).then_some(Self::Overload)
+        (snapshot.is_overloaded(now) || all_time_out_by_turns(snapshot, symptoms, now)).then_some(Self::Overload)
     }
+}
+
+/// Then no pod is healthy enough for another to leave its Services, and so none can show that it recovers without load.
+fn all_time_out_by_turns(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> bool {
+    let keeps_failing = |target: &TargetSnapshot| {
+        let health = &target.facts.health;
+        health.is_intermittent() && health.critical().any(|of| now.mono.since(of.breach_since) >= LASTING)
+    };
+    snapshot.targets.len() > 1
+        && snapshot.targets.iter().all(keeps_failing)
+        && symptoms.values().any(|of| of.fault == Some(Fault::Hung))
 }
 
 pub(super) fn diagnose(case: &Case<'_>) -> Option<Diagnosis> {
     match case.shared_fault? {
         SharedFault::Overload => {
-            let evidence = "it answers only now and then, like other pods, and one recovered outside its Services";
+            let evidence = "it answers only now and then, like other pods";
             case.target.facts.health.is_intermittent().then(|| Diagnosis::new(Cause::Overloaded, evidence))
         }
         SharedFault::Unreachable => {

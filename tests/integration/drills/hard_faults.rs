@@ -98,7 +98,7 @@ fn claims_of_peers_restart_no_validator_no_node_in_a_halt_and_none_of_several() 
 
 #[test]
 fn lasting_overload_is_paged_and_hardly_made_worse() {
-    for pods in [2, 6] {
+    for pods in [2, 3, 6] {
         let report = run(&format!(
             "workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: {{overload: {{load: 150}}}}, targets: [nodes]}}],
              expect: alert, causes: [Overloaded], for: 10m"
