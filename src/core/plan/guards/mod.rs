@@ -1,5 +1,5 @@
 //! Guards: reasons not to act. All guards of a step are evaluated every time, and the first that blocks it is the refusal. A
-//! guard is a function and one row of the table below, which gives its name, its meaning and the steps that it may block.
+//! guard is a function and one row of the table below, which gives its name, its meaning and the steps that are exempt.
 
 pub(super) mod checks;
 pub(super) mod claims;
@@ -19,9 +19,22 @@ use crate::signal::Mono;
 
 type Check = fn(&Facts<'_>) -> Option<Blocked>;
 
-/// Per guard: its meaning, its name, and what it checks before which steps. The order is the order of evaluation.
+macro_rules! checks_by_step {
+    (_ => $usual:expr $(, $($own:tt)*)?) => { checks_by_step!(@ Some($usual); $($($own)*)?) };
+    (@ $usual:expr; $($($step:ident)+ => $check:expr),* $(,)?) => {{
+        let usual: Option<Check> = $usual;
+        #[allow(unused_mut)]
+        let mut checks = [usual; Step::ALL.len()];
+        $($(checks[Step::$step as usize] = Some($check);)+)*
+        checks
+    }};
+    ($($own:tt)*) => { checks_by_step!(@ None; $($own)*) };
+}
+
+/// Per guard: its meaning, its name, the steps that are exempt from it, its check before every other step (`_`), and the steps
+/// that have a check of their own. So a new step is guarded unless it is named. The order is the order of evaluation.
 macro_rules! guards {
-    ($($(#[doc = $doc:literal])+ $name:ident { $($($step:ident)+ => $check:expr),* $(,)? })*) => {
+    ($($(#[doc = $doc:literal])+ $name:ident $(except $($exempt:ident)+)? { $($checks:tt)* })*) => {
         /// A reason not to act, in the order of evaluation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub enum Guard { $($(#[doc = $doc])+ $name,)* }
@@ -37,14 +50,14 @@ macro_rules! guards {
 
         const TABLE: &[(Guard, [Option<Check>; Step::ALL.len()])] = &[$((Guard::$name, {
             #[allow(unused_mut)]
-            let mut checks: [Option<Check>; Step::ALL.len()] = [None; Step::ALL.len()];
-            $($(checks[Step::$step as usize] = Some($check);)+)*
+            let mut checks: [Option<Check>; Step::ALL.len()] = checks_by_step!($($checks)*);
+            $($(checks[Step::$exempt as usize] = None;)+)?
             checks
         }),)*];
     };
 }
 
-// What a step does decides what may block it:
+// Why steps are exempt:
 // - Reroute disrupts no pod: young pods, syncing pods and rollouts do not block it. But it must not empty a Service.
 // - Rejoin ends a change, so that a pause does not block it.
 // - Job may help a node that crashes again and again, or whose data are unusable.
@@ -52,79 +65,77 @@ macro_rules! guards {
 // - Page only alerts.
 guards! {
     /// The emergency stop is active.
-    EmergencyStop { Reroute Rejoin Restart Job Failover => checks::emergency_stop }
+    EmergencyStop except Page { _ => checks::emergency_stop }
     /// The custom resource definitions are older than this operator, or a later version has written the ledger.
-    OldSchema { Reroute Rejoin Restart Job Failover => checks::old_schema, Page => checks::old_crds }
+    OldSchema { _ => checks::old_schema, Page => checks::old_crds }
     /// Another installation owns this network, or another policy acts on this pod with the same priority.
-    Conflict { Reroute Rejoin Restart Job Failover Page => claims::conflict }
+    Conflict { _ => claims::conflict }
     /// Another policy acts on this pod with a higher priority.
-    Outranked { Reroute Rejoin Restart Job Failover Page => claims::outranked }
+    Outranked { _ => claims::outranked }
     /// The policy only observes.
-    Mode { Reroute Rejoin Restart Job Failover Page => checks::mode }
+    Mode { _ => checks::mode }
     /// The step needs an approval that was not given, or cannot be given.
-    Approval { Reroute Restart Job Failover => checks::approval }
+    Approval except Rejoin Page { _ => checks::approval }
     /// The policy is paused.
-    Paused { Reroute Restart Job Failover => checks::paused }
+    Paused except Rejoin Page { _ => checks::paused }
     /// The pod has opted out, has no controller, or is protected.
-    NeverTouched { Reroute Rejoin Restart Job Failover => checks::never_touched }
+    NeverTouched except Page { _ => checks::never_touched }
     /// The pod is gone or is being deleted.
-    Moved { Reroute Rejoin Restart Job => checks::moved, Failover => failover::moved }
+    Moved except Page { _ => checks::moved, Failover => failover::moved }
     /// A rollout is in progress.
-    Rollout { Restart Job => checks::rollout }
+    Rollout except Reroute Rejoin Failover Page { _ => checks::rollout }
     /// The Kubernetes node is cordoned or not ready.
-    NodeUnfit { Restart Job => checks::node_unfit }
+    NodeUnfit except Reroute Rejoin Failover Page { _ => checks::node_unfit }
     /// The kubelet restarts a container of the pod again and again.
-    CrashLoop { Restart => checks::crash_loop }
+    CrashLoop except Reroute Rejoin Job Failover Page { _ => checks::crash_loop }
     /// A restart cannot repair the cause.
-    Cause { Restart => checks::cause, Failover => failover::cause }
+    Cause except Reroute Rejoin Job Page { _ => checks::cause, Failover => failover::cause }
     /// The `CronJob` is missing, is not suspended, or may not be run.
     CronJob { Job => job::runnable }
     /// Outside of the times in which the policy acts.
-    Window { Restart Job Failover => checks::window }
+    Window except Reroute Rejoin Page { _ => checks::window }
     /// The telemetry may be wrong, and not the targets.
-    TelemetryLost {
+    TelemetryLost except Rejoin Page {
+        _ => checks::telemetry_lost,
         Reroute => rotation::no_other_is_healthy,
         Restart => trial::telemetry_lost,
-        Job Failover => checks::telemetry_lost,
     }
     /// All unhealthy targets are on one Kubernetes node or in one zone, or they share an overload.
-    Correlated { Restart Job => |facts| checks::correlated(facts).or_else(|| overload::shared(facts)) }
+    Correlated except Reroute Rejoin Failover Page {
+        _ => |facts| checks::correlated(facts).or_else(|| overload::shared(facts)),
+    }
     /// The policy suddenly has far more targets than before.
-    Growth { Restart Job Failover => checks::growth }
+    Growth except Reroute Rejoin Page { _ => checks::growth }
     /// A node that the target depends on is being remediated.
-    Dependency { Restart Job => checks::dependency }
+    Dependency except Reroute Rejoin Failover Page { _ => checks::dependency }
     /// The chain is about to be upgraded, or waits for it.
-    Upgrading { Reroute Restart Job Failover => checks::upgrading }
+    Upgrading except Rejoin Page { _ => checks::upgrading }
     /// The nodes of the network follow two chains.
-    Diverged { Reroute Restart Job Failover => checks::diverged }
+    Diverged except Rejoin Page { _ => checks::diverged }
     /// The chain as a whole makes no blocks.
-    NetworkStalled {
+    NetworkStalled except Rejoin Page {
+        _ => checks::network_stalled,
         Reroute => rotation::network_stalled,
         Restart => trial::network_stalled,
-        Job Failover => checks::network_stalled,
     }
     /// The target is not unhealthy by fresh evidence.
-    Evidence {
-        Reroute => rotation::evidence,
-        Rejoin => rotation::is_well,
-        Restart Job Failover Page => checks::evidence,
-    }
+    Evidence { _ => checks::evidence, Reroute => rotation::evidence, Rejoin => rotation::is_well }
     /// The target does not answer this replica, and no other replica confirms that.
-    Unconfirmed { Reroute Restart Job Failover => peers::unconfirmed }
+    Unconfirmed except Rejoin Page { _ => peers::unconfirmed }
     /// The cache of pods is out of date.
-    StaleCache { Reroute Rejoin Restart Job Failover => checks::stale_cache }
+    StaleCache except Page { _ => checks::stale_cache }
     /// The pod has started a short time ago.
-    WarmUp { Restart => start::containers_warm_up, Job Failover => start::pod_warms_up }
+    WarmUp except Reroute Rejoin Page { _ => start::containers_warm_up, Job Failover => start::pod_warms_up }
     /// No pod of the policy has ever answered, so the port may be the wrong one.
-    NeverAnswered { Reroute Restart Job => start::never_answered }
+    NeverAnswered except Rejoin Failover Page { _ => start::never_answered }
     /// The pod runs its init containers, or the node has not answered since it started.
-    Starting { Restart => start::node_starts, Job => start::pod_is_pending }
+    Starting except Reroute Rejoin Failover Page { _ => start::node_starts, Job => start::pod_is_pending }
     /// The node is stuck at a block that was slow for the whole network.
-    HeavyBlock { Restart Job => progress::heavy_block }
+    HeavyBlock except Reroute Rejoin Failover Page { _ => progress::heavy_block }
     /// The node is catching up and makes progress.
-    Progress { Restart Job => progress::progress }
+    Progress except Reroute Rejoin Failover Page { _ => progress::progress }
     /// The pod left its Services a short time ago, and may recover by itself.
-    Rerouted { Restart Job Page => rotation::settling }
+    Rerouted except Reroute Rejoin Failover { _ => rotation::settling }
     /// No Service selects the pod, it is the last ready pod of one, or it was moved a short time ago.
     Rotation { Reroute => rotation::may_leave, Rejoin => rotation::may_return }
     /// Another signer would not help, or no other member may sign.
@@ -144,16 +155,13 @@ guards! {
         Page => escalation::dry_run_wait,
     }
     /// A budget of the policy, the target or the network is used up.
-    Budget { Restart Job Failover => checks::budget }
+    Budget except Reroute Rejoin Page { _ => checks::budget }
     /// Too many targets were acted on in a short time.
-    Storm { Restart Job Failover => checks::storm }
+    Storm except Reroute Rejoin Page { _ => checks::storm }
     /// Too few other targets are healthy.
-    MinHealthy { Restart => trial::min_healthy, Job => checks::min_healthy }
+    MinHealthy except Reroute Rejoin Failover Page { _ => checks::min_healthy, Restart => trial::min_healthy }
     /// Other targets are being acted on.
-    MaxConcurrent {
-        Reroute Rejoin => rotation::one_at_a_time,
-        Restart Job Failover => checks::max_concurrent,
-    }
+    MaxConcurrent except Page { _ => checks::max_concurrent, Reroute Rejoin => rotation::one_at_a_time }
     /// The ledger has no room for another entry.
     LedgerFull {}
     /// A `PodDisruptionBudget` does not allow the eviction, or could not be read.

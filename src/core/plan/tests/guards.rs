@@ -18,6 +18,15 @@ fn an_unhealthy_node_among_healthy_ones_is_restarted() {
 }
 
 #[test]
+fn emergency_stop_blocks_every_action_and_mode_observe_every_step() {
+    let stopped = facts().with(|given| given.live.stop = Stop::Stopped("maintenance".into()));
+    for step in Step::ALL {
+        assert_eq!(stopped.holding(step).contains(&Guard::EmergencyStop), step != Step::Page, "{step:?}");
+        assert!(facts().mode(Mode::Observe).holding(step).contains(&Guard::Mode), "{step:?}");
+    }
+}
+
+#[test]
 fn a_target_that_is_not_unhealthy_gets_no_step() {
     for kind in [HealthState::Healthy, HealthState::Suspect, HealthState::Unknown] {
         let given = facts().health(kind);
