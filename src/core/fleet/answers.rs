@@ -11,6 +11,8 @@ use crate::{
 pub(super) struct Answers {
     /// Its last usable answer since one of its containers started.
     pub last: Option<Mono>,
+    /// The first of these.
+    pub first: Option<Mono>,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
     silence: Option<Silence>,
@@ -39,7 +41,7 @@ enum Silence {
 impl Answers {
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
-        Self { last: None, saw_start: is_new, silence: None }
+        Self { last: None, first: None, saw_start: is_new, silence: None }
     }
 
     /// Notes a change of the pod's status.
@@ -66,6 +68,7 @@ impl Answers {
         match reachable {
             Ok(value) if value.whole() == Some(1) => {
                 self.last = Some(poll.observed_at);
+                self.first = self.first.or(self.last);
                 *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true };
                 None
             }

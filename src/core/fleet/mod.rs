@@ -10,10 +10,12 @@ use std::{
     sync::Arc,
 };
 
+use mainstay_resources::policy::Role;
+
 use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
-    policy::{NetworkPlan, Policy},
+    policy::{NetworkPlan, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
 };
 
@@ -29,8 +31,10 @@ mod pod_index;
 mod pod_json;
 mod probes;
 pub mod readiness;
+mod relaying;
 mod replicas;
 mod seen;
+mod signatures;
 mod sizes;
 mod snapshot;
 mod standby;
@@ -52,6 +56,8 @@ pub use probes::Wanted;
 pub use readiness::Gate;
 pub use replicas::{Replica, assign_replicas};
 use seen::seen;
+use signatures::Signatures;
+pub use signatures::{CommitNode, CommitRequest, Votes};
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
 use votes::view;
@@ -117,6 +123,7 @@ struct PolicyEntry {
     /// The number of its targets over time.
     sizes: Sizes,
     history: SlotHistory,
+    signatures: Signatures,
 }
 
 /// What is remembered of a policy's slots, across their pods.
@@ -211,6 +218,14 @@ impl Fleet {
         if values.rank_of(Signal::Reachable) == Some(rank) {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
+        }
+        if entry.policy.role == Role::Relayer {
+            target.state.missing_work = relaying::missing_work(&entry.policy, target);
+        }
+        if matches!(asked.kind, SourceKind::CometBft { .. }) && entry.policy.reads_commits() {
+            let block_time = self.networks.get(&entry.policy.network).map_or(0, |network| network.plan.block_time);
+            entry.signatures.note_poll(&slot_of(&target.pod), poll, block_time, now);
+            entry.signatures.report(target, block_time, asked.stale_after(), now);
         }
         if entry.voting == Some(rank) {
             let seen = seen(poll, asked.stale_after());

@@ -6,7 +6,7 @@ use mainstay_resources::{RemediationRef, reported::Cause};
 
 use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
 use crate::{
-    chain::{Chain, ReferenceHead, Split},
+    chain::{ReferenceHead, Split},
     health::{Finding, HealthState},
     plan::{
         ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
@@ -127,7 +127,7 @@ impl Fleet {
         let targets = sorted
             .into_iter()
             .map(|(_, target)| TargetSnapshot {
-                facts: target_facts(entry, target, &network.chain, any_cut_off, now, server),
+                facts: target_facts(entry, target, network, any_cut_off, now, server),
                 live: cached(&target.pod, server),
                 chain: chain_facts(network, &entry.policy, target, now),
                 joined: joined(&self.networks, &entry.policy, target, now),
@@ -254,12 +254,12 @@ fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
 fn target_facts(
     entry: &PolicyEntry,
     target: &TargetEntry,
-    chain: &Chain,
+    network: &NetworkEntry,
     any_cut_off: bool,
     now: Mono,
     server: Server,
 ) -> TargetFacts {
-    let policy = &entry.policy;
+    let (policy, chain) = (&entry.policy, &network.chain);
     let health = entry.history.health[target.slot];
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
     let values = &target.state.latest_values;
@@ -268,6 +268,8 @@ fn target_facts(
     let lags = |finding: &Finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag));
     let pace = if heavy {
         Some(Pace::HeavyBlock)
+    } else if let Some(pace) = entry.signatures.pace(target, network.plan.block_time, now) {
+        Some(pace)
     } else if policy.serves_clients()
         && target.state.health().kind == HealthState::Unhealthy
         && !syncing

@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, Selected, Sizes,
+    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
     SlotHistory, TargetEntry, Wanted, claims::Claims, probes, slot_of, votes::voters,
 };
 use crate::{
@@ -100,6 +100,7 @@ impl Fleet {
                             targets: BTreeMap::new(),
                             sizes: Sizes::default(),
                             history: SlotHistory::default(),
+                            signatures: Signatures::default(),
                         },
                     );
                 }

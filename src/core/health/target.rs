@@ -19,6 +19,8 @@ use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown}
 pub struct TargetState {
     /// The latest observation of every signal.
     pub latest_values: LatestValues,
+    /// What it has to do once before it can be healthy.
+    pub missing_work: Option<&'static str>,
     rules: Vec<RuleState>,
     health: TargetHealth,
     /// Up to when health has been evaluated.
@@ -37,6 +39,7 @@ impl TargetState {
     pub fn of_rules(rules: &[Rule], now: Mono) -> Self {
         Self {
             latest_values: LatestValues::default(),
+            missing_work: None,
             rules: rules.iter().map(|rule| RuleState::new(rule, Serving::default(), now)).collect(),
             health: TargetHealth {
                 kind: HealthState::Unknown,
@@ -155,7 +158,7 @@ impl TargetState {
             HealthState::Unhealthy
         } else if critical().any(|state| matches!(state.phase(), Phase::Breaching { .. })) {
             HealthState::Suspect
-        } else if self.find_blind_rule().is_some() {
+        } else if self.find_blind_rule().is_some() || self.missing_work.is_some() {
             HealthState::Unknown
         } else {
             HealthState::Healthy
@@ -186,6 +189,8 @@ impl TargetState {
             && let Some(state) = self.find_blind_rule()
         {
             self.health.unknown = format!("{} cannot be evaluated: {}", state.rule().name, state.blindness());
+        } else if self.health.kind == HealthState::Unknown {
+            self.health.unknown.extend(self.missing_work);
         }
     }
 

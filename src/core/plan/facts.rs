@@ -427,6 +427,10 @@ impl SyncFacts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Pace {
+    /// It follows the chain, and its key signs none of the blocks.
+    InStepWithoutSigning,
+    /// Its key misses blocks, and it was behind a short time ago. Its votes have until then to show in a commit.
+    CatchesUp(Mono),
     /// Since then its head rises no faster than the network's, which is ahead.
     FallsBehind(Mono),
     /// It answers, and is stuck at a block that was slow for the whole network.

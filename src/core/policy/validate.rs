@@ -8,8 +8,8 @@ use mainstay_resources::{
 };
 
 use super::{
-    BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, StormLimit, Trigger, Window,
-    preset, selector::Term, step_settings::escalation, validate_sources,
+    BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, SourceKind, StormLimit,
+    Trigger, Window, preset, selector::Term, step_settings::escalation, validate_sources,
 };
 use crate::signal::{Signal, Unit, text::line};
 
@@ -133,7 +133,10 @@ fn rules(written: &[HealthRule], mut rules: Vec<Rule>, sources: &[Source]) -> Re
 /// Whether a source of the policy, or the kubelet, provides the signal.
 fn offered(signal: Signal, sources: &[Source]) -> bool {
     let of = signal.input();
-    POD_SIGNALS.contains(&of) || sources.iter().any(|source| source.kind.signals().contains(&of))
+    let is_in_commits =
+        |source: &Source| of == Signal::LastSignedAge && matches!(source.kind, SourceKind::CometBft { .. });
+    POD_SIGNALS.contains(&of)
+        || sources.iter().any(|source| source.kind.signals().contains(&of) || is_in_commits(source))
 }
 
 fn compile(rule: &HealthRule, place: &str) -> Result<Rule, Problem> {

@@ -299,7 +299,7 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
             let last = End {
                 phase: Phase::Succeeded,
                 reason: RemediationReason::Healthy.name().into(),
-                message: format!("{pod} is healthy and its head rises"),
+                message: format!("{pod} is healthy and works again"),
                 acted: true,
                 exhausted: false,
             };

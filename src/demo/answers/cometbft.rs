@@ -44,8 +44,8 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
             let voting: Vec<_> = validators.iter().filter(|(_, votes)| *votes).collect();
             let proposer = voting.get(usize::try_from(height).ok()? % voting.len().max(1));
             let proposer = proposer.map_or_else(String::new, |(name, _)| hash_of(&votes::key(name)));
-            json!({"canonical": true, "signed_header": {
-                "header": {"height": height.to_string(), "proposer_address": proposer},
+            json!({"canonical": height < head, "signed_header": {
+                "header": {"height": height.to_string(), "proposer_address": proposer, "time": node.time(height).to_string()},
                 "commit": {"height": height.to_string(), "signatures": validators.iter().map(vote).collect::<Vec<_>>()},
             }}).to_string()
         }

@@ -4,6 +4,7 @@
 mod alert_handover;
 mod caches;
 mod clocks;
+mod commits;
 pub mod context;
 mod dashboard;
 mod failover;

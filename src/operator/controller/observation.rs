@@ -20,7 +20,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    context::Context, operator::named, queries::Queries, readiness, running::Running,
+    commits, context::Context, operator::named, queries::Queries, readiness, running::Running,
     witnesses_and_governance::adapted,
 };
 use crate::server;
@@ -41,6 +41,7 @@ struct Probes {
     client: Client,
     running: Running,
     references: Running,
+    commits: Running,
     queries: Queries,
     heights: Arc<ComparedHeights>,
     out: mpsc::Sender<(ProbeKey, Poll)>,
@@ -61,6 +62,7 @@ pub(super) fn start(
         client: ctx.probes.clone(),
         running: Running::default(),
         references: Running::default(),
+        commits: Running::default(),
         queries,
         heights: Arc::clone(&heights),
         out: polls,
@@ -147,6 +149,10 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     super::labelling::wake(ctx);
     probes.follow(wanted, stop);
     probes.follow_references(ctx, &networks, stop);
+    let validators = policies.iter().filter(|policy| commits::is_wanted(ctx, policy));
+    probes.commits.follow(validators.map(|policy| Key::of(policy)), stop, |policy, running| {
+        tokio::spawn(running.run_until_cancelled_owned(commits::watch(Arc::clone(ctx), policy)));
+    });
     let out = probes.out.clone();
     probes.queries.follow(ctx, &policies, &out, stop);
 }
@@ -255,7 +261,7 @@ async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::P
     }
 }
 
-fn wake(ctx: &Context, touched: Touched) {
+pub(super) fn wake(ctx: &Context, touched: Touched) {
     if touched.is_empty() {
         return;
     }

@@ -98,6 +98,8 @@ pub const PRESET_RULES: &[&str] = &[
     "unwell",
     "mute",
     "outdated",
+    "unsigned",
+    "undelivered",
 ];
 
 /// The name of a signal: one of the standard ones, or `custom/NAME`.

@@ -28,11 +28,15 @@ pub struct Commit {
     pub time: jiff::Timestamp,
     /// Changes with the set of validators.
     pub validators_hash: String,
+    /// Whether the next block has recorded it. Until then, a node knows only the first two thirds of the votes.
+    pub is_canonical: bool,
 }
 
 #[derive(Deserialize)]
 struct Outer {
     signed_header: SignedHeader,
+    #[serde(default)]
+    canonical: bool,
 }
 
 #[derive(Deserialize)]
@@ -69,7 +73,7 @@ pub async fn commit(client: &Client, ip: IpAddr, port: u16, height: u64) -> Opti
 pub async fn commit_at(client: &Client, base: &str, height: u64) -> Option<Commit> {
     let url = format!("{base}/commit?height={height}");
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
-    let SignedHeader { header, commit } = uri_outcome::<Outer>(&answer.body).ok()?.signed_header;
+    let Outer { signed_header: SignedHeader { header, commit }, canonical } = uri_outcome(&answer.body).ok()?;
     let (absent, voted): (Vec<_>, Vec<_>) =
         commit.signatures.into_iter().partition(|vote| vote.block_id_flag == ABSENT);
     let voted = voted.into_iter().map(|vote| vote.validator_address.to_uppercase()).collect();
@@ -79,6 +83,7 @@ pub async fn commit_at(client: &Client, base: &str, height: u64) -> Option<Commi
         absent: absent.len(),
         time: header.time,
         validators_hash: header.validators_hash,
+        is_canonical: canonical,
     })
 }
 
@@ -108,6 +113,7 @@ mod tests {
                 proposer: "AA".into(),
                 voted: vec!["AA".into(), "BB".into()],
                 absent: 1,
+                is_canonical: true,
                 ..Commit::default()
             })
         );

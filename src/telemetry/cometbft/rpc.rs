@@ -192,6 +192,7 @@ impl Node for CometBft {
         // A node that catches up reports the voting power at an old height.
         let signs = (signing || !syncing).then_some(signing);
         report.put(Signal::Signing, signs.map(flag).ok_or(Unknown::NotYet));
+        report.reported.address = signing.then(|| address.to_uppercase());
         let peers = self.reported(session, "/net_info", decode::peers).await;
         report.report(Signal::Peers, peers, Value::Whole);
         let pool = self.reported(session, "/num_unconfirmed_txs", decode::mempool).await;

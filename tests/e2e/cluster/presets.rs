@@ -53,3 +53,32 @@ fn hung_node_of_two_without_references_leaves_its_service_and_is_restarted() {
     assert!(served_for <= LEAVES_WITHIN + KUBERNETES_FOLLOWS_WITHIN, "it got requests for {served_for} ms");
     assert_eq!(scenario.forbidden(), Vec::<String>::new());
 }
+
+#[test]
+#[ignore = "needs the local cluster"]
+fn validator_that_stops_signing_is_restarted_within_75_seconds_and_signs_again() {
+    let scenario = Scenario::with("unsigned", &["--validators", "4"], &[]);
+    let namespace = &scenario.namespace;
+    scenario.kubectl(&["delete", "nhp", "validators"]);
+    // Without `warmUp`, the test would first wait five minutes for its new pods to age.
+    let policy = json!({
+        "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+        "metadata": {"name": "signers", "namespace": namespace},
+        "spec": {"network": namespace, "role": "Validator", "mode": "Enforce", "guard": {"warmUp": "1m"},
+            "selector": {"matchLabels": {"app": "cometbft", "role": "validator"}}},
+    });
+    apply(&policy.to_string()).expect("a policy");
+    scenario.wait_until_healthy("signers", 4);
+
+    let (_, hung_at) = scenario.hang("val-1");
+    let has_succeeded = || scenario.journal("val-1").into_iter().find(|of| of["status"]["phase"] == "Succeeded");
+    let restart =
+        wait_at_most("the restart of val-1", Duration::from_secs(400), has_succeeded).expect("a restart");
+    assert!(restart.to_string().contains("preset/unsigned"), "{restart}");
+    scenario.wait_until_healthy("signers", 4);
+
+    let [(pod, removed_at)] = &scenario.removals()[..] else { panic!("not exactly one removal") };
+    let after = removed_at - hung_at;
+    println!("{pod} was restarted {after} ms after the fault");
+    assert!(pod == "val-1" && (60_000..=75_000).contains(&after), "{pod} after {after} ms");
+}

@@ -1,14 +1,8 @@
 //! Faults that look like health for a while, or that outlast a repair.
 
-use mainstay_demo::drill::{Outcome, Promise, Report};
+use mainstay_demo::drill::{Outcome, Promise};
 
-use super::run;
-
-fn run_keeping_the_promises(fields: &str) -> Report {
-    let report = run(fields);
-    assert!(report.broken_promises.is_empty(), "{report:#?}");
-    report
-}
+use super::{run, run_keeping_the_promises};
 
 #[test]
 fn stalled_majority_without_block_times_or_references_is_restarted() {

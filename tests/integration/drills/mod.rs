@@ -5,6 +5,7 @@
 mod binary;
 mod catalogue;
 mod command;
+mod duties;
 mod format;
 mod hard_faults;
 mod noise;
@@ -24,4 +25,10 @@ fn number(variable: &str, usual: u64) -> u64 {
 /// `fields` are those after `name` and `about`.
 fn run(fields: &str) -> drill::Report {
     drill::run(&drill::parse("test", &format!("{{name: test, about: test, {fields}}}")).unwrap()[0], 1).unwrap()
+}
+
+fn run_keeping_the_promises(fields: &str) -> drill::Report {
+    let report = run(fields);
+    assert!(report.broken_promises.is_empty() && report.missed_goals.is_empty(), "{report:#?}");
+    report
 }

@@ -118,6 +118,16 @@ fn fault_under_requests(random: &mut Rng, fleet: &Fleet) -> Incident {
     }
 }
 
+/// Pods that answer well, and do not sign or relay.
+fn fault_of_duties(fleet: &Fleet) -> Option<Incident> {
+    let (fault, is_plain) = match (fleet.family, fleet.role) {
+        ("CometBFT", "Validator") => ("missesDuties", true),
+        ("CometBFT", "Relayer") => ("backlog", fleet.has_evidence() && (fleet.pods == 1 || fleet.pods > 2)),
+        _ => return None,
+    };
+    Some(fleet.with_repair(json!({"fault": fault, "targets": ["nodes-0"]}), is_plain))
+}
+
 fn random_control_plane_fault(random: &mut Rng) -> Value {
     let faults =
         [json!("apiDown"), json!({"apiSlow": {"latency": "2s"}}), json!("operatorDown"), json!("operatorCutOff")];
@@ -176,6 +186,10 @@ pub fn random_drill(seed: u64) -> String {
     if event["targets"].is_null() {
         let first = random.usize(..pods);
         event["targets"] = (0..faulty).map(|index| format!("nodes-{}", (first + index) % pods)).collect();
+    }
+    // By the seed, so that the other fleets stay those that `mechanisms.patch` names.
+    if let Some(incident) = fault_of_duties(&fleet).filter(|_| seed.is_multiple_of(3)) {
+        (event, expect) = incident;
     }
     let mut events = vec![event];
     events.extend((random.u32(..3) == 0).then(|| random_control_plane_fault(random)));

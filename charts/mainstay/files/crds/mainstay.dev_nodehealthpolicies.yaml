@@ -721,8 +721,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated
-                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated']
+                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated, preset/unsigned, preset/undelivered
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated', 'preset/unsigned', 'preset/undelivered']
                     severity:
                       default: Critical
                       description: Effect of a firing rule.

@@ -12,8 +12,12 @@ const HEAVY_BLOCK: u64 = 4;
 pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
     let target = facts.target;
     let within = facts.policy.limits.progress_within;
-    if target.pace == Some(Pace::InStep) {
-        return None;
+    match target.pace {
+        Some(Pace::InStep | Pace::InStepWithoutSigning) => return None,
+        Some(Pace::CatchesUp(until)) => {
+            return Blocked::until(until, "the validator catches up, or just has: its votes may be on their way");
+        }
+        Some(Pace::FallsBehind(_) | Pace::HeavyBlock) | None => {}
     }
     if let Some(Pace::FallsBehind(since)) = target.pace
         && !target.syncing

@@ -1,7 +1,11 @@
 //! The guards that let a node start. A download, a migration or a replay of blocks begins again after a restart.
 
 use super::Blocked;
-use crate::plan::{Facts, PodFacts, Start};
+use crate::{
+    health::Finding,
+    plan::{Facts, PodFacts, Start},
+    signal::Signal,
+};
 
 pub(super) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {
     let PodFacts::Present(pod) = &facts.live.pod else { return None };
@@ -49,5 +53,10 @@ pub(super) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// The start of a target that does not answer. An operator who requests a step has looked at it.
 fn silent_start(facts: &Facts<'_>) -> Option<Start> {
-    (facts.target.health.is_a_silence() && !facts.target.by_hand).then_some(facts.target.start)
+    // Its key misses blocks long before its silence leads to a step.
+    let is_silent = |finding: &Finding| finding.signal == Some(Signal::Reachable);
+    let health = &facts.target.health;
+    let misses = health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge));
+    let is_a_silence = health.is_a_silence() || (misses && health.critical().any(is_silent));
+    (is_a_silence && !facts.target.by_hand).then_some(facts.target.start)
 }

@@ -3,7 +3,10 @@
 //! Such a restart costs no capacity. It is a trial: one at a time, and no further one unless the last has helped.
 
 use super::{Blocked, checks};
-use crate::{plan::Facts, signal::Signal};
+use crate::{
+    plan::{Facts, Pace},
+    signal::Signal,
+};
 
 pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
     let lost = checks::telemetry_lost(facts).filter(|_| !(is_certainly_silent(facts) && may_try(facts)));
@@ -24,18 +27,26 @@ fn cut_off(facts: &Facts<'_>) -> Option<Blocked> {
 pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
-    let serves_nothing =
-        is_certainly_silent(facts) || (facts.fleet.healthy_others > 0 && (stands || is_silent(facts)));
+    let misses = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge));
+    let serves_nothing = is_certainly_silent(facts)
+        || is_idle_signer(facts)
+        || (facts.fleet.healthy_others > 0 && (stands || misses || is_silent(facts)));
     checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
 }
 
 /// With no other voter, the last answer of a hung node is all that is known about the chain.
 pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let chain = facts.chain;
-    if !chain.known && chain.witnessed_halt.is_none() && facts.target.hung && chain.moved_at_last_answer {
+    let has_moved = (facts.target.hung && chain.moved_at_last_answer) || is_idle_signer(facts);
+    if !chain.known && chain.witnessed_halt.is_none() && has_moved {
         return checks::joined_network_stalled(facts);
     }
     checks::network_stalled(facts)
+}
+
+/// Whether it imports blocks that others have signed, and signs none.
+fn is_idle_signer(facts: &Facts<'_>) -> bool {
+    facts.target.pace == Some(Pace::InStepWithoutSigning)
 }
 
 /// Whether its silence needs no healthy sibling as evidence.

@@ -118,6 +118,12 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
     if signs {
         rules.extend(identity(family));
     }
+    if signs && family == Family::CometBFT {
+        rules.push((
+            rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), 48 * SECOND),
+            "only blocks that it missed alone count; a compaction may take a minute",
+        ));
+    }
     Preset {
         sources: numbers.sources,
         rules,

@@ -82,6 +82,11 @@ pub(super) fn relayer(family: Family) -> Preset {
         ),
     ];
     if hermes {
+        // Hermes clears its packets when it starts. Hyperlane's queue also holds messages that can never be delivered.
+        rules.push((
+            rule("undelivered", Signal::RelayBacklogAge, Condition::Above(45 * ONE), 8 * MINUTE),
+            "a packet takes a few blocks, and a repair has to begin within 10 min",
+        ));
         rules.push((
             rule("idle", Signal::RelayWorkers, Condition::Below(ONE), 5 * MINUTE).warning(),
             "Hermes' guide: no relaying without packet workers; it also has none before the first packet",

@@ -1,0 +1,27 @@
+//! Whether a relayer has relayed. Its ages count from Mainstay's first poll, so a new pod looks fine although it does nothing.
+
+use mainstay_resources::policy::Severity;
+
+use super::TargetEntry;
+use crate::{policy::Policy, signal::Signal};
+
+/// A source and its poll note the time a moment apart (milliseconds).
+const MARGIN: i128 = 1_000;
+
+/// What a relayer has not done since its first answer.
+pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'static str> {
+    let ages = [
+        (Signal::RelayEventsAge, "it has not had an event from each of its chains yet"),
+        (Signal::RelayBacklogAge, "it has not relayed its oldest packet yet"),
+    ];
+    let is_judged_by =
+        |signal| policy.rules.iter().any(|rule| rule.signal == signal && rule.severity == Severity::Critical);
+    let missing = ages.into_iter().find(|(signal, _)| is_judged_by(*signal) && has_only_grown(*signal, target));
+    missing.map(|(_, what)| what)
+}
+
+/// Whether an age is at least the time for which the target has answered.
+fn has_only_grown(age: Signal, target: &TargetEntry) -> bool {
+    let known = target.state.latest_values.last_known(age).next().zip(target.answers.first);
+    known.is_some_and(|(last, first)| last.micros / 1000 + MARGIN >= i128::from(last.until.since(first)))
+}

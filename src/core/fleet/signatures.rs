@@ -1,0 +1,333 @@
+//! Whether the keys of `CometBFT` validators sign, by the commits that the chain has recorded.
+//!
+//! One commit serves all validators of a policy. It is asked from any node of their namespace, so a validator is judged while
+//! its own RPC hangs. Nodes of other namespaces are not asked: their owners could get a validator restarted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mainstay_resources::policy::{PortName, Role};
+
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, Touched, slot_of};
+use crate::{
+    governance::is_shared_miss,
+    plan::Pace,
+    policy::{Policy, SourceKind},
+    signal::{Mono, Poll, Signal, Unknown, Value},
+};
+
+/// After the policy's own sources: one that reads `last_signed_age` from a signer is preferred.
+const RANK: u8 = u8::MAX - 1;
+/// Shortest time between two commits while all keys sign (milliseconds).
+const READ_EVERY: u64 = 4_000;
+/// No commit counts as more time without a signature, so that one slow block is not a long outage.
+const LONGEST_BLOCK: u64 = 20_000;
+/// For how long the key of a replica without a pod is remembered.
+const KEPT: u64 = 600_000;
+
+/// The votes for one block, as the next block has them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Votes {
+    pub height: u64,
+    /// Of the block's header, in milliseconds. Only differences are used, so that no clock has to be right.
+    pub time: i64,
+    /// Addresses in capital digits.
+    pub voted: Vec<String>,
+    pub absent: usize,
+}
+
+/// The commit to read next, and a node that may have it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CommitRequest<'a> {
+    pub height: u64,
+    pub node: CommitNode<'a>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CommitNode<'a> {
+    /// With the port and the path of its RPC.
+    Own(&'a PodView, &'a PortName, &'a str),
+    /// Its URL.
+    Reference(&'a str),
+}
+
+/// The keys of one policy.
+#[derive(Debug, Default)]
+pub(super) struct Signatures {
+    /// By slot, for those with voting power: a new pod has the misses of its predecessor until it signs.
+    keys: BTreeMap<String, KeyRecord>,
+    newest: Option<NewestCommit>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct NewestCommit {
+    height: u64,
+    time: i64,
+    read_at: Mono,
+}
+
+#[derive(Debug, Default)]
+struct KeyRecord {
+    address: String,
+    /// The chain's time (milliseconds) of the blocks that it has missed alone since its last signature.
+    unsigned_for: u64,
+    /// How many validators were absent at its last signature. On some chains a tenth always is.
+    usually_absent: usize,
+    /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
+    is_shared: bool,
+    polled_at: Mono,
+    /// The last poll at which its node was silent, syncing or behind.
+    behind_at: Mono,
+}
+
+/// Within this time (milliseconds) a vote shows in a commit, and the next commit is read.
+fn latency(block_time: u64) -> u64 {
+    block_time.saturating_mul(5).max(30_000)
+}
+
+/// The blocks by which the heads of two healthy nodes differ, because they are polled at different moments.
+fn spread(block_time: u64) -> u64 {
+    2 + 5_000 / block_time.max(1)
+}
+
+fn find_rpc(policy: &Policy) -> Option<(&PortName, &str)> {
+    policy.sources.iter().find_map(|source| match &source.kind {
+        SourceKind::CometBft { port, .. } => Some((port, source.options.path.as_str())),
+        _ => None,
+    })
+}
+
+impl Policy {
+    /// Whether its targets are judged by the commits of their chain.
+    pub fn reads_commits(&self) -> bool {
+        self.role == Role::Validator && find_rpc(self).is_some()
+    }
+}
+
+impl KeyRecord {
+    /// `since`: the blocks and the milliseconds since the commit that was read before.
+    fn note_votes(&mut self, votes: &Votes, since: (u64, u64)) {
+        let newly_absent = votes.absent.saturating_sub(self.usually_absent);
+        if votes.voted.contains(&self.address) {
+            (self.unsigned_for, self.usually_absent) = (0, votes.absent);
+        } else if !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
+            let (blocks, millis) = since;
+            // It may have signed all blocks before the first that it is known to have missed.
+            let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
+            self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
+        }
+    }
+}
+
+impl Signatures {
+    fn fresh(&self, block_time: u64, now: Mono) -> Option<NewestCommit> {
+        self.newest.filter(|newest| now.since(newest.read_at) <= latency(block_time))
+    }
+
+    /// Learns from a poll of its RPC which key a validator has, and whether it follows the chain.
+    pub fn note_poll(&mut self, slot: &str, poll: &Poll, block_time: u64, now: Mono) {
+        match (poll.whole(Signal::Signing), &poll.reported.address) {
+            (Some(0), _) => drop(self.keys.remove(slot)),
+            (Some(_), Some(address)) if self.keys.get(slot).is_none_or(|key| key.address != *address) => {
+                self.keys.insert(slot.into(), KeyRecord { address: address.clone(), ..KeyRecord::default() });
+            }
+            _ => {}
+        }
+        let Some(key) = self.keys.get_mut(slot) else { return };
+        let newest = self.newest.map_or(0, |newest| newest.height);
+        let head = poll.whole(Signal::Head).filter(|_| poll.whole(Signal::Syncing) != Some(1));
+        if head.is_none_or(|head| head.saturating_add(spread(block_time)) < newest) {
+            key.behind_at = now;
+        }
+        key.polled_at = now;
+    }
+
+    /// Gives a target its `last_signed_age`. Without duties or commits it has none, and is judged by its head.
+    pub fn report(&self, target: &mut TargetEntry, block_time: u64, stale_after: u64, now: Mono) {
+        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| !key.is_shared);
+        let age = self.fresh(block_time, now).and(key).map(|key| Value::of_millis(key.unsigned_for));
+        let values = vec![(Signal::LastSignedAge, age.ok_or(Unknown::Unsupported))];
+        target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, RANK, stale_after);
+    }
+
+    /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.
+    pub fn pace(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Pace> {
+        let key = self.keys.get(&*slot_of(&target.pod))?;
+        let mut firing = target.state.health().firing().peekable();
+        firing.peek()?;
+        if !firing.all(|finding| finding.signal == Some(Signal::LastSignedAge)) {
+            return None;
+        }
+        let is_recent = |at: Mono| now.since(at) <= latency(block_time);
+        let rises = target.state.latest_values.last_rise(Signal::Head).is_some_and(is_recent);
+        let until = key.behind_at.plus(latency(block_time));
+        rises.then_some(if now < until { Pace::CatchesUp(until) } else { Pace::InStepWithoutSigning })
+    }
+}
+
+impl Fleet {
+    /// The commit that a policy needs now, with the nodes to ask in turn: own nodes before references, and validators last of
+    /// the own. Empty if none is due.
+    pub fn commit_requests(&self, key: &Key, now: Mono) -> Vec<CommitRequest<'_>> {
+        let Some(entry) = self.policies.get(key).filter(|entry| !entry.signatures.keys.is_empty()) else {
+            return Vec::new();
+        };
+        let Some(network) = self.networks.get(&entry.policy.network) else { return Vec::new() };
+        let (signatures, block_time) = (&entry.signatures, network.plan.block_time);
+        // After a first miss, the next commits are read as soon as they exist.
+        let is_in_doubt = signatures.fresh(block_time, now).is_some()
+            && signatures.keys.values().any(|key| (1..LONGEST_BLOCK).contains(&key.unsigned_for));
+        if !is_in_doubt && signatures.newest.is_some_and(|newest| now.since(newest.read_at) < READ_EVERY) {
+            return Vec::new();
+        }
+        let mut policies: Vec<_> = self.neighbours(key, entry).map(|(_, entry)| entry).collect();
+        policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
+        let mut nodes = Vec::new();
+        for (entry, (port, path)) in
+            policies.into_iter().filter_map(|entry| Some((entry, find_rpc(&entry.policy)?)))
+        {
+            let follows = |target: &&TargetEntry| {
+                !target.state.health().quarantined() && network.chain.had_recent_block(&target.voter)
+            };
+            for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
+                let head = target.state.latest_values.read(Signal::Head, now).whole();
+                nodes.extend(head.map(|head| (head, CommitNode::Own(&target.pod, port, path))));
+            }
+        }
+        // A reference that claims a far higher head must not displace the own nodes.
+        let highest = nodes.iter().map(|(head, _)| *head).max().max(network.chain.head().map(|head| head.height));
+        for (name, head) in network.chain.references() {
+            let reference = network.plan.references.iter().find(|reference| reference.name == name);
+            let known = head.ok().zip(reference);
+            nodes.extend(known.map(|(head, reference)| (head, CommitNode::Reference(&reference.url))));
+        }
+        let highest = highest.unwrap_or(0);
+        // A test network may start over.
+        let next =
+            signatures.newest.filter(|newest| newest.height <= highest).map_or(1, |newest| newest.height + 1);
+        // The votes for the newest block are complete only in the next one.
+        let due = nodes
+            .into_iter()
+            .filter(|(head, _)| head.abs_diff(highest) <= spread(block_time) && (is_in_doubt || highest > next));
+        let height = next.max(highest.saturating_sub(1));
+        due.map(|(_, node)| CommitRequest { height, node }).take(2).collect()
+    }
+
+    /// Stores a commit, and evaluates the health of the policy's validators.
+    pub fn file_commit(&mut self, key: &Key, votes: &Votes, now: Mono) -> Touched {
+        let mut touched = Touched::default();
+        let Some(entry) = self.policies.get(key) else { return touched };
+        let mut slots = BTreeMap::<&str, BTreeSet<&str>>::new();
+        for (slot, key) in self.neighbours(key, entry).flat_map(|(_, entry)| &entry.signatures.keys) {
+            slots.entry(&key.address).or_default().insert(slot);
+        }
+        let shared = slots.into_iter().filter(|(_, slots)| slots.len() > 1);
+        let shared: BTreeSet<String> = shared.map(|(address, _)| address.into()).collect();
+        let block_time = self.networks.get(&entry.policy.network).map_or(0, |network| network.plan.block_time);
+        let Some(PolicyEntry { policy, signatures, targets, .. }) = self.policies.get_mut(key) else {
+            return touched;
+        };
+        let before = signatures.fresh(block_time, now);
+        if before.is_some_and(|before| before.height >= votes.height) {
+            return touched;
+        }
+        let since = before.map_or((0, 0), |before| {
+            (votes.height - before.height, u64::try_from(votes.time.saturating_sub(before.time)).unwrap_or(0))
+        });
+        signatures.newest = Some(NewestCommit { height: votes.height, time: votes.time, read_at: now });
+        signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
+        for key in signatures.keys.values_mut() {
+            key.is_shared = shared.contains(&key.address);
+            key.note_votes(votes, since);
+        }
+        let stale_after = policy.sources.iter().map(crate::policy::Source::stale_after).max().unwrap_or(0);
+        for target in targets.values_mut() {
+            signatures.report(target, block_time, stale_after, now);
+        }
+        for uid in targets.keys().cloned().collect::<Vec<_>>() {
+            self.evaluate(key, &uid, now, &mut touched);
+        }
+        touched
+    }
+
+    /// The policies of the same namespace and network, this one among them.
+    fn neighbours<'a>(
+        &'a self,
+        key: &Key,
+        entry: &'a PolicyEntry,
+    ) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
+        let first = Key { namespace: key.namespace.clone(), name: String::new() };
+        let in_namespace =
+            self.policies.range(first..).take_while(|(of, _)| of.namespace == entry.policy.id.namespace);
+        in_namespace.filter(|(_, other)| other.policy.network == entry.policy.network)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_resources::Family;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        fleet::{
+            TargetKey,
+            testing::{network, pod, policy},
+        },
+        signal::{Reading, Reported},
+    };
+
+    /// The signal of the first of two validators with these keys, after a commit without their votes.
+    fn reading_after_a_miss(addresses: [&str; 2]) -> Reading {
+        let (mut fleet, key, now) =
+            (Fleet::default(), Key { namespace: "n".into(), name: "p".into() }, Mono(1_000));
+        let validators = policy("p", Family::CometBFT, &json!({"role": "Validator"}));
+        let pods = ["a", "b"]
+            .map(|uid| std::sync::Arc::new(PodView { name: uid.into(), ..PodView::clone(&pod("n", uid, "x")) }));
+        fleet.sync(vec![network("net", "CometBFT", &["n"])], vec![validators], &pods, now, now);
+        let target = |uid: &str| TargetKey { policy: key.clone(), uid: uid.into() };
+        for (pod, address) in pods.iter().zip(addresses) {
+            let reported = Reported { address: Some(address.into()), ..Reported::default() };
+            let values = vec![(Signal::Signing, Ok(Value::Whole(1)))];
+            let poll = Poll { asked_at: now, observed_at: now, values, reported, timeout: None };
+            fleet.file(&target(&pod.uid), "rpc", &poll, now);
+        }
+        fleet.file_commit(&key, &Votes { height: 9, time: 0, voted: vec!["other".into(); 50], absent: 2 }, now);
+        fleet.read(&target("a"), Signal::LastSignedAge, now)
+    }
+
+    #[test]
+    fn misses_of_a_key_that_two_pods_have_count_against_neither() {
+        assert!(reading_after_a_miss(["A", "B"]).known().is_some_and(|age| age.value.micros() > Some(0)));
+        assert_eq!(reading_after_a_miss(["A", "A"]), Reading::Unknown(Unknown::Unsupported));
+    }
+
+    /// Each block: whether the key voted, how many of 100 validators are absent, and the seconds since the last.
+    fn unsigned_for(blocks: &[(bool, usize, u64)]) -> u64 {
+        let mut key = KeyRecord { address: "A".into(), ..KeyRecord::default() };
+        for (has_voted, absent, seconds) in blocks {
+            let mut voted = vec!["other".to_owned(); 100 - absent];
+            if *has_voted {
+                voted[0] = "A".into();
+            }
+            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000));
+        }
+        key.unsigned_for / 1000
+    }
+
+    #[test]
+    fn misses_add_up_until_the_next_signature() {
+        assert_eq!(unsigned_for(&[(true, 0, 6), (false, 1, 6), (false, 1, 6)]), 12);
+        assert_eq!(unsigned_for(&[(false, 1, 6), (false, 1, 6), (true, 0, 6)]), 0);
+    }
+
+    #[test]
+    fn misses_count_unless_many_validators_have_stopped_with_it() {
+        assert_eq!(unsigned_for(&[(true, 0, 6), (false, 20, 6), (false, 20, 6), (false, 2, 6)]), 6);
+        assert_eq!(unsigned_for(&[(true, 20, 6), (false, 21, 6), (false, 21, 6)]), 12, "they are always absent");
+    }
+
+    #[test]
+    fn miss_of_one_slow_block_is_not_a_long_outage() {
+        assert_eq!(unsigned_for(&[(true, 0, 6), (false, 1, 3600)]), 20);
+    }
+}

@@ -1,0 +1,64 @@
+//! Validators and relayers are judged by their work, although they answer well.
+
+use mainstay_demo::drill::Outcome;
+
+use super::run_keeping_the_promises;
+
+#[test]
+fn validator_that_misses_blocks_is_restarted_within_75_seconds_without_references() {
+    for (pods, block_time) in [(1, "6s"), (1, "400ms"), (2, "2s")] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT, blockTime: {block_time}}}, workloads: [{{name: signers, role: Validator, pods: {pods}}}],
+             events: [{{fault: missesDuties, targets: [signers-0], endedBy: [restart]}}], expect: repair,
+             within: {{restart: 75s}}, for: 4m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+    }
+}
+
+#[test]
+fn misses_of_a_hung_validator_are_read_from_its_sentry() {
+    let report = run_keeping_the_promises(
+        "workloads: [{name: signer, role: Validator}, {name: sentry, role: Sentry}],
+         events: [{fault: hung, targets: [signer-0], endedBy: [restart]}], expect: repair, within: {restart: 75s}, for: 4m",
+    );
+    assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
+}
+
+#[test]
+fn validator_is_not_restarted_for_a_compaction_of_a_minute() {
+    for block_time in ["6s", "1s"] {
+        // The period lets the pause begin at other moments of a block and of a poll.
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT, blockTime: {block_time}, references: 2}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: hung, lasts: 1m, every: 307s}}], expect: wait, for: 30m"
+        ));
+        assert_eq!(report.restarts, 0, "{report:#?}");
+    }
+}
+
+#[test]
+fn validator_is_not_restarted_for_the_blocks_of_its_start_or_its_sync() {
+    for fault in ["starting", "syncing"] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT, references: 2}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: {fault}, lasts: 8m}}], expect: wait, for: 13m"
+        ));
+        assert_eq!(report.restarts, 0, "{report:#?}");
+    }
+}
+
+#[test]
+fn restart_that_brings_back_no_work_is_no_success_and_is_paged() {
+    for (workload, fault, cause) in [
+        ("role: Validator", "missesDuties", "Stalled"),
+        ("role: Relayer", "backlog", "Stalled"),
+        ("role: Relayer, new: true", "stalled", "Upstream"),
+    ] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT, references: 2}}, workloads: [{{name: worker, {workload}}}],
+             events: [{{fault: {fault}, endedBy: [patch]}}], expect: alert, causes: [{cause}], for: 30m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
+    }
+}
