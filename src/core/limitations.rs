@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{
     Family,
-    policy::Mode,
+    policy::{Mode, Role},
     reported::ConditionReason::{
         self, Asked, Guarded, NeverAnswered, NoBudget, NoPods, NoRerouting, NoSink, NoStep,
     },
@@ -67,7 +67,8 @@ pub fn limitations(
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
         let asks_peers =
             policy.serves_clients() && !matches!(network.family, Family::EthereumConsensus | Family::Other);
-        let what = match (policy.follows_the_chain(), cluster.map(|cluster| cluster.nodes)) {
+        let has_head = policy.follows_the_chain() && (policy.votes() || !policy.counts_attestations());
+        let what = match (has_head, cluster.map(|cluster| cluster.nodes)) {
             (true, None | Some(..=1)) if asks_peers => {
                 Some("the stall of a lone pod is repaired only if the node shows that its peers are ahead")
             }
@@ -146,7 +147,10 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
     if !cluster.any_answered && targets.iter().any(is_polled) {
         let message = "no pod has answered yet, so none is restarted: check the port, that the node listens on the \
                        pod's address, and that NetworkPolicies admit Mainstay";
-        add(NeverAnswered, "spec.telemetry", message);
+        let may_be_a_client =
+            (policy.family, policy.role) == (Family::EthereumConsensus, Role::Validator) && policy.votes();
+        let hint = "; a validator client has no Beacon API: write {name: rpc, scrape: {port: metrics, reads: EthereumValidator}}";
+        add(NeverAnswered, "spec.telemetry", &[message, if may_be_a_client { hint } else { "" }].concat());
     }
     let count = u32::try_from(targets.len()).unwrap_or(u32::MAX);
     if policy.escalation.restart.is_some() && required_healthy(policy.limits.min_healthy, count) >= count {

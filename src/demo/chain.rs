@@ -15,6 +15,7 @@ pub(super) enum Software {
     Geth,
     Besu,
     Lighthouse,
+    ValidatorClient(ValidatorClient),
     Polkadot,
     Agave,
     Web3Signer,
@@ -24,6 +25,13 @@ pub(super) enum Software {
     Pyth,
     /// That of `--node FILE`.
     Described,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ValidatorClient {
+    Lighthouse,
+    Prysm,
+    Teku,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,9 +92,17 @@ impl Software {
         }
     }
 
-    /// Signers, relayers and oracles import no blocks, so they have none to catch up on.
+    /// Validator clients, signers, relayers and oracles import no blocks, so they have none to catch up on.
     pub fn imports_blocks(self) -> bool {
-        !matches!(self, Self::Web3Signer | Self::Hermes | Self::Hyperlane | Self::Chainlink | Self::Pyth)
+        !matches!(
+            self,
+            Self::ValidatorClient(_)
+                | Self::Web3Signer
+                | Self::Hermes
+                | Self::Hyperlane
+                | Self::Chainlink
+                | Self::Pyth
+        )
     }
 
     pub fn is_execution_client(self) -> bool {

@@ -13,6 +13,7 @@ use mainstay_core::{
 use mainstay_resources::policy::{Combine, Exporter};
 
 use super::{
+    attestations::Attestations,
     exposition::{Series, Sink},
     source::Expected,
 };
@@ -32,6 +33,7 @@ const CHAIN_LABELS: [&str; 3] = ["chain", "chain_id", "evmChainID"];
 pub(super) struct Extract {
     wants: Vec<Want>,
     chain: Expected,
+    reads: Option<Exporter>,
     /// For each metric name, the wants that use it, and their part in it.
     by_name: HashMap<String, Vec<(usize, Part)>>,
     /// A bit set of the hashes of all wanted names. It rejects most names on a page cheaply.
@@ -67,8 +69,13 @@ enum Part {
 /// A value or a reason for each signal.
 pub(super) type Values = Vec<(Signal, Result<Value, Unknown>)>;
 
-/// The state of the few wants that have one between two pages: for each series its value, and since when it has that value.
-pub(super) type Kept = HashMap<usize, HashMap<u64, (f64, Mono)>>;
+/// The state between two pages.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Kept {
+    /// For the few wants that need it: for each series its value, and since when it has that value.
+    series: HashMap<usize, HashMap<u64, (f64, Mono)>>,
+    attestations: Attestations,
+}
 
 /// The wanted series of one page.
 pub(super) struct Page<'a> {
@@ -133,7 +140,7 @@ impl Extract {
             let (place, bit) = mark(name);
             filter[place] |= bit;
         }
-        Self { wants, chain, by_name, filter }
+        Self { wants, chain, reads, by_name, filter }
     }
 
     pub fn page(&self, wall: Wall) -> Page<'_> {
@@ -206,6 +213,15 @@ impl Page<'_> {
             }
             let key = hash(series.labels.as_str());
             let known = if *part == Part::Whole { &mut found.wholes } else { &mut found.series };
+            // Prysm has a series for each key, and may have any number of keys.
+            if known.len() >= MOST_SERIES
+                && extract.reads == Some(Exporter::EthereumValidator)
+                && let (Some(combine @ (Combine::Sum | Combine::Max)), Some((_, rest))) =
+                    (want.combine, known.last_mut())
+            {
+                *rest = if combine == Combine::Sum { *rest + value } else { rest.max(value) };
+                continue;
+            }
             match known.iter().find(|(other, _)| *other == key) {
                 Some((_, before)) if before.to_bits() != value.to_bits() => {
                     found.error = Some("duplicate series with different values".into());
@@ -243,7 +259,7 @@ impl Page<'_> {
                 continue;
             }
             let value = found
-                .value(want, kept.entry(index).or_default(), now, wall)
+                .value(want, kept.series.entry(index).or_default(), now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
             let value = value.and_then(|value| convert(want, value, wall));
             match before {
@@ -251,8 +267,11 @@ impl Page<'_> {
                 None => values.push((want.signal, value)),
             }
         }
-        kept.retain(|_, series| !series.is_empty());
-        kept.shrink_to_fit();
+        kept.series.retain(|_, series| !series.is_empty());
+        kept.series.shrink_to_fit();
+        if self.extract.reads == Some(Exporter::EthereumValidator) {
+            kept.attestations.add_age(&mut values, now);
+        }
         values
     }
 }

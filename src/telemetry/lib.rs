@@ -8,6 +8,7 @@
 
 mod any_source;
 mod ask;
+mod attestations;
 pub mod cometbft;
 mod compared_heights;
 mod consensus;

@@ -53,7 +53,7 @@ pub struct PageParser {
 impl PageParser {
     pub fn new(reads: Exporter) -> Self {
         let extract = Extract::new(Some(reads), &[], Expected::any());
-        let kept = Kept::new();
+        let kept = Kept::default();
         Self { extract: Arc::new(extract), kept }
     }
 
@@ -101,7 +101,7 @@ impl Scrape {
         signals: Vec<Signal>,
     ) -> Self {
         let extract = shared(reads, picks, chain);
-        let kept = Kept::new();
+        let kept = Kept::default();
         Self { client, url, timeout, signals: signals.into(), reads, extract, kept }
     }
 }

@@ -28,6 +28,7 @@ const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
             (Cause::Behind, "it is behind the chain")
         }
         S::Peers => (Cause::Upstream, "it has too few peers"),
+        S::BeaconNodes => (Cause::Upstream, "it reaches no synced beacon node"),
         S::RelayEventsAge => (Cause::Upstream, "it gets no events from one of its chains"),
         S::SignerAnswers => (Cause::Partner, "its signer does not answer"),
         S::ExecutionOffline => (Cause::Partner, "its execution client is offline"),

@@ -21,6 +21,7 @@ use crate::{
 
 mod admission;
 mod answers;
+mod attesting;
 mod claims;
 mod decision_context;
 mod history;

@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::{RemediationRef, reported::Cause};
 
-use super::{Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
+use super::{
+    Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync,
+    slot_of,
+};
 use crate::{
     chain::{ReferenceHead, Split},
     health::{Finding, HealthState},
@@ -179,6 +182,9 @@ impl Fleet {
         let pod = target.pod.name.clone();
         let rose = !awaits_first_block(&entry.policy, target);
         match (health.kind, target.state.healthy_since()) {
+            (HealthState::Healthy, _) if awaits_first_attestation(&entry.policy, target, now) => {
+                Observation::NotYet(format!("{pod}: it has not attested yet"))
+            }
             (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
             (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
             (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
@@ -305,7 +311,8 @@ fn target_facts(
         down: !target.pod.ready && is_silent,
         cut_off: target.answers.may_be_cut_off(&target.pod, any_cut_off),
         never_healthy: health.is_none_or(|health| health.until <= target.first_seen)
-            || awaits_first_block(policy, target),
+            || awaits_first_block(policy, target)
+            || awaits_first_attestation(policy, target, now),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),

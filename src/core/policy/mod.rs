@@ -12,7 +12,7 @@ mod window;
 pub mod words;
 
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
-pub use preset::{ChainKind, Preset, preset};
+pub use preset::{ChainKind, EPOCH, Preset, preset};
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{
@@ -24,7 +24,7 @@ pub use window::{Window, closed};
 
 use mainstay_resources::{
     Family, HealthyShare, PolicyIdentity, PolicyRef, RestartMethod,
-    policy::{Anomalies, Mode, Role, Severity},
+    policy::{Anomalies, Exporter, Mode, Role, Severity},
 };
 use serde::{Deserialize, Serialize};
 
@@ -319,6 +319,11 @@ impl Policy {
         matches!(self.role, Role::FullNode | Role::Sentry | Role::Validator)
     }
 
+    /// Whether its targets are Ethereum validator clients.
+    pub fn counts_attestations(&self) -> bool {
+        counts_attestations(self.role, &self.sources)
+    }
+
     /// Whether answering clients is the work of its targets.
     pub const fn serves_clients(&self) -> bool {
         matches!(self.role, Role::FullNode | Role::Sentry)
@@ -345,6 +350,13 @@ impl Policy {
         let storm = limits.storm.map(|storm| storm.per + storm.cooldown);
         budgets.chain(storm).max().unwrap_or(0)
     }
+}
+
+fn counts_attestations(role: Role, sources: &[Source]) -> bool {
+    let reads_a_client = |source: &Source| {
+        matches!(source.kind, SourceKind::Scrape { reads: Some(Exporter::EthereumValidator), .. })
+    };
+    role == Role::Validator && sources.iter().any(reads_a_client)
 }
 
 /// The kubelet's data is valid for as long as the pod watch is fresh (milliseconds).

@@ -39,7 +39,9 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let chain = chain.into();
     let family = chain.family;
     let base = preset(chain, spec.role);
-    let sources = validate_sources::compile(&spec.telemetry, base.sources, family, spec.role)?;
+    let sources = validate_sources::compile(&spec.telemetry, base.sources.clone(), family, spec.role)?;
+    let base = base.with_sources(spec.role, sources);
+    let sources = base.sources;
     let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, spec.role)?;
     let limits = limits(&spec.guard, base.limits)?;

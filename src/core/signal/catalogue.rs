@@ -166,6 +166,8 @@ catalogue! {
     ScheduledFork = "scheduled_fork", Count;
     /// 1: another node or a reference has scheduled a fork that this client does not know. Derived.
     Outdated = "outdated", Flag;
+    /// The synced beacon nodes that an Ethereum validator client reaches.
+    BeaconNodes = "beacon_nodes", Count;
 }
 
 /// The longest name after `custom/`.

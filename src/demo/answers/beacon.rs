@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::Node;
 
-const SLOTS_PER_EPOCH: u64 = 32;
+pub(super) const SLOTS_PER_EPOCH: u64 = 32;
 
 /// The field `data` of the answer.
 pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<Value> {

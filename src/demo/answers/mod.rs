@@ -7,6 +7,7 @@ mod execution;
 mod services;
 pub(crate) mod solana;
 mod substrate;
+mod validator_clients;
 
 use std::{sync::Arc, time::Duration};
 
@@ -86,6 +87,9 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
         Software::Besu if path == "/readiness" => Some(execution::readiness(node)),
         Software::Geth | Software::Besu => call(execution::call),
         Software::Lighthouse => beacon::answer(node, path, query).map(|data| Answer::json(&json!({"data": data}))),
+        Software::ValidatorClient(client) => {
+            (path == "/metrics").then(|| Answer::text(validator_clients::page(node, client)))
+        }
         Software::Polkadot => call(substrate::call),
         Software::Agave => call(solana::call),
         Software::Web3Signer | Software::Hermes | Software::Hyperlane | Software::Chainlink | Software::Pyth => {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value, json};
 
 use super::SECOND;
-use crate::chain::Software;
+use crate::chain::{Software, ValidatorClient};
 
 /// The name of all references as a target.
 pub(super) const REFERENCES: &str = "references";
@@ -74,6 +74,9 @@ pub(super) enum Owner {
 #[serde(rename_all = "camelCase")]
 pub(super) enum Client {
     Besu,
+    Lighthouse,
+    Prysm,
+    Teku,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -304,12 +307,22 @@ impl Workload {
         self.service.unwrap_or(matches!(self.role, Role::FullNode | Role::Sentry))
     }
 
+    pub fn is_validator_client(&self) -> bool {
+        self.client.is_some_and(|client| client != Client::Besu)
+    }
+
     pub fn is_watched(&self) -> bool {
         self.watched.unwrap_or(true)
     }
 
     pub fn software(&self, network: &Network) -> Software {
-        self.client.map_or(network.software(self.role), |Client::Besu| Software::Besu)
+        match self.client {
+            None => network.software(self.role),
+            Some(Client::Besu) => Software::Besu,
+            Some(Client::Lighthouse) => Software::ValidatorClient(ValidatorClient::Lighthouse),
+            Some(Client::Prysm) => Software::ValidatorClient(ValidatorClient::Prysm),
+            Some(Client::Teku) => Software::ValidatorClient(ValidatorClient::Teku),
+        }
     }
 }
 

@@ -11,6 +11,7 @@ use crate::{chain::Software, virtual_time::SINK};
 
 const NAMESPACE: &str = "chain";
 const NETWORK: &str = "drill";
+const VALIDATOR_METRICS: u64 = 5064;
 /// Fields of a policy's spec.
 pub(super) const SET_BY_THE_DRILL: [&str; 4] = ["network", "role", "selector", "notify"];
 
@@ -91,6 +92,10 @@ pub(super) fn owner(workload: &Workload) -> Value {
 pub(super) fn policy(workload: &Workload) -> Value {
     let mut spec = json!({"network": NETWORK, "role": workload.role, "mode": "Enforce", "notify": [SINK],
         "selector": {"matchLabels": {"app": workload.name}}});
+    if workload.is_validator_client() {
+        spec["telemetry"] =
+            json!([{"name": "rpc", "scrape": {"port": VALIDATOR_METRICS, "reads": "EthereumValidator"}}]);
+    }
     for (field, value) in &workload.policy {
         spec[field] = value.clone();
     }
@@ -111,6 +116,7 @@ fn ports(drill: &Drill, workload: &Workload) -> Vec<Value> {
         Software::CometBft { .. } | Software::Signer | Software::Described => 26657,
         Software::Geth | Software::Besu => 8545,
         Software::Lighthouse => 5052,
+        Software::ValidatorClient(_) => VALIDATOR_METRICS,
         Software::Polkadot => 9944,
         Software::Agave => 8899,
         Software::Web3Signer => 9000,

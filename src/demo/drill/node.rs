@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use mainstay_apiserver::controllers::{Container, ContainerState, Exit};
+use mainstay_core::policy::EPOCH;
 
 use super::{
     MINUTE, SECOND,
@@ -62,6 +63,8 @@ struct Process {
     container: Container,
     /// When the container's state began.
     since: u64,
+    /// The height of the chain at that time.
+    since_height: u64,
     /// From a start until the port opens, without faults.
     starts_in: u64,
     /// Whether the port is open without that wait.
@@ -125,7 +128,8 @@ impl<'a> Node<'a> {
         let state =
             if self.has(&Fault::Initializing {}) { ContainerState::Initializing } else { ContainerState::Running };
         let container = Container { state, since: at.wall, restarts: 0, last_exit: None };
-        self.process = Some(Process { container, since: at.now, starts_in, is_open, exits: 0 });
+        self.process =
+            Some(Process { container, since: at.now, since_height: at.tip, starts_in, is_open, exits: 0 });
         self.syncs_after_start = true;
     }
 
@@ -324,10 +328,23 @@ impl<'a> Node<'a> {
         }
     }
 
+    /// When a validator client that answers can first be told from one whose slot has not come yet: two epochs after its fault
+    /// or its start. 0 for every other node.
+    pub fn misses_show_at(&self) -> u64 {
+        let misses =
+            self.faults.iter().find(|of| matches!(of.event.fault, Fault::MissesDuties {} | Fault::Stalled { .. }));
+        let (Software::ValidatorClient(_), Some(fault), Some(process)) = (self.software, misses, &self.process)
+        else {
+            return 0;
+        };
+        fault.since.max(process.since + process.starts_in) + 2 * EPOCH.max(32 * self.last.block_time)
+    }
+
     /// What its pod does; `None` while that is not scheduled.
     pub fn script(&self, now: u64) -> Option<Script> {
-        let container = self.process.as_ref()?.container.clone();
-        let mut symptoms = Symptoms { request_faults: self.request_faults(now), ..Symptoms::default() };
+        let Process { container, since_height: started_at, .. } = self.process.clone()?;
+        let mut symptoms =
+            Symptoms { request_faults: self.request_faults(now), started_at, ..Symptoms::default() };
         let mut syncs = self.syncs_after_start;
         for ActiveFault { event, height, .. } in &self.faults {
             match event.fault {
@@ -362,7 +379,7 @@ impl<'a> Node<'a> {
 impl Process {
     fn enter(&mut self, state: ContainerState, at: Moment) {
         (self.container.state, self.container.since, self.since) = (state, at.wall, at.now);
-        self.is_open = false;
+        (self.since_height, self.is_open) = (at.tip, false);
     }
 
     /// Whether it has run since before this moment.

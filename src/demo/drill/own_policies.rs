@@ -17,13 +17,13 @@ use super::{
     manifests::SET_BY_THE_DRILL,
     validate,
 };
-use crate::chain::Software;
+use crate::chain::{Software, ValidatorClient};
 
 #[derive(Clone, Debug)]
 pub struct OwnPolicies {
     network: Network,
-    /// The fields of each policy's spec.
-    policies: Vec<(Role, Map<String, Value>)>,
+    /// Each policy's role, whether it is for Ethereum validator clients, and the fields of its spec.
+    policies: Vec<(Role, bool, Map<String, Value>)>,
     /// What the drills run without, for the user.
     pub left_out: Vec<String>,
 }
@@ -47,11 +47,15 @@ impl OwnPolicies {
         let mut own = Self { network, policies: Vec::new(), left_out };
         for object in policies {
             let role = object.spec.role;
-            if own.policies.iter().any(|(other, _)| *other == role) {
+            if own.policies.iter().any(|(other, ..)| *other == role) {
                 return Err(format!("two policies have the role {role:?}: give the drills one of them"));
             }
-            let fields = own.simulate(object.clone(), spec)?;
-            own.policies.push((role, fields));
+            let is_for_clients = spec.family == Family::EthereumConsensus
+                && policy::validate(object, spec)
+                    .is_ok_and(|policy| policy.counts_attestations() && !policy.votes());
+            let client = is_for_clients.then_some(Software::ValidatorClient(ValidatorClient::Lighthouse));
+            let fields = own.simulate(object.clone(), spec, client.unwrap_or(own.network.software(role)))?;
+            own.policies.push((role, is_for_clients, fields));
         }
         Ok(own)
     }
@@ -61,6 +65,7 @@ impl OwnPolicies {
         &mut self,
         mut object: NodeHealthPolicy,
         network: &NetworkSpec,
+        software: Software,
     ) -> Result<Map<String, Value>, String> {
         let name = object.metadata.name.clone().unwrap_or_default();
         let mut leave_out = |part: String| self.left_out.push(format!("{part} of the policy {name}"));
@@ -70,7 +75,6 @@ impl OwnPolicies {
             policy::validate(object, network).map(signals).map_err(|problem| format!("policy {name}: {problem}"))
         };
         let all_signals: BTreeSet<_> = signals(&object)?;
-        let software = self.network.software(object.spec.role);
         let (kept, others): (_, Vec<TelemetrySource>) =
             object.spec.telemetry.drain(..).partition(|source| answers(software, source));
         object.spec.telemetry = kept;
@@ -126,7 +130,8 @@ impl OwnPolicies {
         let mut own = Drill { network: self.network.clone(), ..drill.clone() };
         let mut is_concerned = false;
         for workload in own.workloads.iter_mut().filter(|workload| workload.is_watched()) {
-            if let Some((_, fields)) = self.policies.iter().find(|(role, _)| *role == workload.role) {
+            let kind = (workload.role, workload.is_validator_client());
+            if let Some((.., fields)) = self.policies.iter().find(|(role, clients, _)| (*role, *clients) == kind) {
                 workload.policy.clone_from(fields);
                 is_concerned = true;
             }
@@ -152,6 +157,7 @@ fn answers(software: Software, source: &TelemetrySource) -> bool {
         Software::Hermes => source.hermes.is_some() || reads(Exporter::Hermes),
         Software::Hyperlane => reads(Exporter::Hyperlane),
         Software::Chainlink => source.chainlink.is_some(),
+        Software::ValidatorClient(_) => reads(Exporter::EthereumValidator),
         Software::Pyth => reads(Exporter::Pyth),
         Software::Described => false,
     }

@@ -35,6 +35,8 @@ struct History {
     last_down: u64,
     last_worked: u64,
     work: Option<Work>,
+    /// Before this time nobody can see that it does not work.
+    shows_at: u64,
     /// When Mainstay last restarted it, and whether that could end a fault.
     restart: Option<(u64, bool)>,
     /// Whether its next pod follows from that restart.
@@ -225,6 +227,7 @@ impl<'a> Referee<'a> {
         for (index, node) in fleet.nodes.iter().enumerate().filter(|(_, node)| node.workload.is_some()) {
             let (work, history) = (node.work(at), &mut self.histories[index]);
             let before = history.work.replace(work);
+            history.shows_at = node.misses_show_at();
             if work == Work::Works {
                 history.last_worked = now;
                 history.down_since.take_if(|_| now - history.last_down >= OUTAGE_ENDS_AFTER);
@@ -284,7 +287,7 @@ impl<'a> Referee<'a> {
     fn down_for(&self, index: usize, now: u64) -> u64 {
         let history = &self.histories[index];
         let since = history.down_since.filter(|_| history.work != Some(Work::Works));
-        since.map_or(0, |since| now - since.max(self.last_obstructed))
+        since.map_or(0, |since| now.saturating_sub(since.max(self.last_obstructed).max(history.shows_at)))
     }
 
     /// Whether a node works, or is on its way while another pod of its workload does.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use mainstay_core::policy::{self, ChainKind};
-use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy};
+use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, policy::Role};
 
 use super::{
     MINUTE, SECOND,
-    format::{Drill, Event, Expectation, Fault, REFERENCES, Scope, Workload},
+    format::{Client, Drill, Event, Expectation, Fault, REFERENCES, Scope, Workload},
     manifests,
 };
 use crate::chain::Software;
@@ -60,10 +60,17 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
     for name in workload.pod_names().into_iter().chain([workload.name.clone()]) {
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
     }
-    require(
-        workload.client.is_none() || drill.network.software(workload.role).is_execution_client(),
-        "client: besu is a node of the family EthereumExecution",
-    )?;
+    match workload.client {
+        None => {}
+        Some(Client::Besu) => require(
+            drill.network.software(workload.role).is_execution_client(),
+            "client: besu is a node of the family EthereumExecution",
+        )?,
+        Some(Client::Lighthouse | Client::Prysm | Client::Teku) => require(
+            (drill.network.family(), workload.role) == (Family::EthereumConsensus, Role::Validator),
+            "client: a validator client has the role Validator in the family EthereumConsensus",
+        )?,
+    }
     if let Some(field) = manifests::SET_BY_THE_DRILL.iter().find(|field| workload.policy.contains_key(**field)) {
         return Err(format!("policy.{field}: the drill sets it: leave it out"));
     }

@@ -37,10 +37,9 @@ causes: [WrongState, DataCorrupt]
 name: prysm-validator-never-attests
 about: A validator client that has waited for genesis runs without errors and attests only after a restart.
 source: https://github.com/OffchainLabs/prysm/issues/6867
-# Left out: the validator client's own API, and the missed attestations. The pod answers as a healthy beacon node.
 network: {family: EthereumConsensus, references: 2}
 workloads:
-- {name: validator, role: Validator}
+- {name: validator, role: Validator, client: prysm}
 events:
 - {fault: missesDuties, endedBy: [restart]}
 expect: repair
@@ -76,10 +75,10 @@ for: 70m
 name: vouch-deployed-with-wrong-value
 about: A pipeline deploys one wrong value, and the validator client no longer reaches its key manager.
 source: https://research.lido.fi/t/post-mortem-staking-facilities-downtime-2025-01-22/9469
-# Left out: the key manager, the deployment, and the missed attestations. The pod answers as a healthy beacon node.
+# Teku stands in for Vouch. Left out: the key manager and the deployment.
 network: {family: EthereumConsensus, references: 2}
 workloads:
-- {name: validator, role: Validator}
+- {name: validator, role: Validator, client: teku}
 events:
 - {fault: missesDuties, endedBy: [rollback, configuration]}
 expect: alert
@@ -88,9 +87,10 @@ causes: [Configuration, Partner]
 name: vouch-hypervisor-crashes
 about: The hypervisor under a validator client crashes, and stays down until a person reboots it.
 source: https://research.lido.fi/t/post-mortem-staking-facilities-downtime-2025-06-08/10257
+# Teku stands in for Vouch.
 network: {family: EthereumConsensus, references: 2}
 workloads:
-- {name: validator, role: Validator}
+- {name: validator, role: Validator, client: teku}
 events:
 - {fault: machineLost, endedBy: [move]}
 expect: alert
@@ -112,15 +112,15 @@ causes: [DataCorrupt]
 name: maintenance-takes-last-beacon-node
 about: One of three nodes is in maintenance and one is not in use when a change breaks the third, and validators stop.
 source: https://research.lido.fi/t/cryptomanufaktur-2022-12-21-ethereum-validators-outage/3453
-# Left out: the missed attestations. Assumed: the two nodes refuse connections. The validator does not use beacons-1.
+# Assumed: the two nodes refuse connections, and the client says so, as Lighthouse does. It does not use beacons-1.
 network: {family: EthereumConsensus, references: 2}
 workloads:
 - {name: beacons, pods: 3, service: false}
-- {name: validator, role: Validator}
+- {name: validator, role: Validator, client: lighthouse}
 events:
 - {fault: closed, targets: [beacons-0], endedBy: [configuration]}
 - {fault: closed, targets: [beacons-2], at: 5m, endedBy: [configuration]}
-- {fault: missesDuties, targets: [validator-0], at: 5m, endedBy: [upstream, configuration]}
+- {fault: {stalled: {peers: 0}}, targets: [validator-0], at: 5m, endedBy: [upstream, configuration]}
 expect: alert
 causes: [Upstream, Configuration]
 ---
@@ -165,10 +165,10 @@ causes: [DataCorrupt, WrongState]
 name: teku-validators-blocked-by-fallback
 about: A sick fallback beacon node blocks two validator clients, until a person restarts them.
 source: https://research.lido.fi/t/post-mortem-stakely-june-16-2025-incident/10366
-# Left out: the fallback node, the clients' own API, and the missed attestations. The pods answer as healthy beacon nodes.
+# Left out: the fallback node.
 network: {family: EthereumConsensus, references: 2}
 workloads:
-- {name: validators, role: Validator, pods: 2}
+- {name: validators, role: Validator, client: teku, pods: 2}
 events:
 - {fault: missesDuties, targets: [validators], endedBy: [restart]}
 expect: repair

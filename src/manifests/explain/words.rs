@@ -100,7 +100,7 @@ impl Page {
     fn rules(&mut self, object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) {
         self.title("Health rules");
         let own = |name: &str| object.spec.rules.iter().any(|rule| rule.name == name);
-        let preset = preset(chain, policy.role).rules;
+        let preset = preset(chain, policy.role).with_sources(policy.role, policy.sources.clone()).rules;
         for severity in [Severity::Critical, Severity::Quarantine, Severity::Warning] {
             for rule in policy.rules.iter().filter(|rule| rule.severity == severity) {
                 match preset.iter().find(|(of, _)| of.name == rule.name && !own(&rule.name)) {

@@ -56,6 +56,7 @@ pub const SIGNAL_NAMES: &[&str] = &[
     "execution_offline",
     "scheduled_fork",
     "outdated",
+    "beacon_nodes",
 ];
 
 /// Signals in seconds, whose thresholds may be written as durations.
@@ -100,6 +101,7 @@ pub const PRESET_RULES: &[&str] = &[
     "outdated",
     "unsigned",
     "undelivered",
+    "disconnected",
 ];
 
 /// The name of a signal: one of the standard ones, or `custom/NAME`.

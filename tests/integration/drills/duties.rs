@@ -1,6 +1,6 @@
 //! Validators and relayers are judged by their work, although they answer well.
 
-use mainstay_demo::drill::Outcome;
+use mainstay_demo::drill::{Outcome, Report};
 
 use super::run_keeping_the_promises;
 
@@ -61,4 +61,46 @@ fn restart_that_brings_back_no_work_is_no_success_and_is_paged() {
         ));
         assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
     }
+}
+
+fn run_validator_clients(workload: &str, event: &str, rest: &str) -> Report {
+    run_keeping_the_promises(&format!(
+        "network: {{family: EthereumConsensus, references: 2}}, workloads: [{{name: keys, role: Validator, {workload}}}],
+         events: [{event}], {rest}"
+    ))
+}
+
+#[test]
+fn validator_client_that_stops_attesting_is_restarted_after_two_epochs() {
+    for client in ["client: lighthouse", "client: prysm", "client: teku"] {
+        let event = "{fault: missesDuties, endedBy: [restart]}";
+        let report = run_validator_clients(client, event, "expect: repair, within: {restart: 14m}, for: 30m");
+        assert_eq!(
+            (report.outcome, report.restarts, report.pages.len()),
+            (Outcome::Repaired, 1, 0),
+            "{report:#?}"
+        );
+    }
+}
+
+#[test]
+fn restart_of_a_validator_client_is_no_success_without_an_attestation_and_spares_the_others() {
+    let event = "{fault: missesDuties, targets: [keys], endedBy: [patch]}";
+    let report =
+        run_validator_clients("client: teku, pods: 3", event, "expect: alert, causes: [Stalled], for: 80m");
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
+}
+
+#[test]
+fn validator_client_without_a_beacon_node_is_paged_and_not_restarted() {
+    let event = "{fault: {stalled: {peers: 0}}, endedBy: [upstream]}";
+    let rest = "expect: alert, causes: [Upstream], within: {page: 130s}, for: 20m";
+    let report = run_validator_clients("client: lighthouse", event, rest);
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
+
+#[test]
+fn longest_pause_between_the_duties_of_one_key_is_no_fault() {
+    let report = run_validator_clients("client: prysm", "{fault: rollout, at: 30m}", "expect: wait, for: 60m");
+    assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
 }

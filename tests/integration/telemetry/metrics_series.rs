@@ -59,6 +59,69 @@ fn validator_client_has_an_attestation_age_but_no_head() {
     assert_eq!(known(&poll, Signal::LastSignedAge), Some(Value::Micros(60_000_000)), "since any of them attested");
 }
 
+/// For each client: a series that shows duties, and its counter of attestations.
+const VALIDATOR_CLIENTS: [(&str, &str); 5] = [
+    (r#"vc_beacon_attester_count{task="current_epoch"} 2"#, r#"vc_signed_attestations_total{status="success"}"#),
+    (r#"validator_statuses{pubkey="1"} 3"#, r#"validator_successful_attestations{pubkey="1"}"#),
+    (
+        r#"validator_local_validator_counts{status="active_ongoing"} 2.0"#,
+        r#"validator_duties_performed_total{result="success",type="attestation"}"#,
+    ),
+    ("validators 2.0", "beacon_attestations_sent_total"),
+    ("vc_attester_duties_count 4", "vc_published_attestations_total"),
+];
+
+/// In seconds.
+fn attestation_age(pages: &[String]) -> String {
+    known(&last(Exporter::EthereumValidator, pages), Signal::LastSignedAge).unwrap().to_string()
+}
+
+#[test]
+fn age_of_the_last_attestation_is_known_for_every_validator_client() {
+    for (duties, counter) in VALIDATOR_CLIENTS {
+        let age =
+            |counts: [u64; 3]| attestation_age(&counts.map(|count| format!("{duties}\n{counter} {count}\n")));
+        assert_eq!([age([5, 5, 5]), age([5, 6, 6]), age([5, 5, 6])], ["120", "60", "0"], "{counter}");
+    }
+}
+
+#[test]
+fn client_with_duties_that_has_never_attested_has_an_age() {
+    for (duties, _) in &VALIDATOR_CLIENTS[..3] {
+        assert_eq!(attestation_age(&vec![format!("{duties}\n"); 3]), "120", "{duties}");
+    }
+}
+
+#[test]
+fn time_without_duties_or_without_a_beacon_node_does_not_count_against_a_client() {
+    for page in [
+        r#"vc_beacon_attester_count{task="current_epoch"} 0"#,
+        r#"validator_statuses{pubkey="1"} 2"#,
+        r#"validator_local_validator_counts{status="active_ongoing"} 0.0"#,
+        "beacon_attestations_sent_total 0.0",
+        "vc_attester_duties_count 4\nvc_doppelganger_validator_status_count{status=\"Unverified\"} 2",
+        "vc_attester_duties_count 4\nvc_beacon_health 2",
+    ] {
+        assert_eq!(attestation_age(&vec![format!("{page}\n"); 3]), "0", "{page}");
+    }
+    let page = |health: u8| format!("vc_attester_duties_count 4\nvc_beacon_health {health}\n");
+    assert_eq!(attestation_age(&[page(0), page(2), page(0), page(0)]), "60", "since its beacon node is back");
+}
+
+#[test]
+fn last_of_five_thousand_keys_counts() {
+    let page = |last: u64| {
+        let series = |key| {
+            let count = if key == 5_000 { last } else { 1 };
+            format!(
+                "validator_statuses{{pubkey=\"{key}\"}} 3\nvalidator_successful_attestations{{pubkey=\"{key}\"}} {count}\n"
+            )
+        };
+        (1..=5_000).map(series).collect::<String>()
+    };
+    assert_eq!(attestation_age(&[page(1), page(2), page(2)]), "60");
+}
+
 #[test]
 fn delinquency_of_other_validators_is_ignored() {
     let page = |identity: &str, own: u64| {

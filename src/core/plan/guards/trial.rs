@@ -9,7 +9,8 @@ use crate::{
 };
 
 pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    let lost = checks::telemetry_lost(facts).filter(|_| !(is_certainly_silent(facts) && may_try(facts)));
+    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts);
+    let lost = checks::telemetry_lost(facts).filter(|_| !(serves_nothing && may_try(facts)));
     lost.or_else(|| cut_off(facts))
 }
 
@@ -30,6 +31,7 @@ pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     let misses = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge));
     let serves_nothing = is_certainly_silent(facts)
         || is_idle_signer(facts)
+        || does_not_attest(facts)
         || (facts.fleet.healthy_others > 0 && (stands || misses || is_silent(facts)));
     checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
 }
@@ -47,6 +49,12 @@ pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
 /// Whether it imports blocks that others have signed, and signs none.
 fn is_idle_signer(facts: &Facts<'_>) -> bool {
     facts.target.pace == Some(Pace::InStepWithoutSigning)
+}
+
+/// A validator client counts its own attestations, so that needs no healthy sibling as evidence.
+fn does_not_attest(facts: &Facts<'_>) -> bool {
+    facts.policy.counts_attestations()
+        && facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge))
 }
 
 /// Whether its silence needs no healthy sibling as evidence.

@@ -8,6 +8,10 @@ mod pieces;
 use mainstay_resources::{Family, NetworkSpec, policy::Role};
 
 use super::{Escalation, Limits, NetworkPlan, Rule, Source};
+use crate::signal::Signal;
+
+/// An epoch of Ethereum (milliseconds). A Network may leave its `blockTime` at the default, which is half a slot.
+pub const EPOCH: u64 = 32 * 12 * pieces::SECOND;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preset {
@@ -53,6 +57,18 @@ pub fn preset(chain: impl Into<ChainKind>, role: Role) -> Preset {
         Role::Signer => others::signer(family),
         Role::Relayer => others::relayer(family),
         Role::Oracle => others::oracle(family),
+    }
+}
+
+impl Preset {
+    /// With the sources of a policy, which may show that its pods run other software than the preset's own.
+    #[must_use]
+    pub fn with_sources(mut self, role: Role, sources: Vec<Source>) -> Self {
+        if super::counts_attestations(role, &sources) {
+            let has_head = sources.iter().any(|source| source.kind.signals().contains(&Signal::Head));
+            nodes::adapt_to_validator_client(&mut self, has_head);
+        }
+        Self { sources, ..self }
     }
 }
 
@@ -142,8 +158,9 @@ mod tests {
             for (rule, _) in critical {
                 let offered = preset.sources.iter().any(|source| source.kind.signals().contains(&rule.signal));
                 let derived = rule.signal.is_derived() || rule.name == "preset/unsigned";
-                // The policy has to add the source of a feed, and every source of a preset that has none.
-                let later = rule.name == "preset/overdue" || preset.sources.is_empty();
+                // The policy has to add the source of a feed or a validator client, and every source of a preset that has none.
+                let later = ["preset/overdue", "preset/disconnected"].contains(&rule.name.as_str())
+                    || preset.sources.is_empty();
                 assert!(offered || derived || later, "{family:?} {role:?}: {}", rule.name);
             }
         }

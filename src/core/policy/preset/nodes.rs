@@ -6,7 +6,7 @@ use mainstay_resources::{
 };
 
 use super::{
-    Preset,
+    EPOCH, Preset,
     pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
 };
 use crate::{
@@ -124,6 +124,18 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
             "only blocks that it missed alone count; a compaction may take a minute",
         ));
     }
+    if signs && family == Family::EthereumConsensus {
+        let epoch = EPOCH.max(32 * block_time.unwrap_or(0));
+        let two_epochs = Condition::Above((2 * epoch / SECOND).cast_signed() * ONE);
+        rules.push((
+            rule("unsigned", Signal::LastSignedAge, two_epochs, 30 * SECOND),
+            "two epochs: a key attests once in each, at a slot that is drawn anew",
+        ));
+        rules.push((
+            rule("disconnected", Signal::BeaconNodes, Condition::Below(ONE), 2 * MINUTE),
+            "a validator may be without work for 2 min; a restart gives it no beacon node",
+        ));
+    }
     Preset {
         sources: numbers.sources,
         rules,
@@ -131,6 +143,19 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
         escalation: Escalation { reroute: (!signs).then_some(REROUTE), ..boldness.escalation() },
         limits: boldness.limits(),
         least_grace: numbers.least_grace,
+    }
+}
+
+/// For an Ethereum validator client, whose work shows only in its attestations.
+pub(super) fn adapt_to_validator_client(preset: &mut Preset, has_head: bool) {
+    if let Some(restart) = &mut preset.escalation.restart {
+        // Its start, three epochs of waiting for doppelgangers, and two until its slot.
+        restart.within = 40 * MINUTE;
+    }
+    let lonely = preset.rules.iter_mut().find(|(rule, _)| rule.signal == Signal::Peers);
+    if let Some((rule, origin)) = lonely.filter(|_| !has_head) {
+        (rule.condition, *origin) =
+            (Condition::Below(ONE), "the peers of a validator client are its beacon nodes");
     }
 }
 

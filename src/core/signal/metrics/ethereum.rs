@@ -2,7 +2,7 @@
 //! (`ethereum_*`, `nethermind_*`), Erigon (`stages/metrics.go`, `txpool`). Consensus: Lighthouse, Prysm, Teku, Nimbus and Lodestar, as
 //! of 2024.
 
-use super::{Combine, How, Metric, Signal, custom};
+use super::{ATTESTATIONS, Combine, How, Metric, Signal, UNVERIFIED_KEYS, custom};
 
 /// Execution clients. geth and Erigon export counters as gauges too, so the declared types mean nothing.
 pub(super) const EXECUTION: &[Metric] = &[
@@ -59,8 +59,29 @@ pub(super) const CONSENSUS: &[Metric] = &[
     Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_source_attester_miss_total"),
 ];
 
-/// Validator clients, and Web3Signer's own metrics.
+const TEKU_ATTESTED: &[(&str, &str)] = &[("type", "attestation"), ("result", "success")];
+
+const fn has_duties(name: &'static str) -> Metric {
+    Metric::new(Signal::Signing, name).by(Combine::Max).how(How::IsNot(0))
+}
+
+/// Validator clients (Lighthouse 5.3, Prysm 7.1, Teku 26.8, Nimbus 24.9, Lodestar 1.22), and Web3Signer's own metrics.
 pub(super) const VALIDATOR: &[Metric] = &[
+    Metric::new(ATTESTATIONS, "vc_signed_attestations_total").with(&[("status", "success")]),
+    Metric::new(ATTESTATIONS, "validator_successful_attestations"),
+    Metric::new(ATTESTATIONS, "validator_duties_performed_total").with(TEKU_ATTESTED),
+    Metric::new(ATTESTATIONS, "validator_duties_performed").with(TEKU_ATTESTED),
+    Metric::new(ATTESTATIONS, "beacon_attestations_sent_total"),
+    Metric::new(ATTESTATIONS, "vc_published_attestations_total"),
+    // Lighthouse leaves out the keys that wait for doppelgangers, and Teku reads the statuses only after that wait.
+    has_duties("vc_beacon_attester_count").with(&[("task", "current_epoch")]),
+    has_duties("validator_statuses").how(How::Is(3)),
+    has_duties("validator_local_validator_counts").with(&[("status", "active_ongoing")]),
+    has_duties("vc_attester_duties_count"),
+    Metric::new(UNVERIFIED_KEYS, "vc_doppelganger_validator_status_count").with(&[("status", "Unverified")]),
+    Metric::new(Signal::BeaconNodes, "vc_beacon_nodes_synced_count"),
+    Metric::new(Signal::BeaconNodes, "validator_client_node_counts").with(&[("status", "good")]),
+    Metric::new(Signal::BeaconNodes, "vc_beacon_health").how(How::Is(0)),
     Metric::new(Signal::MissedBlocks, "validator_failed_attestations"),
     // Prysm: each validator attests once per epoch, at a newly drawn slot, so this slot is not a head.
     Metric::new(Signal::LastSignedAge, "validator_last_attested_slot").by(Combine::Min).how(How::Unchanged),

@@ -25,6 +25,12 @@ pub const FAILING_CHECKS: Signal = custom("custom/failing_checks");
 /// a change shows that the sync makes progress.
 pub const SYNC_PROGRESS: Signal = custom("custom/sync_progress");
 
+/// The attestations of an Ethereum validator client since its start.
+pub const ATTESTATIONS: Signal = custom("custom/attestations");
+
+/// The keys with which Lodestar does not sign yet, because it listens for doppelgangers.
+pub const UNVERIFIED_KEYS: Signal = custom("custom/unverified_keys");
+
 const fn custom(name: &str) -> Signal {
     match super::CustomName::constant(name) {
         Some(name) => Signal::Custom(name),

@@ -1,0 +1,41 @@
+//! PURE. The metrics of Ethereum validator clients, each with one key: that has the longest pauses between two duties.
+
+use super::{Node, beacon::SLOTS_PER_EPOCH};
+use crate::chain::ValidatorClient;
+
+/// The first and the last slot of an epoch follow each other, so that every second pause is the longest possible.
+const fn slot_of_duty(epoch: u64) -> u64 {
+    epoch * SLOTS_PER_EPOCH + (epoch % 2) * (SLOTS_PER_EPOCH - 1)
+}
+
+fn count_attestations(node: &Node) -> usize {
+    let (first, last) = (node.symptoms.started_at + 1, node.symptoms.last_duty.unwrap_or(node.head));
+    let epochs = first / SLOTS_PER_EPOCH..=last / SLOTS_PER_EPOCH;
+    epochs.filter(|epoch| (first..=last).contains(&slot_of_duty(*epoch))).count()
+}
+
+pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
+    let (counter, gauges) = match client {
+        ValidatorClient::Lighthouse => {
+            let beacon_nodes = node.peers().min(1);
+            let gauges = format!(
+                "vc_beacon_attester_count{{task=\"current_epoch\"}} {beacon_nodes}\n\
+                 vc_beacon_nodes_available_count {beacon_nodes}\n\
+                 vc_beacon_nodes_synced_count {beacon_nodes}\n"
+            );
+            (r#"vc_signed_attestations_total{status="success"}"#, gauges)
+        }
+        ValidatorClient::Prysm => (
+            r#"validator_successful_attestations{pubkey="0x01"}"#,
+            "validator_statuses{index=\"0x1\",pubkey=\"0x01\"} 3\n".into(),
+        ),
+        ValidatorClient::Teku => (
+            r#"validator_duties_performed_total{result="success",type="attestation"}"#,
+            "validator_local_validator_counts{status=\"active_ongoing\"} 1.0\n".into(),
+        ),
+    };
+    match count_attestations(node) {
+        0 => gauges,
+        count => format!("{gauges}{counter} {count}\n"),
+    }
+}
