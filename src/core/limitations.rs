@@ -67,7 +67,7 @@ pub fn limitations(
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
         let asks_peers =
             policy.serves_clients() && !matches!(network.family, Family::EthereumConsensus | Family::Other);
-        let has_head = policy.follows_the_chain() && (policy.votes() || !policy.counts_attestations());
+        let has_head = policy.follows_the_chain() && !policy.has_only_validator_clients();
         let what = match (has_head, cluster.map(|cluster| cluster.nodes)) {
             (true, None | Some(..=1)) if asks_peers => {
                 Some("the stall of a lone pod is repaired only if the node shows that its peers are ahead")
@@ -280,6 +280,15 @@ mod tests {
         }
         let network = testing::network("net", "CometBFT", &["n"]);
         assert_eq!(reasons(&limitations(&policy(&json!({})), Some(&network), None)), ["NoReferences"]);
+    }
+
+    #[test]
+    fn validator_client_needs_a_reference_or_a_watched_node() {
+        let source = json!({"name": "rpc", "scrape": {"port": 5064, "reads": "EthereumValidator"}});
+        let spec = json!({"role": "Validator", "mode": "Enforce", "notify": ["oncall"], "telemetry": [source]});
+        let policy = testing::policy("p", Family::EthereumConsensus, &spec);
+        let found = limitations(&policy, Some(&testing::network("net", "EthereumConsensus", &["n"])), None);
+        assert!(found[0].message.contains("unless a policy watches nodes of it"), "{found:?}");
     }
 
     #[test]

@@ -12,7 +12,7 @@ mod window;
 pub mod words;
 
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
-pub use preset::{ChainKind, EPOCH, Preset, preset};
+pub use preset::{ChainKind, EPOCH, Preset, preset, two_epochs};
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{
@@ -319,7 +319,12 @@ impl Policy {
         matches!(self.role, Role::FullNode | Role::Sentry | Role::Validator)
     }
 
-    /// Whether its targets are Ethereum validator clients.
+    /// Whether its targets are Ethereum validator clients without a beacon node of their own, and so without a head.
+    pub fn has_only_validator_clients(&self) -> bool {
+        self.counts_attestations() && !self.votes()
+    }
+
+    /// Whether it reads the metrics of an Ethereum validator client.
     pub fn counts_attestations(&self) -> bool {
         counts_attestations(self.role, &self.sources)
     }

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use mainstay_apiserver::controllers::{Container, ContainerState, Exit};
-use mainstay_core::policy::EPOCH;
+use mainstay_core::policy::two_epochs;
 
 use super::{
     MINUTE, SECOND,
@@ -328,8 +328,8 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// When a validator client that answers can first be told from one whose slot has not come yet: two epochs after its fault
-    /// or its start. 0 for every other node.
+    /// When the metrics of a validator client first show that it misses attestations: two epochs after its fault or its start.
+    /// 0 for every other node.
     pub fn misses_show_at(&self) -> u64 {
         let misses =
             self.faults.iter().find(|of| matches!(of.event.fault, Fault::MissesDuties {} | Fault::Stalled { .. }));
@@ -337,7 +337,7 @@ impl<'a> Node<'a> {
         else {
             return 0;
         };
-        fault.since.max(process.since + process.starts_in) + 2 * EPOCH.max(32 * self.last.block_time)
+        fault.since.max(process.since + process.starts_in) + two_epochs(self.last.block_time)
     }
 
     /// What its pod does; `None` while that is not scheduled.

@@ -51,8 +51,7 @@ impl OwnPolicies {
                 return Err(format!("two policies have the role {role:?}: give the drills one of them"));
             }
             let is_for_clients = spec.family == Family::EthereumConsensus
-                && policy::validate(object, spec)
-                    .is_ok_and(|policy| policy.counts_attestations() && !policy.votes());
+                && policy::validate(object, spec).is_ok_and(|policy| policy.has_only_validator_clients());
             let client = is_for_clients.then_some(Software::ValidatorClient(ValidatorClient::Lighthouse));
             let fields = own.simulate(object.clone(), spec, client.unwrap_or(own.network.software(role)))?;
             own.policies.push((role, is_for_clients, fields));

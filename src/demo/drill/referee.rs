@@ -35,7 +35,7 @@ struct History {
     last_down: u64,
     last_worked: u64,
     work: Option<Work>,
-    /// Before this time nobody can see that it does not work.
+    /// Before this time no signal shows that it does not work.
     shows_at: u64,
     /// When Mainstay last restarted it, and whether that could end a fault.
     restart: Option<(u64, bool)>,

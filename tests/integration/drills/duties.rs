@@ -104,3 +104,12 @@ fn longest_pause_between_the_duties_of_one_key_is_no_fault() {
     let report = run_validator_clients("client: prysm", "{fault: rollout, at: 30m}", "expect: wait, for: 60m");
     assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
 }
+
+#[test]
+fn watched_beacon_node_replaces_references_for_a_validator_client() {
+    let report = run_keeping_the_promises(
+        "network: {family: EthereumConsensus}, workloads: [{name: keys, role: Validator, client: teku}, {name: beacon}],
+         events: [{fault: missesDuties, endedBy: [restart]}], expect: repair, within: {restart: 14m}, for: 16m",
+    );
+    assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
+}

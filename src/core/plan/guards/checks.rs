@@ -113,8 +113,8 @@ pub(super) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// A restart does not help against these causes, and makes some worse: with a full disk the node does not start again; the
 /// clock belongs to the machine; wallets, relayer clients and keys are state of the chain; without its signer a node exits
-/// at the start, and without a beacon node a client waits; a fatal exit and a wrong state repeat themselves. A warning is enough, because its threshold was chosen for
-/// this.
+/// at the start, and without a beacon node a client waits; a fatal exit and a wrong state repeat themselves. A warning is
+/// enough, because its threshold was chosen for this.
 pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;

@@ -28,11 +28,10 @@ fn cut_off(facts: &Facts<'_>) -> Option<Blocked> {
 pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
-    let misses = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge));
     let serves_nothing = is_certainly_silent(facts)
         || is_idle_signer(facts)
         || does_not_attest(facts)
-        || (facts.fleet.healthy_others > 0 && (stands || misses || is_silent(facts)));
+        || (facts.fleet.healthy_others > 0 && (stands || misses_signatures(facts) || is_silent(facts)));
     checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
 }
 
@@ -53,8 +52,11 @@ fn is_idle_signer(facts: &Facts<'_>) -> bool {
 
 /// A validator client counts its own attestations, so that needs no healthy sibling as evidence.
 fn does_not_attest(facts: &Facts<'_>) -> bool {
-    facts.policy.counts_attestations()
-        && facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge))
+    facts.policy.counts_attestations() && misses_signatures(facts)
+}
+
+fn misses_signatures(facts: &Facts<'_>) -> bool {
+    facts.target.health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge))
 }
 
 /// Whether its silence needs no healthy sibling as evidence.

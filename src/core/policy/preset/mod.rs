@@ -13,6 +13,11 @@ use crate::signal::Signal;
 /// An epoch of Ethereum (milliseconds). A Network may leave its `blockTime` at the default, which is half a slot.
 pub const EPOCH: u64 = 32 * 12 * pieces::SECOND;
 
+/// The longest pause between two attestations of one key (milliseconds).
+pub fn two_epochs(block_time: u64) -> u64 {
+    2 * EPOCH.max(32 * block_time)
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preset {
     pub sources: Vec<Source>,

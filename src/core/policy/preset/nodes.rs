@@ -6,8 +6,9 @@ use mainstay_resources::{
 };
 
 use super::{
-    EPOCH, Preset,
+    Preset,
     pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
+    two_epochs,
 };
 use crate::{
     policy::{Condition, Escalation, Rule, Source, SourceKind},
@@ -125,10 +126,9 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
         ));
     }
     if signs && family == Family::EthereumConsensus {
-        let epoch = EPOCH.max(32 * block_time.unwrap_or(0));
-        let two_epochs = Condition::Above((2 * epoch / SECOND).cast_signed() * ONE);
+        let longest_pause = (two_epochs(block_time.unwrap_or(0)) / SECOND).cast_signed();
         rules.push((
-            rule("unsigned", Signal::LastSignedAge, two_epochs, 30 * SECOND),
+            rule("unsigned", Signal::LastSignedAge, Condition::Above(longest_pause * ONE), 30 * SECOND),
             "two epochs: a key attests once in each, at a slot that is drawn anew",
         ));
         rules.push((
