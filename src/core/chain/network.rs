@@ -56,6 +56,8 @@ pub struct Chain {
     fork: u64,
     /// The highest head with a recent block, if the votes for an old head could not be compared with it.
     unverified_head: Option<u64>,
+    /// The head of the own nodes when the last of them had a recent block. It outlasts their silence and their pods.
+    last_own_head: Option<u64>,
     /// The last height after which the network needed unusually long for a block.
     paused_at: Option<u64>,
     peer_claim: Option<PeerClaim>,
@@ -101,6 +103,7 @@ impl Chain {
             split: None,
             fork: 0,
             unverified_head: None,
+            last_own_head: None,
             paused_at: None,
             peer_claim: None,
             peers_head: None,
@@ -285,8 +288,28 @@ impl Chain {
             let ahead = if vote.outranked { verified.max(unverified) } else { verified };
             vote.outranked = old.is_outranked(vote, ahead, now);
         }
+        self.outrank_overtaken_references(now);
         let counted = self.references.values().filter(|(_, vote)| vote.counted.is_some());
         self.unverified_head = unverified.filter(|_| counted.count() < ENOUGH_REFERENCES);
+    }
+
+    /// While no own node has a head, excludes references that stand well below the last one: alone, they would show a halt.
+    fn outrank_overtaken_references(&mut self, now: Mono) {
+        let (recent, old) = (self.slow_block(), self.old_head());
+        if self.own_votes().any(|(_, vote)| vote.fresh(now).is_some()) {
+            let is_forked = |voter: &Voter| {
+                self.split.is_some() && self.blocks.block(&Who::Own(voter.clone())).is_none_or(|of| of.differs())
+            };
+            let current =
+                self.own_votes().filter(|(voter, vote)| vote.had_recent_block(recent) && !is_forked(voter));
+            self.last_own_head = current.filter_map(|(_, vote)| vote.fresh(now)).max();
+            return;
+        }
+        for (_, vote) in self.references.values_mut() {
+            // A node that hangs at the last block before a halt may be one block ahead.
+            let known = self.last_own_head.filter(|own| vote.fresh(now) <= own.checked_sub(old.lead));
+            vote.outranked |= old.is_outranked(vote, known, now);
+        }
     }
 
     /// Excludes references whose block differs from that of most others: they are on another chain, whatever chain id they
