@@ -141,10 +141,12 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         let evidence = format!("network {}, which it needs, makes no blocks", joined.network);
         return Diagnosis::new(Cause::Upstream, evidence);
     }
-    // A node that stands still falls behind as well.
+    // A node that stands still falls behind as well, and one that is behind misses signatures.
+    let consequence =
+        |of: &Finding| [Signal::HeadLag, Signal::LastSignedAge].iter().position(|later| of.signal == Some(*later));
     let critical = health.critical();
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
-    let first = critical.min_by_key(|of| (is_brief(of), of.clearing, of.signal == Some(Signal::HeadLag)));
+    let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
     let Some(finding) = first else {
         if case.target.chain.split {
             let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");

@@ -113,3 +113,23 @@ fn watched_beacon_node_replaces_references_for_a_validator_client() {
     );
     assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
 }
+
+#[test]
+fn validator_of_a_slow_chain_is_not_restarted_for_one_or_two_misses() {
+    for (block_time, lasts) in [("60s", "60s"), ("60s", "120s"), ("50s", "50s")] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT, blockTime: {block_time}, references: 1}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: missesDuties, lasts: {lasts}}}], expect: wait, causes: [Stalled], for: 10m"
+        ));
+        assert_eq!(report.restarts, 0, "{report:#?}");
+    }
+}
+
+#[test]
+fn validator_that_misses_blocks_while_it_syncs_is_paged_as_behind() {
+    let report = run_keeping_the_promises(
+        "network: {family: CometBFT, references: 1}, workloads: [{name: signer, role: Validator}],
+         events: [{fault: syncing, lasts: 30m}], expect: alert, causes: [Behind], for: 4m",
+    );
+    assert_eq!(report.outcome, Outcome::AlertedWithCause, "{report:#?}");
+}

@@ -120,8 +120,10 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
         rules.extend(identity(family));
     }
     if signs && family == Family::CometBFT {
+        // The signature that ends a miss shows only in a later commit.
+        let hold = (48 * SECOND).max(3 * block_time.unwrap_or(0));
         rules.push((
-            rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), 48 * SECOND),
+            rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), hold),
             "only blocks that it missed alone count; a compaction may take a minute",
         ));
     }
