@@ -35,6 +35,7 @@ pub struct SyntheticTelemetry<'a> {
     references: Vec<String>,
     /// Whether the operator would learn the head of a stalled node's peers.
     reports_peers: bool,
+    counts_attestations: bool,
     family: Family,
     at: Moment,
 }
@@ -51,7 +52,8 @@ impl<'a> SyntheticTelemetry<'a> {
             matches!(kind, SourceKind::CometBft { .. } | SourceKind::Substrate(_) | SourceKind::Solana { .. })
         };
         let reports_peers = references.is_empty() && policy.sources.iter().any(|source| asks_peers(&source.kind));
-        Self { drill, fleet, pods, references, reports_peers, family: network.family, at }
+        let counts_attestations = policy.counts_attestations();
+        Self { drill, fleet, pods, references, reports_peers, counts_attestations, family: network.family, at }
     }
 
     fn wall(&self) -> i64 {
@@ -66,13 +68,19 @@ impl<'a> SyntheticTelemetry<'a> {
     fn answer(&self, head: Option<u64>, syncing: bool) -> Poll {
         // A node that answers reports healthy values for the other signals, so that their rules can be evaluated.
         let known = |value: Value| head.map(|_| value).ok_or(Unknown::NoAnswer);
-        let values = vec![
+        let mut values = vec![
             (Signal::Reachable, Ok(Value::Whole(u64::from(head.is_some())))),
             (Signal::Head, head.map(Value::Whole).ok_or(Unknown::NoAnswer)),
             (Signal::Syncing, known(Value::Whole(u64::from(syncing)))),
             (Signal::Peers, known(Value::Whole(20))),
             (Signal::RpcLatency, known(Value::of_millis(20))),
         ];
+        if self.counts_attestations {
+            // A client attests for as long as it follows the chain.
+            let unsigned_for = self.at.tip.saturating_sub(head.unwrap_or(0)).saturating_mul(self.at.block_time);
+            values.push((Signal::LastSignedAge, known(Value::of_millis(unsigned_for))));
+            values.push((Signal::BeaconNodes, known(Value::Whole(1))));
+        }
         let at = Mono(EPOCH + self.at.now);
         Poll { asked_at: at, observed_at: at, values, ..Poll::default() }
     }

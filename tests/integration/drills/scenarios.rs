@@ -1,7 +1,11 @@
 //! `mainstay simulate --scenario` predicts what the operator does.
 
 use mainstay_analysis::simulation::{self, What};
-use mainstay_core::{fleet::testing, plan::Step, policy::NetworkPlan};
+use mainstay_core::{
+    fleet::testing,
+    plan::Step,
+    policy::{NetworkPlan, Policy},
+};
 use mainstay_demo::{
     DemoError,
     drill::{self, Report, SyntheticTelemetry},
@@ -16,16 +20,15 @@ const LENGTH: u64 = 1_200;
 const TOLERANCE: u64 = 20;
 
 /// The seconds from the fault to the first re-routing and the first restart, and whether there is a page.
-fn simulate(name: &str, pods: usize) -> ([Option<u64>; 2], bool) {
+fn simulate(policy: Policy, name: &str, pods: usize) -> ([Option<u64>; 2], bool) {
     let drill = drill::resized_scenario(name, pods, Duration::from_secs(LEAD + LENGTH)).unwrap();
-    let policy = testing::policy("p", Family::CometBFT, &json!({"notify": ["oncall"]}));
     let allowed_namespaces = vec![policy.id.namespace.clone()];
     let network = NetworkPlan { allowed_namespaces, ..simulation::synthetic_network(&policy) };
     let nodes = SyntheticTelemetry::new(&drill, &policy, &network);
     let result = simulation::run_scenario(nodes, policy, &network, |_, _| {}).unwrap();
     let first = |step: Step| {
         let begun = result.events.iter().find(|event| matches!(event.what, What::Begun(of, _) if of == step));
-        begun.map(|event| event.at / 1000 - LEAD)
+        begun.map(|event| (event.at / 1000).checked_sub(LEAD).expect("no step before the fault"))
     };
     ([first(Step::Reroute), first(Step::Restart)], first(Step::Page).is_some())
 }
@@ -41,7 +44,8 @@ fn simulation_and_operator_take_the_same_steps() {
         let ((name, pods), Report { times, pages, .. }) = (cases[index], report?);
         // The alert about a halt is the Network's, and `simulate` shows a policy.
         let is_paged = pages.iter().any(|page| page.cause.as_deref() != Some("ChainHalted"));
-        let (real, simulated) = (([times.reroute, times.restart], is_paged), simulate(name, pods));
+        let policy = testing::policy("p", Family::CometBFT, &json!({"notify": ["oncall"]}));
+        let (real, simulated) = (([times.reroute, times.restart], is_paged), simulate(policy, name, pods));
         let is_close = |(real, simulated): (Option<u64>, Option<u64>)| match real.zip(simulated) {
             // A restart takes longer in a drill, where a hung process uses up its grace period.
             Some((real, _)) if times.restart.is_some_and(|restart| real > restart) => true,
@@ -55,4 +59,12 @@ fn simulation_and_operator_take_the_same_steps() {
     };
     drill::run_all(&drills, 1, compare).unwrap();
     assert!(differences.is_empty(), "{differences:#?}");
+}
+
+#[test]
+fn simulated_validator_clients_are_healthy_until_one_hangs() {
+    let source = json!({"name": "rpc", "scrape": {"port": 5064, "reads": "EthereumValidator"}});
+    let spec = json!({"role": "Validator", "notify": ["oncall"], "telemetry": [source]});
+    let ([_, restart], _) = simulate(testing::policy("p", Family::EthereumConsensus, &spec), "hung", 5);
+    assert!(restart.is_some_and(|restart| restart <= 200), "{restart:?}");
 }
