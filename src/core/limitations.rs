@@ -61,6 +61,11 @@ pub fn limitations(
     if !policy.limits.pause.is_empty() {
         add(Asked, "spec.guard.pause", "no new action is started as long as this list has a reason");
     }
+    if policy.sources.is_empty() {
+        let message = "without a source, Mainstay sees only the status of the pods, and one that hangs and stays ready \
+                       counts as healthy: add a source, or give the pods a readiness probe";
+        add(ConditionReason::NoSource, "spec.telemetry", message);
+    }
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
     }
@@ -144,7 +149,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         return add(NoPods, "spec.selector", "it selects no pod");
     }
     let is_polled = |target: &TargetSnapshot| cluster.now.since(target.facts.first_seen) >= POLLED_WITHIN;
-    if !cluster.any_answered && targets.iter().any(is_polled) {
+    if !cluster.any_answered && !policy.sources.is_empty() && targets.iter().any(is_polled) {
         let message = "no pod has answered yet, so none is restarted: check the port, that the node listens on the \
                        pod's address, and that NetworkPolicies admit Mainstay";
         let may_be_a_client =
@@ -275,6 +280,7 @@ mod tests {
             (json!({"remediation": {"restart": {}}}), &["NoPage"]),
             (json!({"remediation": {"page": {}}}), &["NoRepair"]),
             (json!({"guard": {"maxConcurrent": 0}}), &["NoBudget"]),
+            (json!({"role": "Signer"}), &["NoSource"]),
         ] {
             assert_eq!(reasons(&limitations(&policy(&fields), None, None)), expected, "{fields}");
         }

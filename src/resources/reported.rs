@@ -131,6 +131,7 @@ words! {
         NoBudget,
         NoReferences,
         NoRerouting,
+        NoSource,
         NeverAnswered,
         Guarded,
         Remediating,

@@ -83,6 +83,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| signals::chain(case))
         .or_else(|| shared::diagnose(case))
         .or_else(|| signals::answers(case))
+        .or_else(|| pod::not_ready(case))
         .unwrap_or_else(|| signals::rules(case))
 }
 

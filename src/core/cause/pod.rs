@@ -45,6 +45,20 @@ pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
         || symptoms.silent_since.is_some_and(|since| ago <= now.mono.since(since) + EXIT_SLACK)
 }
 
+/// Without a source, the pod's readiness is all that is known.
+pub(super) fn not_ready(case: &Case<'_>) -> Option<Diagnosis> {
+    if !case.policy.sources.is_empty() || case.symptoms.pod.ready {
+        return None;
+    }
+    let has_just_started = case.target.facts.running_for.is_none_or(|age| age < case.policy.limits.warm_up);
+    let diagnosis = if has_just_started {
+        Diagnosis::new(Cause::Starting, "its containers have just started, and its pod is not ready")
+    } else {
+        Diagnosis::new(Cause::Failing, "its pod is not ready")
+    };
+    Some(diagnosis.with_advice("read the pod's log, and why its readiness probe fails: kubectl describe pod"))
+}
+
 pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
     const EVENTS: &str = "read the pod's events: kubectl describe pod";
     let pod = &case.symptoms.pod;

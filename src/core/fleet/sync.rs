@@ -145,6 +145,9 @@ impl Fleet {
                 }
                 target.rivals = claims.rivals(&pod.uid, key, policy);
                 target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
+                if policy.sources.is_empty() {
+                    target.state.missing_work = (!pod.ready).then_some("its pod is not ready");
+                }
                 let network = self.networks.get(&policy.network);
                 if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
                     // What was polled before the consent was withdrawn must not hide the reason.

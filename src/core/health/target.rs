@@ -19,7 +19,7 @@ use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown}
 pub struct TargetState {
     /// The latest observation of every signal.
     pub latest_values: LatestValues,
-    /// What it has to do once before it can be healthy.
+    /// What it has to do before it can be healthy, although no rule objects.
     pub missing_work: Option<&'static str>,
     rules: Vec<RuleState>,
     health: TargetHealth,

@@ -176,7 +176,10 @@ fn escalation(policy: &Policy, warn: &mut impl FnMut(&str, String)) {
 fn limited(object: &Object, policy: &Policy, networks: &[&Network]) -> Vec<Finding> {
     let network = named(networks, &policy.network).and_then(|network| validate_network(network).ok());
     let finding = |Limitation { reason, field, message }| {
-        let is_usual = matches!(reason, Reason::Mode | Reason::NoRepair | Reason::NoPage | Reason::NoReferences);
+        let is_usual = matches!(
+            reason,
+            Reason::Mode | Reason::NoRepair | Reason::NoPage | Reason::NoSource | Reason::NoReferences
+        );
         object.finding(if is_usual { Weight::Note } else { Weight::Warning }, field, message)
     };
     limitations(policy, network.as_ref(), None).into_iter().map(finding).collect()

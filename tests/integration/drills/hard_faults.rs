@@ -303,3 +303,42 @@ fn lucky_answers_make_no_pod_of_an_overloaded_fleet_healthy() {
          events: [{fault: {overload: {load: 238}}, targets: [nodes]}], expect: wait, for: 6m",
     );
 }
+
+#[test]
+fn signer_without_a_source_is_paged_when_its_pod_is_not_ready() {
+    for (fault, cause) in [
+        ("crashLoop", "Unknown, Starting"),
+        ("pending", "Starting"),
+        ("starting, lasts: 30m", "Starting"),
+        ("closed", "Failing"),
+        ("machineLost", "MachineLost"),
+    ] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: CometBFT}}, workloads: [{{name: signer, role: Signer}}],
+             events: [{{fault: {fault}}}], expect: alert, causes: [{cause}], for: 6m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+    }
+}
+
+#[test]
+fn references_that_stood_before_all_nodes_hung_show_no_halt() {
+    for (family, references, pods) in [("CometBFT", 1, 1), ("EthereumExecution", 3, 1), ("Substrate", 2, 2)] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: {family}, references: {references}}}, workloads: [{{name: nodes, pods: {pods}}}],
+             events: [{{fault: stalled, targets: [references]}}, {{fault: hung, targets: [nodes], at: 5m, endedBy: [restart]}}],
+             expect: repair, for: 20m"
+        ));
+        assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
+        assert!(report.pages.iter().all(|page| page.cause.as_deref() != Some("ChainHalted")), "{report:#?}");
+    }
+}
+
+#[test]
+fn node_that_hangs_in_a_halt_that_references_show_is_not_restarted() {
+    let report = run_keeping_the_promises(
+        "network: {references: 1}, workloads: [{name: node}],
+         events: [{fault: chainHalt}, {fault: hung, at: 10s, endedBy: [image]}], expect: alert, causes: [ChainHalted], for: 8m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
