@@ -8,9 +8,8 @@ use std::{
 use mainstay_resources::Family;
 
 use super::{
-    Comparison, DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
+    DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     blocks::Blocks,
-    old_head::OldHead,
     peer_claim::PeerClaim,
     quorum::{Ballot, ENOUGH_REFERENCES, Quorum, lower_median},
     reachability::{Witness, longest},
@@ -22,6 +21,8 @@ use crate::{
     policy::NetworkPlan,
     signal::{Mono, Unknown, Upgrade},
 };
+
+mod old_votes;
 
 /// A block that takes this many block times, and a minute, is unusually slow.
 const SLOW_BLOCKS: u64 = 10;
@@ -259,57 +260,6 @@ impl Chain {
     /// A block that takes longer (milliseconds) is unusually slow, and one that is older is not recent.
     fn slow_block(&self) -> u64 {
         self.block_time.saturating_mul(SLOW_BLOCKS).max(60_000)
-    }
-
-    fn old_head(&self) -> OldHead {
-        OldHead::new(self.block_time, self.slow_block())
-    }
-
-    /// Excludes votes for an old head, if a voter that agrees with the others' blocks has a recent and higher one.
-    fn outrank_old_votes(&mut self, now: Mono) {
-        let (recent, old) = (self.slow_block(), self.old_head());
-        let (mut verified, mut unverified) = (None, None);
-        if self.votes().any(|vote| old.is_outranked(vote, Some(u64::MAX), now)) {
-            let references = self.references.iter().map(|(name, (_, vote))| (Who::Reference(name.clone()), vote));
-            let own = self.own_votes().map(|(voter, vote)| (Who::Own(voter.clone()), vote));
-            for (who, vote) in references.chain(own).filter(|(_, vote)| vote.had_recent_block(recent)) {
-                match self.blocks.block(&who) {
-                    Some(Comparison::Same { .. }) if self.split.is_none() => {
-                        verified = verified.max(vote.fresh(now));
-                    }
-                    Some(Comparison::Differs { .. }) => {}
-                    _ => unverified = unverified.max(vote.fresh(now)),
-                }
-            }
-        }
-        let references = self.references.values_mut().map(|(_, vote)| vote);
-        for vote in references.chain(self.own.values_mut().map(|own| &mut own.vote)) {
-            // The comparison is forgotten when the chain has moved on.
-            let ahead = if vote.outranked { verified.max(unverified) } else { verified };
-            vote.outranked = old.is_outranked(vote, ahead, now);
-        }
-        self.outrank_overtaken_references(now);
-        let counted = self.references.values().filter(|(_, vote)| vote.counted.is_some());
-        self.unverified_head = unverified.filter(|_| counted.count() < ENOUGH_REFERENCES);
-    }
-
-    /// While no own node has a head, excludes references that stand well below the last one: alone, they would show a halt.
-    fn outrank_overtaken_references(&mut self, now: Mono) {
-        let (recent, old) = (self.slow_block(), self.old_head());
-        if self.own_votes().any(|(_, vote)| vote.fresh(now).is_some()) {
-            let is_forked = |voter: &Voter| {
-                self.split.is_some() && self.blocks.block(&Who::Own(voter.clone())).is_none_or(|of| of.differs())
-            };
-            let current =
-                self.own_votes().filter(|(voter, vote)| vote.had_recent_block(recent) && !is_forked(voter));
-            self.last_own_head = current.filter_map(|(_, vote)| vote.fresh(now)).max();
-            return;
-        }
-        for (_, vote) in self.references.values_mut() {
-            // A node that hangs at the last block before a halt may be one block ahead.
-            let known = self.last_own_head.filter(|own| vote.fresh(now) <= own.checked_sub(old.lead));
-            vote.outranked |= old.is_outranked(vote, known, now);
-        }
     }
 
     /// Excludes references whose block differs from that of most others: they are on another chain, whatever chain id they
