@@ -10,8 +10,6 @@ use std::{
     sync::Arc,
 };
 
-use mainstay_resources::policy::Role;
-
 use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
@@ -27,12 +25,12 @@ mod decision_context;
 mod history;
 mod labelling;
 mod lists;
+mod missing_work;
 mod pod;
 mod pod_index;
 mod pod_json;
 mod probes;
 pub mod readiness;
-mod relaying;
 mod replicas;
 mod seen;
 mod signatures;
@@ -52,6 +50,7 @@ pub use admission::{Excluded, Memory};
 use answers::{Answers, PolicyAnswers};
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
+use missing_work::missing_work;
 pub use pod::{Owner, PodView};
 pub use probes::Wanted;
 pub use readiness::Gate;
@@ -220,9 +219,7 @@ impl Fleet {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
-        if entry.policy.role == Role::Relayer {
-            target.state.missing_work = relaying::missing_work(&entry.policy, target);
-        }
+        target.state.missing_work = missing_work(&entry.policy, target);
         if matches!(asked.kind, SourceKind::CometBft { .. }) && entry.policy.reads_commits() {
             let block_time = self.networks.get(&entry.policy.network).map_or(0, |network| network.plan.block_time);
             entry.signatures.note_poll(&slot_of(&target.pod), poll, block_time, now);

@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
-    SlotHistory, TargetEntry, Wanted, claims::Claims, probes, slot_of, votes::voters,
+    SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -145,9 +145,7 @@ impl Fleet {
                 }
                 target.rivals = claims.rivals(&pod.uid, key, policy);
                 target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
-                if policy.sources.is_empty() {
-                    target.state.missing_work = (!pod.ready).then_some("its pod is not ready");
-                }
+                target.state.missing_work = missing_work(policy, target);
                 let network = self.networks.get(&policy.network);
                 if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
                     // What was polled before the consent was withdrawn must not hide the reason.
@@ -214,6 +212,21 @@ mod tests {
         signal::{Poll, Server, Signal, Value},
     };
     use mainstay_resources::Family;
+
+    #[test]
+    fn unready_pod_is_judged_by_a_source_that_is_added_later() {
+        let key = Key { namespace: "n".into(), name: "p".into() };
+        let (mut fleet, now) = (Fleet::default(), Mono(1_000));
+        let mut unknown_with = |more: &serde_json::Value| {
+            let policies = vec![policy("p", Family::Other, more)];
+            fleet.sync(vec![network("net", "Other", &["n"])], policies, &[pod("n", "u", "x")], now, now);
+            fleet.tick(now);
+            fleet.snapshot(&key, now, Server(0)).unwrap().targets[0].facts.health.unknown.clone()
+        };
+        assert!(unknown_with(&json!({})).contains("not ready"));
+        let unknown = unknown_with(&json!({"telemetry": [{"name": "rpc", "cometbft": {"port": 26657}}]}));
+        assert!(!unknown.contains("not ready"), "{unknown}");
+    }
 
     #[test]
     fn period_of_health_stays_with_its_slot_while_pods_change() {

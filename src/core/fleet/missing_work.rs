@@ -1,6 +1,6 @@
-//! Whether a relayer has relayed. Its ages count from Mainstay's first poll, so a new pod looks fine although it does nothing.
+//! What keeps a target from being healthy although no rule breaches.
 
-use mainstay_resources::policy::Severity;
+use mainstay_resources::policy::{Role, Severity};
 
 use super::TargetEntry;
 use crate::{policy::Policy, signal::Signal};
@@ -8,8 +8,19 @@ use crate::{policy::Policy, signal::Signal};
 /// A source and its poll note the time a moment apart (milliseconds).
 const MARGIN: i128 = 1_000;
 
-/// What a relayer has not done since its first answer.
 pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'static str> {
+    if policy.sources.is_empty() {
+        (!target.pod.ready).then_some("its pod is not ready")
+    } else if policy.role == Role::Relayer {
+        missing_relaying(policy, target)
+    } else {
+        None
+    }
+}
+
+/// What a relayer has not done since its first answer. Its ages count from Mainstay's first poll, so a new pod looks fine
+/// although it does nothing.
+fn missing_relaying(policy: &Policy, target: &TargetEntry) -> Option<&'static str> {
     let ages = [
         (Signal::RelayEventsAge, "it has not had an event from each of its chains yet"),
         (Signal::RelayBacklogAge, "it has not relayed its oldest packet yet"),
