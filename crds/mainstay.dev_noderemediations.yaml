@@ -321,6 +321,11 @@ spec:
               replacement:
                 description: The pod that replaced the target, once it is healthy.
                 type: string
+              stage:
+                description: 'For a step with several changes: how many are made, once that is more than the first.'
+                maximum: 255
+                minimum: 0
+                type: integer
               timeline:
                 description: Every change of phase, oldest first.
                 items:

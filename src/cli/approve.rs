@@ -9,8 +9,7 @@ use k8s_openapi::{
 use kube::{Api, Client, api::PostParams};
 use mainstay_core::plan::{Step, record::Record};
 use mainstay_resources::{
-    ApprovedRemediation, FailoverAction, GROUP, JobAction, NodeRemediation, Phase, RemediationApproval,
-    RemediationApprovalSpec, RestartAction, VERSION,
+    ApprovedRemediation, GROUP, NodeRemediation, Phase, RemediationApproval, RemediationApprovalSpec, VERSION,
 };
 use sha2::{Digest, Sha256};
 
@@ -154,18 +153,13 @@ fn describe(object: &NodeRemediation) -> String {
         status.phase,
         status.message
     );
-    let action = &spec.action;
-    if let Some(RestartAction { method, within, .. }) = &action.restart {
-        let _ = writeln!(text, "  by {method:?}, healthy again within {within}; network {}", spec.network);
-    }
-    if let Some(JobAction { cron_job, revision, within, .. }) = &action.job {
-        let _ = writeln!(text, "  CronJob {cron_job} ({revision}) runs once, for at most {within}");
-    }
-    if let Some(FailoverAction { group, epoch, within, .. }) = &action.failover {
-        let _ =
-            writeln!(text, "  another member of FailoverGroup {group} signs after term {epoch}, within {within}");
+    if let Some(details) = (Step::of(&spec.action).spec().describe)(&spec.action) {
+        let _ = writeln!(text, "  {details}; network {}", spec.network);
     }
     let record: Option<Record> = serde_json::from_str(&spec.decision).ok();
+    for trigger in record.iter().flat_map(|record| &record.target.triggers) {
+        let _ = writeln!(text, "  {}", trigger.evidence);
+    }
     for finding in record.iter().flat_map(|record| record.target.health.firing()) {
         let _ = writeln!(text, "  {}: {}", finding.rule, finding.evidence);
     }

@@ -176,9 +176,9 @@ fn request(
     about: &About,
     by: &str,
 ) -> Result<NodeRemediation, RequestError> {
-    let action = action(policy, step, about)
-        .ok_or_else(|| RequestError::NotInEscalation(policy.id.name.clone(), step.name()))?;
     let slot = pod.slot().ok_or_else(|| RequestError::Bare(pod.name.clone()))?.into_owned();
+    let action = action(policy, step, &slot, about)
+        .ok_or_else(|| RequestError::NotInEscalation(policy.id.name.clone(), step.name()))?;
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),

@@ -135,6 +135,7 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
         let phase = object.status.as_ref().map(|status| status.phase).unwrap_or_default();
         if !phase.is_final() {
             let entry = Entry {
+                stage: None,
                 phase: match phase {
                     Phase::Pending | Phase::AwaitingApproval => Phase::Withdrawn,
                     _ => Phase::Failed,

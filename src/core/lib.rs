@@ -14,3 +14,4 @@ pub mod plan;
 pub mod policy;
 pub mod remediation;
 pub mod signal;
+pub mod steps;

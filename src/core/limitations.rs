@@ -62,8 +62,8 @@ pub fn limitations(
         add(Asked, "spec.guard.pause", "no new action is started as long as this list has a reason");
     }
     if policy.sources.is_empty() {
-        let message = "without a source, Mainstay sees only the status of the pods, and one that hangs and stays ready \
-                       counts as healthy: add a source, or give the pods a readiness probe";
+        let message = "without a source, Mainstay sees only whether the pods are ready: it cannot tell whether they do \
+                       their work, so add a source";
         add(ConditionReason::NoSource, "spec.telemetry", message);
     }
     if let Some(cluster) = cluster {
@@ -109,7 +109,7 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
         let message =
             "there is no step, so Mainstay takes no action: write restart: {} or page: {}, or mode: Observe";
         add(NoStep, "spec.remediation", message);
-    } else if escalation.restart.is_none() && escalation.job.is_none() && escalation.failover.is_none() {
+    } else if escalation.repairs().next().is_none() {
         add(ConditionReason::NoRepair, "spec.remediation", "no step repairs a pod: write restart: {}");
     } else {
         if limits.max_concurrent == 0 {

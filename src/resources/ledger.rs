@@ -2,6 +2,8 @@
 //!
 //! Times are milliseconds since the Unix epoch by the API server's clock, never by the local one.
 
+use std::collections::BTreeMap;
+
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -78,9 +80,13 @@ pub struct LedgerSeat {
     pub deadline: i64,
     /// The replica's `lastAt` before the lock was taken; it is restored if no action was taken.
     pub previous_at: i64,
-    /// The step that the lock permits.
+    /// The step that the lock permits. With `stepName`, only whether it counts against `maxConcurrent`.
     #[serde(default)]
     pub step: SeatStep,
+    /// The name of the step, if `step` has no value for it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(length(max = 32))]
+    pub step_name: String,
     /// For a change of rotation, the Services whose endpoints change: each allows one change at a time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(max = 63)))]
@@ -202,6 +208,9 @@ pub struct SlotRecord {
     // Omitted when 0, to keep the ledger small.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub failovers: i32,
+    /// The attempts of every other step in this incident, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub steps: BTreeMap<String, StepRecord>,
     /// Whether an alert was sent in this incident.
     #[serde(default)]
     pub paged: bool,
@@ -214,6 +223,16 @@ pub struct SlotRecord {
     #[serde(flatten)]
     #[schemars(skip)]
     pub other: OtherFields,
+}
+
+/// The attempts of one step on one replica.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StepRecord {
+    /// Number of attempts in this incident.
+    pub attempts: i32,
+    /// When the last one began (milliseconds, API server's clock).
+    pub last_at: i64,
 }
 
 // serde passes a reference.

@@ -39,6 +39,7 @@ pub use handover::{
 };
 pub use ledger::{
     ActionRecord, LedgerSeat, NetworkLedger, NetworkLedgerSpec, PolicyRef, RemediationRef, SeatStep, SlotRecord,
+    StepRecord,
 };
 pub use network::{
     Family, Network, NetworkReference, NetworkSpec, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
@@ -46,10 +47,7 @@ pub use network::{
 };
 pub use other_fields::OtherFields;
 pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};
-pub use remediation::{
-    Action, FailoverAction, JobAction, MAINSTAY, NodeRemediation, NodeRemediationSpec, NodeRemediationStatus,
-    PageAction, Phase, PolicyIdentity, RestartAction, RestartMethod, RotationAction, TargetIdentity, Transition,
-};
+pub use remediation::*;
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
     SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,

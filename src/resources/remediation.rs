@@ -210,6 +210,8 @@ pub struct NodeRemediationStatus {
     pub deadline: Option<i64>,
     /// When the API server accepted the removal of the pod (Unix milliseconds, API server's clock).
     pub acted_at: Option<i64>,
+    /// For a step with several changes: how many are made, once that is more than the first.
+    pub stage: Option<u8>,
     /// The pod that replaced the target, once it is healthy.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub replacement: String,

@@ -73,7 +73,7 @@ fn ended(entry: &NodeRemediation) -> Timestamp {
 }
 
 fn recovers(entry: &NodeRemediation) -> bool {
-    entry.phase() == Phase::Succeeded && !matches!(Step::of(&entry.spec.action), Step::Page | Step::Reroute)
+    entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).spec().recovers
 }
 
 /// The entries of each replica, oldest first.

@@ -1,7 +1,10 @@
 //! One step of an incident: what happened when, and how long each stage took.
 
 use jiff::Timestamp;
-use mainstay_core::plan::{Step, record::Account};
+use mainstay_core::{
+    plan::record::Account,
+    steps::{Step, Verification},
+};
 use mainstay_resources::{NodeRemediation, Phase};
 
 use crate::format::millis;
@@ -46,10 +49,17 @@ pub fn summarize(entry: &NodeRemediation) -> StepSummary {
     let stages = [
         ("Detected in", took(breach, detected)),
         ("Acted in", took(detected, acted)),
-        (if step == Step::Failover { "Handed over in" } else { "Recovered in" }, took(breach, recovered)),
+        (
+            if matches!(step.spec().verification, Verification::Handover) {
+                "Handed over in"
+            } else {
+                "Recovered in"
+            },
+            took(breach, recovered),
+        ),
     ];
     let mut events = Vec::new();
-    if let Some(breach) = breach {
+    if let Some(breach) = breach.filter(|_| !spec.rules.is_empty() || step == Step::Rejoin) {
         events.push((breach, format!("The first breach of {}", spec.rules.join(", "))));
     }
     if let Some(detected) = detected {
@@ -96,25 +106,11 @@ fn result(entry: &NodeRemediation) -> &'static str {
 
 /// What a running remediation does, in a word or two.
 pub fn doing(entry: &NodeRemediation) -> &'static str {
-    match Step::of(&entry.spec.action) {
-        Step::Reroute => "Re-routing",
-        Step::Rejoin => "Returning",
-        Step::Restart => "Restarting",
-        Step::Job => "Running a job",
-        Step::Failover => "Failing over",
-        Step::Page => "Alerting",
-    }
+    Step::of(&entry.spec.action).spec().words.doing
 }
 
 fn sentence(step: Step, phase: Phase) -> String {
-    let what = match step {
-        Step::Reroute => "re-routing",
-        Step::Rejoin => "return to its Services",
-        Step::Restart => "restart",
-        Step::Job => "job",
-        Step::Failover => "failover",
-        Step::Page => "alert",
-    };
+    let what = step.spec().words.noun;
     match phase {
         Phase::Pending => format!("The {what} was decided and recorded"),
         Phase::AwaitingApproval => format!("The {what} waits for approval"),

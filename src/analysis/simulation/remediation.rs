@@ -8,7 +8,7 @@ use mainstay_core::{
     },
     policy::Policy,
     remediation::{
-        Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome,
+        Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome, Progress,
         entry::{self, About},
     },
     signal::{Now, Server},
@@ -48,7 +48,7 @@ pub(super) struct Surroundings<'a, Act, See> {
 impl RunningRemediation {
     pub fn new(policy: &Policy, target: (&str, &str), attempt: i32, step: Step, now: Now) -> Self {
         let (slot, uid) = target;
-        let action = entry::action(policy, step, &About::default()).unwrap_or_default();
+        let action = entry::action(policy, step, slot, &About::default()).unwrap_or_default();
         Self {
             slot: slot.into(),
             attempt,
@@ -120,12 +120,12 @@ impl RunningRemediation {
                 let outcome = if accepted { Outcome::Done } else { Outcome::Moved("the pod changed".into()) };
                 Event::Acted { outcome, now }
             }
+            Effect::Advance { .. } => Event::Advanced { progress: Progress::Done, now },
             Effect::Observe { .. } => {
-                let observation = match self.order.step {
-                    Step::Reroute | Step::Rejoin => Observation::Healthy { pod: self.slot.clone(), lasted: 0 },
-                    Step::Restart | Step::Job | Step::Failover | Step::Page => {
-                        (around.see)(&self.slot, &self.order.uid)
-                    }
+                let observation = if self.order.step.is_a_rotation() {
+                    Observation::Healthy { pod: self.slot.clone(), lasted: 0 }
+                } else {
+                    (around.see)(&self.slot, &self.order.uid)
                 };
                 Event::Observed { observation, now }
             }

@@ -130,11 +130,14 @@ fn one(page: &mut String, found: &Found, of: &TargetStatus) {
             (true, false) => ", an alert was delivered",
             (true, true) => ", an alert would have been sent",
         };
-        let rare = |times: i32, what: &str| if times > 0 { format!(", {times} {what}") } else { String::new() };
-        let (jobs, failovers) = (rare(record.jobs, "jobs"), rare(record.failovers, "failovers"));
+        let rare = [("jobs", record.jobs), ("failovers", record.failovers)].into_iter();
+        let rare = rare.chain(record.steps.iter().map(|(name, step)| (name.as_str(), step.attempts)));
+        let rare: Vec<_> =
+            rare.filter(|(_, times)| *times > 0).map(|(what, times)| format!(", {times} {what}")).collect();
+        let rare = rare.concat();
         let _ = writeln!(
             page,
-            "  in this incident: {} times out of rotation, {} restarts{jobs}{failovers}{paged}",
+            "  in this incident: {} times out of rotation, {} restarts{rare}{paged}",
             record.reroutes, record.restarts
         );
     }

@@ -5,7 +5,6 @@ use std::fmt::Write;
 use mainstay_analysis::simulation::{SimulationResult, What};
 use mainstay_core::{
     health::HealthState,
-    plan::Step,
     signal::text::{abbreviate, line},
 };
 use mainstay_resources::Phase;
@@ -81,7 +80,7 @@ pub fn draw(policy: &str, result: &SimulationResult) -> String {
                 y + BAR / 2.0,
                 x(at),
                 y + BAR / 2.0 + 3.5,
-                letter(*step)
+                step.spec().words.letter
             );
         }
     }
@@ -119,17 +118,6 @@ const fn class(kind: HealthState) -> &'static str {
         HealthState::Suspect => "wait",
         HealthState::Unhealthy => "bad",
         HealthState::Unknown => "rest",
-    }
-}
-
-const fn letter(step: Step) -> &'static str {
-    match step {
-        Step::Reroute => "O",
-        Step::Rejoin => "I",
-        Step::Restart => "R",
-        Step::Job => "J",
-        Step::Failover => "F",
-        Step::Page => "P",
     }
 }
 

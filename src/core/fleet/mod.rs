@@ -23,6 +23,7 @@ mod attesting;
 mod claims;
 mod decision_context;
 mod history;
+mod journal;
 mod labelling;
 mod lists;
 mod missing_work;

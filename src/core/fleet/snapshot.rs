@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::{RemediationRef, reported::Cause};
+use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 
 use super::{
     Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync,
@@ -19,7 +19,8 @@ use crate::{
     },
     policy::{NetworkPlan, Policy},
     remediation::Observation,
-    signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade},
+    signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade, Wall},
+    steps::{Due, Situation, Trigger},
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -87,6 +88,15 @@ impl TargetSnapshot {
 }
 
 impl PolicySnapshot {
+    fn note_triggers(&mut self, journal: &[Arc<NodeRemediation>], now: Now) {
+        for step in Arc::clone(&self.policy).escalation.steps() {
+            let Some(trigger) = step.spec().trigger else { continue };
+            for Due { target, evidence } in trigger(&Situation { snapshot: self, journal, now }) {
+                self.targets[target].facts.triggers.push(Trigger { step, evidence });
+            }
+        }
+    }
+
     /// The request for the concurrency lock of a remediation that may take `within` milliseconds.
     pub fn lock_request<'a>(
         &'a self,
@@ -117,7 +127,19 @@ impl PolicySnapshot {
 }
 
 impl Fleet {
+    /// Without what only the journal shows.
     pub fn snapshot(&self, key: &Key, now: Mono, server: Server) -> Option<PolicySnapshot> {
+        self.snapshot_with_journal(key, &[], Now { mono: now, wall: Wall(server.0), server })
+    }
+
+    /// `journal`: the remediations of the policy's namespace.
+    pub fn snapshot_with_journal(
+        &self,
+        key: &Key,
+        journal: &[Arc<NodeRemediation>],
+        at: Now,
+    ) -> Option<PolicySnapshot> {
+        let (now, server) = (at.mono, at.server);
         let entry = self.policies.get(key)?;
         let network = self.networks.get(&entry.policy.network)?;
         // A pod that takes long to end must not count against the replica that its replacement already is.
@@ -139,12 +161,14 @@ impl Fleet {
                 zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
             })
             .collect();
-        Some(PolicySnapshot {
+        let mut snapshot = PolicySnapshot {
             policy: Arc::clone(&entry.policy),
             network: Arc::clone(&network.plan),
             targets,
             new_targets: entry.sizes.grown(entry.since, now),
-        })
+        };
+        snapshot.note_triggers(journal, at);
+        Some(snapshot)
     }
 
     pub fn network(&self, name: &str, now: Mono) -> Option<NetworkSnapshot> {
@@ -318,6 +342,8 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         by_hand: false,
         stopped: None,
+        withdrawn: Vec::new(),
+        triggers: Vec::new(),
         awaits_verification: false,
         outage: crate::outage::OutageFacts::default(),
         contested: target.rivals.tied,

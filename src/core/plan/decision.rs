@@ -1,11 +1,14 @@
 //! Turns facts into a proposal or a refusal. Both are shown to the user.
 
 use super::{
-    Blocked, Facts, Guard, GuardResult, Place, PodFacts, Step, TargetFacts, all,
-    escalation::{gives_way, is_a_detour},
+    Blocked, Facts, Guard, GuardResult, Place, PodFacts, Step, TargetFacts, all, escalation::is_a_detour,
     is_to_rejoin, next_steps, record,
 };
-use crate::{health::HealthState, signal::text::first_bytes};
+use crate::{
+    health::{Finding, HealthState},
+    signal::text::first_bytes,
+    steps::Trigger,
+};
 
 /// What to do about one target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +43,10 @@ pub struct Refusal {
 
 /// Whether [`propose`] can return a step. Callers use it to skip gathering the facts of healthy targets.
 pub fn may_need_a_step(target: &TargetFacts, pod: &PodFacts) -> bool {
+    !target.triggers.is_empty() || may_escalate(target, pod)
+}
+
+fn may_escalate(target: &TargetFacts, pod: &PodFacts) -> bool {
     match pod.place() {
         Place::Out => true,
         Place::In => target.health.grounds().next().is_some(),
@@ -47,9 +54,25 @@ pub fn may_need_a_step(target: &TargetFacts, pod: &PodFacts) -> bool {
     }
 }
 
+/// A triggered step comes first. If it is blocked, the escalation goes on without it.
 #[must_use]
 pub fn propose(facts: &Facts<'_>) -> Decision {
-    if !may_need_a_step(facts.target, &facts.live.pod) {
+    let mut blocked = Decision::Nothing;
+    for Trigger { step, evidence } in &facts.target.triggers {
+        match decide(facts, *step, all(facts, *step), facts.target.health.firing(), evidence) {
+            proposed @ Decision::Proposed(_) => return proposed,
+            refused if blocked == Decision::Nothing => blocked = refused,
+            _ => {}
+        }
+    }
+    match escalate(facts) {
+        Decision::Nothing => blocked,
+        decision => decision,
+    }
+}
+
+fn escalate(facts: &Facts<'_>) -> Decision {
+    if !may_escalate(facts.target, &facts.live.pod) {
         return Decision::Nothing;
     }
     if is_to_rejoin(facts) {
@@ -79,7 +102,8 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
     let mut results = all(facts, step);
     let mut left = None;
     for next in steps {
-        let Some((guard, _)) = first_held(&results).filter(|(guard, _)| gives_way(step, *guard, next)) else {
+        let Some((guard, _)) = first_held(&results).filter(|(guard, _)| (step.spec().gives_way)(*guard, next))
+        else {
             break;
         };
         // If the failover that was tried instead of a restart is blocked too, the restart stays due.
@@ -90,15 +114,7 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
         left = is_a_detour(step, guard).then_some((step, results));
         (step, results) = (next, all(facts, next));
     }
-    if let Some((guard, held)) = first_held(&results) {
-        return Decision::Refused(Refusal { step: Some(step), guard, held, results });
-    }
-    Decision::Proposed(Proposal {
-        step,
-        rules: firing.iter().map(|finding| finding.rule.clone()).collect(),
-        evidence: first_bytes(&evidence, 1024).to_owned(),
-        record: record::write_down(facts, step, &results),
-    })
+    decide(facts, step, results, firing.into_iter(), &evidence)
 }
 
 /// Re-routing of a target for which no other step is due: its rule does not fire yet, or its restart may still succeed.
@@ -107,35 +123,35 @@ fn only_reroute(facts: &Facts<'_>) -> Decision {
     if grounds().next().is_none() || !next_steps(facts).contains(&step) {
         return Decision::Nothing;
     }
-    let results = all(facts, step);
-    if let Some((guard, held)) = first_held(&results) {
-        return Decision::Refused(Refusal { step: Some(step), guard, held, results });
-    }
     let findings = || grounds().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
     let evidence = facts.target.outage.diagnosis.as_ref().map_or_else(findings, ToString::to_string);
-    Decision::Proposed(Proposal {
-        step,
-        rules: grounds().map(|finding| finding.rule.clone()).collect(),
-        evidence: first_bytes(&evidence, 1024).to_owned(),
-        record: record::write_down(facts, step, &results),
-    })
+    decide(facts, step, all(facts, step), grounds(), &evidence)
 }
 
 /// The return to rotation.
 fn rejoin(facts: &Facts<'_>) -> Decision {
-    let step = Step::Rejoin;
-    let results = all(facts, step);
-    if let Some((guard, held)) = first_held(&results) {
-        return Decision::Refused(Refusal { step: Some(step), guard, held, results });
-    }
     let evidence = match facts.target.health.kind {
         HealthState::Healthy => "the target is healthy again",
         _ => "the target answers well without load, and the other pods fail under it",
     };
+    decide(facts, Step::Rejoin, all(facts, Step::Rejoin), std::iter::empty(), evidence)
+}
+
+/// The proposal of a step, unless one of its guards blocks it.
+fn decide<'a>(
+    facts: &Facts<'_>,
+    step: Step,
+    results: Vec<GuardResult>,
+    findings: impl Iterator<Item = &'a Finding>,
+    evidence: &str,
+) -> Decision {
+    if let Some((guard, held)) = first_held(&results) {
+        return Decision::Refused(Refusal { step: Some(step), guard, held, results });
+    }
     Decision::Proposed(Proposal {
         step,
-        rules: Vec::new(),
-        evidence: evidence.into(),
+        rules: findings.map(|finding| finding.rule.clone()).collect(),
+        evidence: first_bytes(evidence, 1024).to_owned(),
         record: record::write_down(facts, step, &results),
     })
 }

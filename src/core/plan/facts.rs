@@ -4,7 +4,7 @@ use mainstay_resources::NetworkLedgerSpec;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Switch,
+    Blocked, Switch,
     guards::{failover::GroupFacts, peers::PeerView},
     ledger::budget::Spending,
 };
@@ -13,6 +13,7 @@ use crate::{
     outage::OutageFacts,
     policy::{NetworkPlan, Policy},
     signal::{Mono, Now, Server},
+    steps::{Step, Trigger},
 };
 
 #[derive(Clone, Debug)]
@@ -86,6 +87,12 @@ pub struct TargetFacts {
     /// a full ledger, or a refusal of the API server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
+    /// The steps whose last attempt was withdrawn a short time ago.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withdrawn: Vec<(Step, Blocked)>,
+    /// The steps that are due whatever its health, the gentlest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub triggers: Vec<Trigger>,
     #[serde(default, skip_serializing_if = "OutageFacts::is_empty")]
     pub outage: OutageFacts,
     /// Whether the rivals have the same priority, so that no policy acts.

@@ -3,9 +3,9 @@
 
 mod approval;
 mod decision;
-mod escalation;
+pub(crate) mod escalation;
 mod facts;
-mod guards;
+pub(crate) mod guards;
 pub mod ledger;
 pub mod record;
 #[cfg(any(test, feature = "testing"))]
@@ -16,14 +16,14 @@ mod tests;
 
 pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
-pub use escalation::{Step, current_record, is_to_rejoin, next_steps};
+pub use escalation::{current_record, is_to_rejoin, next_steps};
 pub use facts::{
     ChainFacts, CronJobFacts, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts, OwnFacts, Pace,
     Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Start, Stop, SyncFacts, TargetFacts,
     WorkloadFacts,
 };
 pub use guards::{
-    Blocked, Guard, GuardResult, all,
+    Blocked, Check, Guard, GuardResult, all,
     claims::contested,
     failover::GroupFacts,
     guards_of,
@@ -31,3 +31,5 @@ pub use guards::{
     rotation::{ENDPOINTS, Switch},
 };
 pub use ledger::{budget::Spending, ownership};
+
+pub use crate::steps::Step;

@@ -224,29 +224,19 @@ impl Record {
     fn account(&self) -> Account {
         let facts = self.facts();
         let firing = self.target.health.grounds().filter(|finding| !finding.evidence.is_empty());
-        let evidence = firing.map(|finding| format!("{}: {}", finding.rule, finding.evidence)).collect();
+        let evidence = firing.map(|finding| format!("{}: {}", finding.rule, finding.evidence));
+        let triggers = self.target.triggers.iter().filter(|trigger| trigger.step == self.step);
+        let evidence = triggers.map(|trigger| trigger.evidence.clone()).chain(evidence).collect();
         let mut before = Vec::new();
         let slot = super::current_record(&facts);
-        let taken = [
-            (slot.reroutes, Step::Reroute),
-            (slot.failovers, Step::Failover),
-            (slot.restarts, Step::Restart),
-            (slot.jobs, Step::Job),
-        ];
-        let taken =
-            taken.iter().filter(|(times, _)| *times > 0).map(|(times, step)| format!("{} {times}×", step.name()));
+        let steps = Step::ALL.into_iter().map(|step| (super::ledger::attempts(&slot, step), step));
+        let taken = steps.filter(|(times, _)| *times > 0).map(|(times, step)| format!("{} {times}×", step.name()));
         let taken = taken.collect::<Vec<_>>().join(", ");
         if !taken.is_empty() {
             before.push(format!("taken before in this incident: {taken}"));
         }
-        let escalation = &self.policy.escalation;
-        let repairs = [
-            (Step::Failover, escalation.failover.is_some()),
-            (Step::Restart, escalation.restart.is_some()),
-            (Step::Job, escalation.job.is_some()),
-        ];
         if self.step == Step::Page {
-            for (step, _) in repairs.into_iter().filter(|(_, wanted)| *wanted) {
+            for step in self.policy.escalation.repairs() {
                 let held = super::all(&facts, step).into_iter().find_map(|result| result.held);
                 before.extend(held.map(|held| format!("{} blocked: {}", step.name(), held.why)));
             }

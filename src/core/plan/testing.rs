@@ -79,6 +79,8 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             by_hand: false,
             stopped: None,
+            withdrawn: Vec::new(),
+            triggers: Vec::new(),
             awaits_verification: false,
             outage: crate::outage::OutageFacts::default(),
             contested: false,
@@ -297,6 +299,7 @@ impl Given {
             deadline: SERVER,
             previous_at: 0,
             step: SeatStep::Restart,
+            step_name: String::new(),
             services: Vec::new(),
             other: OtherFields::default(),
         });

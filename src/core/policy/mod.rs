@@ -1,16 +1,17 @@
 //! PURE. Policies and networks after validation: all defaults and presets are filled in, and no `Option` means "default".
 
+mod escalation;
 mod network;
 mod preset;
 mod selector;
 mod share;
 mod source;
-mod step_settings;
 mod validate;
 mod validate_sources;
 mod window;
 pub mod words;
 
+pub use escalation::*;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
 pub use preset::{ChainKind, EPOCH, Preset, preset, two_epochs};
 pub use selector::Selector;
@@ -23,12 +24,12 @@ pub use validate::{Problem, validate};
 pub use window::{Window, closed};
 
 use mainstay_resources::{
-    Family, HealthyShare, PolicyIdentity, PolicyRef, RestartMethod,
+    Family, HealthyShare, PolicyIdentity, PolicyRef,
     policy::{Anomalies, Exporter, Mode, Role, Severity},
 };
 use serde::{Deserialize, Serialize};
 
-use crate::signal::Signal;
+use crate::{signal::Signal, steps::Step};
 
 /// A validated policy. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -125,89 +126,6 @@ pub enum Trigger {
     },
 }
 
-/// The allowed steps, gentlest first.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Escalation {
-    pub reroute: Option<RerouteStep>,
-    pub restart: Option<RestartStep>,
-    #[serde(default)]
-    pub job: Option<JobStep>,
-    #[serde(default)]
-    pub failover: Option<FailoverStep>,
-    pub page: bool,
-}
-
-/// Take the pod out of its Services, and back in when it is healthy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RerouteStep {
-    /// For how long a pod may fail its clients before it leaves. `None` in decisions of versions that waited for the rule.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub after: Option<u64>,
-    /// Time for the pod to recover out of rotation before the next step.
-    pub within: u64,
-    /// Maximum per incident.
-    pub attempts: u32,
-    /// Minimum time in rotation, and out of it.
-    pub stay: u64,
-    /// Whether a target on another chain is taken out even if it is the last one.
-    pub quarantine_the_last: bool,
-    /// Whether Mainstay puts the label on targets that lack it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub add_label: bool,
-}
-
-/// Remove the pod, so that its workload recreates it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RestartStep {
-    /// How the pod is removed; depends on the role.
-    pub method: RestartMethod,
-    /// From the accepted removal to a healthy target.
-    pub within: u64,
-    /// Maximum per incident.
-    pub attempts: u32,
-    /// Whether a further attempt is made only if the target was healthy after the last.
-    #[serde(default)]
-    pub only_if_helped: bool,
-    /// Pause after the first restart of an incident.
-    pub cooldown: u64,
-    /// Factor by which each further pause is longer.
-    pub backoff_factor: u32,
-    /// Longest pause.
-    pub backoff_max: u64,
-}
-
-/// Run a suspended `CronJob` once.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct JobStep {
-    pub cron_job: String,
-    /// From the creation of the job to a healthy target.
-    pub within: u64,
-    /// Maximum per incident.
-    pub attempts: u32,
-    /// Pause after the first job of an incident.
-    pub cooldown: u64,
-    /// Factor by which each further pause is longer.
-    pub backoff_factor: u32,
-    /// Longest pause.
-    pub backoff_max: u64,
-}
-
-/// Let another member of a failover group sign.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct FailoverStep {
-    pub group: String,
-    /// From the order until another member has taken over.
-    pub within: u64,
-    /// Maximum number of failovers away from one slot per incident.
-    pub attempts: u32,
-    pub cooldown: u64,
-}
-
 /// When Mainstay must not act.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -273,13 +191,6 @@ impl Rule {
     }
 }
 
-impl Escalation {
-    pub const fn is_empty(&self) -> bool {
-        let Self { reroute, restart, job, failover, page } = self;
-        reroute.is_none() && restart.is_none() && job.is_none() && failover.is_none() && !*page
-    }
-}
-
 impl Policy {
     pub fn identity(&self) -> PolicyIdentity {
         PolicyIdentity { name: self.id.name.clone(), uid: self.id.uid.clone(), generation: self.generation }
@@ -342,10 +253,8 @@ impl Policy {
 
     /// How long a due step may be blocked before an operator is notified (milliseconds).
     pub fn patience(&self) -> Option<u64> {
-        let Escalation { reroute, restart, job, failover, page: _ } = &self.escalation;
-        let on_the_pod = restart.map(|step| step.within).or_else(|| job.as_ref().map(|step| step.within));
-        let beside_it = failover.as_ref().map(|step| step.within).or_else(|| reroute.map(|step| step.within));
-        on_the_pod.or(beside_it)
+        let step = self.escalation.repairs().next().unwrap_or(Step::Reroute);
+        step.limits(&self.escalation).map(|limits| limits.within)
     }
 
     /// For how long past actions count towards a limit (milliseconds).

@@ -9,7 +9,7 @@ use mainstay_resources::{
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, SourceKind, StormLimit,
-    Trigger, Window, preset, selector::Term, step_settings::escalation, validate_sources,
+    Trigger, Window, escalation::escalation, preset, selector::Term, validate_sources,
 };
 use crate::signal::{Signal, Unit, text::line};
 

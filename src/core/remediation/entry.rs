@@ -1,13 +1,10 @@
 //! The journal entry of an attempt, and its name, which is the same for every process that decides on the same attempt.
 
-use mainstay_resources::{
-    Action, Duration, FailoverAction, JobAction, MAINSTAY, NodeRemediation, NodeRemediationSpec, PageAction,
-    RestartAction, RotationAction, TargetIdentity,
-};
+use mainstay_resources::{Action, MAINSTAY, NodeRemediation, NodeRemediationSpec, PageAction, TargetIdentity};
 use sha2::{Digest, Sha256};
 
 use crate::{
-    plan::{CronJobFacts, ENDPOINTS, GroupFacts, Live, Proposal, Step, TargetFacts},
+    plan::{CronJobFacts, GroupFacts, Live, Proposal, Step, TargetFacts},
     policy::Policy,
     signal::{Mono, Now},
 };
@@ -68,14 +65,15 @@ pub fn entry(
     let health = &facts.health;
     let server_of = |at: Mono| now.server.0 - i64::try_from(now.mono.since(at)).unwrap_or(0);
     let breach = health.grounds().map(|finding| finding.breach_since).min().unwrap_or(now.mono);
+    let is_triggered = facts.triggers.iter().any(|trigger| trigger.step == proposal.step);
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
         target: TargetIdentity { slot: facts.slot.clone(), pod: facts.pod.clone(), uid: facts.uid.clone() },
-        action: action(policy, proposal.step, about).unwrap_or_else(page),
+        action: action(policy, proposal.step, &facts.slot, about).unwrap_or_else(page),
         attempt,
         breach_at: server_of(breach),
-        detected_at: server_of(health.since),
+        detected_at: server_of(if is_triggered { now.mono } else { health.since }),
         rules: proposal.rules.clone(),
         decision: proposal.record.clone(),
         requested_by: MAINSTAY.into(),
@@ -87,43 +85,9 @@ pub fn entry(
     object
 }
 
-/// The action of a step under a policy; `None` for an alert, and for a step that the policy does not have.
-pub fn action(policy: &Policy, step: Step, about: &About) -> Option<Action> {
-    let escalation = &policy.escalation;
-    let (millis, clear) = (Duration::from_millis, Duration::from_millis(policy.clear_for()));
-    let endpoints = || Some(RotationAction { within: millis(ENDPOINTS) });
-    let action = match step {
-        Step::Reroute => Action { reroute: escalation.reroute.and_then(|_| endpoints()), ..Action::default() },
-        Step::Rejoin => Action { rejoin: escalation.reroute.and_then(|_| endpoints()), ..Action::default() },
-        Step::Restart => Action {
-            restart: escalation.restart.map(|step| RestartAction {
-                method: step.method,
-                within: millis(step.within),
-                clear,
-            }),
-            ..Action::default()
-        },
-        Step::Job => Action {
-            job: escalation.job.as_ref().map(|step| JobAction {
-                cron_job: step.cron_job.clone(),
-                revision: about.revision.clone(),
-                within: millis(step.within),
-                clear,
-            }),
-            ..Action::default()
-        },
-        Step::Failover => Action {
-            failover: escalation.failover.as_ref().map(|step| FailoverAction {
-                group: step.group.clone(),
-                identity: about.identity.clone(),
-                epoch: about.epoch,
-                within: millis(step.within),
-            }),
-            ..Action::default()
-        },
-        Step::Page => return None,
-    };
-    (action != Action::default()).then_some(action)
+/// The action of a step on a replica; `None` for an alert, and for a step that the policy does not have.
+pub fn action(policy: &Policy, step: Step, slot: &str, about: &About) -> Option<Action> {
+    (step.spec().action)(policy, slot, about)
 }
 
 /// Why an entry must not be carried out, whatever the guards say: its target does not match, or a manual request differs
@@ -148,10 +112,10 @@ pub fn unlawful(spec: &NodeRemediationSpec, policy: &Policy, target: &TargetFact
         );
     }
     let step = Step::of(&spec.action);
-    if matches!(step, Step::Rejoin | Step::Page) {
+    if !step.can_be_requested() {
         return Some(format!("the step {} cannot be requested manually", step.name()));
     }
-    match action(policy, step, &About::written(&spec.action)) {
+    match action(policy, step, &target.slot, &About::written(&spec.action)) {
         Some(action) if action == spec.action => None,
         Some(_) => Some(format!(
             "the request differs from the step {} of the policy: create it with `mainstay request`",
@@ -195,6 +159,8 @@ fn label(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use mainstay_resources::{Duration, FailoverAction};
+
     use super::*;
 
     #[test]

@@ -31,6 +31,15 @@ impl Executor {
         Self { state, effect, looked_at: Mono(0), announced_at: Mono(0) }
     }
 
+    /// For a step with several changes, of which the journal has `stage` as made.
+    #[must_use]
+    pub fn at_stage(mut self, order: &Order, stage: Option<u8>) -> Self {
+        if let State::Verifying { deadline } = self.state {
+            (self.state, self.effect) = transitions::after_stage(order, stage.unwrap_or(1), deadline);
+        }
+        self
+    }
+
     /// The effect that was begun, or is begun next.
     pub const fn effect(&self) -> &Effect {
         &self.effect
@@ -66,8 +75,7 @@ impl Executor {
         let observed = matches!(event, Event::Observed { .. });
         (self.state, self.effect) = transitions::step(order, &self.state, event);
         if observed && matches!(self.effect, Effect::Observe { .. }) {
-            let slow = matches!(order.step, Step::Job | Step::Failover);
-            self.effect = Effect::Later(if slow { READ_AGAIN } else { LOOK_AGAIN });
+            self.effect = Effect::Later(if order.step.spec().is_slow { READ_AGAIN } else { LOOK_AGAIN });
         }
     }
 }

@@ -5,7 +5,7 @@
 //! once: journal, lock, journal `Acting`, live read and guards, action, journal `Verifying`, watch, journal the end, release
 //! the lock, remove the finalizer.
 //!
-//! Only the phase is persisted, and a new process resumes from it. Whether the action was done is answered by the cluster:
+//! Only the phase and the stage are persisted, and a new process resumes from them. Whether the action was done is answered by the cluster:
 //! the pod of the target still exists, or it does not.
 //!
 //! None of this requires a single process. Every journal write is a compare-and-swap against the version that its writer
@@ -22,5 +22,5 @@ mod transitions;
 
 pub use executor::{Executor, LOOK_MAX_AGE};
 pub use order::Order;
-pub use state::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Outcome, State};
+pub use state::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Outcome, Progress, State};
 pub use transitions::LANDS_WITHIN;

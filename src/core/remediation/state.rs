@@ -45,6 +45,17 @@ pub enum State {
     Accepted {
         acted_at: i64,
     },
+    /// A further change of a step with several is due.
+    Advancing {
+        /// How many are made.
+        stage: u8,
+        deadline: i64,
+    },
+    /// That this many changes are made is being written.
+    Advanced {
+        stage: u8,
+        deadline: i64,
+    },
     Verifying {
         /// When the target must be healthy.
         deadline: i64,
@@ -104,6 +115,11 @@ pub enum Event {
         /// By the API server's clock (milliseconds).
         now: i64,
     },
+    Advanced {
+        progress: Progress,
+        /// By the API server's clock (milliseconds).
+        now: i64,
+    },
     Observed {
         observation: Observation,
         /// By the API server's clock (milliseconds).
@@ -135,6 +151,16 @@ pub enum Outcome {
     Refused(String),
     /// The action may have been done: check before anything else.
     Unknown(String),
+}
+
+/// The result of a further change of a step.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Progress {
+    Done,
+    /// It is not due yet, or has to be repeated.
+    Waits(String),
+    /// It cannot be made any more.
+    Failed(String),
 }
 
 /// What was observed while verifying: the health of the target, the endpoints after a change of rotation, or the state of
@@ -172,6 +198,12 @@ pub enum Effect {
         /// The version of the last check; empty for an alert.
         resource_version: String,
     },
+    /// Make the next change of the step, if the cluster shows that those before it have taken effect; answered by
+    /// `Advanced`. It may have been made before.
+    Advance {
+        /// How many are made.
+        stage: u8,
+    },
     /// Check the target; answered by `Observed`.
     Observe {
         /// By the API server's clock (milliseconds).
@@ -202,6 +234,8 @@ pub struct Entry {
     /// When the phase must have ended.
     pub deadline: Option<i64>,
     pub acted_at: Option<i64>,
+    /// How many changes of the step are made, if more than one.
+    pub stage: Option<u8>,
     /// The replacement that was healthy.
     pub replacement: String,
 }
@@ -231,6 +265,7 @@ impl Entry {
             message: String::new(),
             deadline: None,
             acted_at: None,
+            stage: None,
             replacement: String::new(),
         }
     }

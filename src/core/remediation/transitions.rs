@@ -3,8 +3,13 @@
 use mainstay_resources::Phase;
 use mainstay_resources::reported::RemediationReason;
 
-use super::{Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, State, state::Reason};
-use crate::plan::{APPROVAL_AT_MOST, Approval, Guard, Place, PodFacts, Step};
+use super::{
+    Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, Progress, State, state::Reason,
+};
+use crate::{
+    plan::{APPROVAL_AT_MOST, Approval, Guard, PodFacts},
+    steps::{Step, Verification},
+};
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.
 const PENDING_AT_MOST: i64 = 120_000;
@@ -16,10 +21,8 @@ const MOVES_AT_MOST: u8 = 3;
 /// How long after its announcement an action may still arrive (milliseconds): an announcement is valid for ten seconds, and
 /// a request may take ten more.
 pub const LANDS_WITHIN: i64 = 20_000;
-const TURNED: &str = "the rotation of the pod is changed; waiting for the endpoints to follow";
-const REMOVED: &str = "the removal was accepted; waiting for a healthy replacement";
-const CREATED: &str = "the job is created; waiting for its end and for a healthy target";
-const ORDERED: &str = "a failover is ordered; waiting for the new active signer";
+/// Interval while the next change of a step is not due yet (milliseconds).
+const ADVANCE_AGAIN: u64 = 1_000;
 /// Interval between two checks while approvals are missing or a guard blocks an interrupted restart (milliseconds).
 const ASK_AGAIN: u64 = 5_000;
 /// Delay before a failed effect is repeated (milliseconds).
@@ -81,9 +84,12 @@ pub fn step(order: &Order, state: &State, event: Event) -> (State, Effect) {
             acted(order, *moved, *doubt, outcome, now)
         }
         (State::Accepted { acted_at }, Event::Written) => {
-            let deadline = acted_at.saturating_add(within(order));
-            (State::Verifying { deadline }, Effect::Observe { deadline })
+            after_stage(order, 1, acted_at.saturating_add(within(order)))
         }
+        (State::Advancing { stage, deadline }, Event::Advanced { progress, now }) => {
+            advanced(order, *stage, *deadline, progress, now)
+        }
+        (State::Advanced { stage, deadline }, Event::Written) => after_stage(order, *stage, *deadline),
         (State::Verifying { deadline }, Event::Observed { observation, now }) => {
             observed(order, *deadline, observation, now)
         }
@@ -95,6 +101,30 @@ pub fn step(order: &Order, state: &State, event: Event) -> (State, Effect) {
         (State::LettingGo, Event::LetGo) => (State::Over, Effect::Nothing),
         // A failure, or an unexpected event: start again from the journal.
         (_, _) => (state.clone(), Effect::Later(RETRY)),
+    }
+}
+
+/// What follows once this many changes of the step are made.
+pub(super) const fn after_stage(order: &Order, stage: u8, deadline: i64) -> (State, Effect) {
+    if stage < order.step.spec().stages {
+        (State::Advancing { stage, deadline }, Effect::Advance { stage })
+    } else {
+        (State::Verifying { deadline }, Effect::Observe { deadline })
+    }
+}
+
+fn advanced(order: &Order, stage: u8, deadline: i64, progress: Progress, now: i64) -> (State, Effect) {
+    match progress {
+        Progress::Done => {
+            let (stage, spec) = (stage + 1, order.step.spec());
+            let message = format!("{stage} of {} changes are made; waiting for their effect", spec.stages);
+            let entry =
+                Entry { message, stage: Some(stage), ..Entry::of(Phase::Verifying, RemediationReason::Accepted) };
+            (State::Advanced { stage, deadline }, Effect::Write(entry))
+        }
+        Progress::Failed(why) => end(Phase::Failed, RemediationReason::Refused, why, true),
+        Progress::Waits(why) if now >= deadline => end(Phase::Failed, RemediationReason::NotInTime, why, true),
+        Progress::Waits(_) => (State::Advancing { stage, deadline }, Effect::Later(ADVANCE_AGAIN)),
     }
 }
 
@@ -161,25 +191,28 @@ fn checked(
             if step.place() == Some(found.rotation.place) && found.uid == order.uid =>
         {
             // Done before an answer was lost or a process died, or by someone else with the same result.
-            return accepted(order, now, said(order.step));
+            return accepted(order, now, order.step.spec().words.accepted);
         }
-        // A failover touches no pod: its guards decide whether a terminating one blocks it.
+        // Where another pod takes over, the guards decide whether a terminating one blocks the step.
         (step, PodFacts::Present(found))
-            if found.uid == order.uid && (!found.terminating || matches!(step, Step::Failover)) =>
+            if found.uid == order.uid && (!found.terminating || step.spec().moves_the_work) =>
         {
             found.resource_version.clone()
         }
-        (step, _) if doubt == Doubt::None || step.place().is_some() => {
+        (step, _) if doubt == Doubt::None || !step.disrupts() => {
             let why = "the pod was gone before this attempt changed anything".into();
             return end(Phase::Superseded, Guard::Moved, why, false);
         }
         // The target is gone or terminating, as the journal announces: this process did it before it died, or another one
         // that works on the same entry. Either way the slot was disrupted and must be verified.
-        (Step::Job, _) => return accepted(order, now, "the pod is gone; its job may have been created"),
-        (Step::Failover, _) => {
-            return accepted(order, now, "the pod is gone; the failover may have been ordered");
+        (Step::Restart, _) => return accepted(order, now, order.step.spec().words.accepted),
+        (step, _) => {
+            return accepted(
+                order,
+                now,
+                &format!("the pod is gone; the {} may have begun", step.spec().words.noun),
+            );
         }
-        (_, _) => return accepted(order, now, said(order.step)),
     };
     let expired = now.saturating_sub(order.created_at) > ACTING_AT_MOST;
     if let Some((guard, why)) = refused {
@@ -222,7 +255,7 @@ fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> 
         (Step::Page, Outcome::Done) => {
             end(Phase::Succeeded, RemediationReason::Paged, "an alert was delivered".into(), true)
         }
-        (step, Outcome::Done) => accepted(order, now, said(step)),
+        (step, Outcome::Done) => accepted(order, now, step.spec().words.accepted),
         // The alert did not arrive, so that it must be repeated; withdrawn attempts are, in growing intervals.
         (Step::Page, Outcome::Refused(why)) => end(Phase::Withdrawn, RemediationReason::NotDelivered, why, false),
         (_, Outcome::Moved(why)) if moved + 1 >= MOVES_AT_MOST => {
@@ -244,32 +277,13 @@ fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> 
 /// been accepted. An alert has nothing to watch, and one too many does no harm; a late change of rotation is visible to the
 /// next decision, which is based on the pod itself.
 fn held_back(order: &Order, doubt: Doubt, reason: impl Reason, why: String, now: i64) -> (State, Effect) {
-    match (order.step, doubt) {
-        (Step::Page | Step::Reroute | Step::Rejoin, _) | (_, Doubt::None) => {
-            end(Phase::Withdrawn, reason, why, false)
-        }
-        (step, Doubt::Announced | Doubt::Inherited) => {
-            let what = match step {
-                Step::Job => "a job",
-                Step::Failover => "an order",
-                _ => "a removal",
-            };
-            // The latest possible time, because a budget window that began now could end too early.
-            let latest = now.saturating_add(LANDS_WITHIN);
-            let reason = reason.name();
-            accepted(order, latest, &format!("outcome unknown: {what} may be in progress ({reason}: {why})"))
-        }
+    if doubt == Doubt::None || !order.step.disrupts() {
+        return end(Phase::Withdrawn, reason, why, false);
     }
-}
-
-/// The message of an accepted action.
-const fn said(step: Step) -> &'static str {
-    match step {
-        Step::Job => CREATED,
-        Step::Failover => ORDERED,
-        Step::Reroute | Step::Rejoin => TURNED,
-        Step::Restart | Step::Page => REMOVED,
-    }
+    // The latest possible time, because a budget window that began now could end too early.
+    let latest = now.saturating_add(LANDS_WITHIN);
+    let (what, reason) = (order.step.spec().words.noun, reason.name());
+    accepted(order, latest, &format!("outcome unknown: the {what} may be in progress ({reason}: {why})"))
 }
 
 fn accepted(order: &Order, now: i64, message: &str) -> (State, Effect) {
@@ -286,14 +300,16 @@ fn accepted(order: &Order, now: i64, message: &str) -> (State, Effect) {
 fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) -> (State, Effect) {
     let over = now >= deadline;
     let settled = order.is_settled_by(&observation);
-    match order.step {
-        Step::Restart | Step::Job => {}
-        Step::Page => {
+    let failure = match order.step.spec().verification {
+        Verification::Work { failure } => failure,
+        Verification::Delivery => {
             return end(Phase::Succeeded, RemediationReason::Paged, "an alert was delivered".into(), true);
         }
-        Step::Reroute | Step::Rejoin => return turned(order, deadline, observation, over),
-        Step::Failover => return handed_over(deadline, observation, over),
-    }
+        Verification::Effect { success, message } => {
+            return confirmed(success, message, deadline, observation, over);
+        }
+        Verification::Handover => return handed_over(deadline, observation, over),
+    };
     match observation {
         Observation::Healthy { pod, .. } if settled => {
             let last = End {
@@ -310,10 +326,7 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
             };
             (State::Ending(last), Effect::Write(entry))
         }
-        Observation::Failed(why) if order.step == Step::Job => {
-            end(Phase::Failed, RemediationReason::JobFailed, why, true)
-        }
-        Observation::Failed(why) => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
+        Observation::Failed(why) => end(Phase::Failed, failure, why, true),
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         // Healthy too late, or unknown: it is not proven that the step helped.
         Observation::Healthy { .. } if over => end(
@@ -329,23 +342,16 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
     }
 }
 
-/// Whether the endpoints followed a change of rotation. If they did not, the change stays, and the next decision is based on
-/// it.
-fn turned(order: &Order, deadline: i64, observation: Observation, over: bool) -> (State, Effect) {
-    let out = order.step.place() == Some(Place::Out);
+/// Whether a change shows its effect. If it does not, the change stays, and the next decision is based on it.
+fn confirmed(
+    success: RemediationReason,
+    message: fn(&str) -> String,
+    deadline: i64,
+    observation: Observation,
+    over: bool,
+) -> (State, Effect) {
     match observation {
-        Observation::Healthy { pod, .. } if out => end(
-            Phase::Succeeded,
-            RemediationReason::OutOfRotation,
-            format!("no Service sends new connections to {pod}"),
-            true,
-        ),
-        Observation::Healthy { pod, .. } => end(
-            Phase::Succeeded,
-            RemediationReason::InRotation,
-            format!("its Services send new connections to {pod}"),
-            true,
-        ),
+        Observation::Healthy { pod, .. } => end(Phase::Succeeded, success, message(&pod), true),
         Observation::NotYet(why) | Observation::Unknown(why) | Observation::Failed(why) if over => {
             end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
         }

@@ -158,7 +158,8 @@ impl Stage for SyntheticTelemetry<'_> {
                 (pod.terminating, *replaced_at) = (true, Some(self.at.now + JOB));
                 self.fleet.restore(index);
             }
-            Step::Failover | Step::Page => {}
+            // Scenarios have no fault that another step ends.
+            _ => {}
         }
         true
     }

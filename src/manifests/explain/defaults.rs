@@ -1,8 +1,8 @@
 //! The policy with every default written out; the result is a valid policy.
 
 use mainstay_core::policy::{
-    BudgetLimit, Condition, Conversion, FailoverStep, JobStep, Limits, Pick, Policy, RerouteStep, RestartStep,
-    Rule, Source, SourceKind, StormLimit, Trigger, preset,
+    BudgetLimit, Condition, Conversion, Limits, Pick, Policy, Rule, Source, SourceKind, StormLimit, Trigger,
+    preset,
     words::{duration, threshold},
 };
 use mainstay_resources::{GROUP, NodeHealthPolicy, VERSION, policy::Guard};
@@ -32,20 +32,8 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     });
     let disabled = disabled.map(|of| json!({"name": of.name, "disabled": true}));
     let mut remediation = json!({});
-    if let Some(step) = &escalation.reroute {
-        remediation["reroute"] = reroute(step);
-    }
-    if let Some(step) = &escalation.restart {
-        remediation["restart"] = restart(step);
-    }
-    if let Some(step) = &escalation.job {
-        remediation["job"] = job(step);
-    }
-    if let Some(step) = &escalation.failover {
-        remediation["failover"] = failover(step);
-    }
-    if escalation.page {
-        remediation["page"] = json!({});
+    for step in escalation.steps() {
+        (step.spec().write_settings)(escalation, &mut remediation);
     }
     let mut metadata = json!({"name": id.name});
     if !id.namespace.is_empty() {
@@ -188,48 +176,6 @@ pub fn rule(rule: &Rule) -> Value {
         value["clear"] = clear;
     }
     value
-}
-
-fn reroute(step: &RerouteStep) -> Value {
-    let RerouteStep { after, within, attempts, stay, quarantine_the_last, add_label } = step;
-    let mut value = json!({"within": duration(*within), "attempts": attempts, "stay": duration(*stay)});
-    if let Some(after) = after {
-        value["after"] = json!(duration(*after));
-    }
-    if *quarantine_the_last {
-        value["quarantineTheLast"] = json!(true);
-    }
-    if *add_label {
-        value["addLabel"] = json!(true);
-    }
-    value
-}
-
-fn restart(step: &RestartStep) -> Value {
-    let RestartStep { method: _, within, attempts, only_if_helped, cooldown, backoff_factor, backoff_max } = step;
-    json!({
-        "within": duration(*within),
-        "attempts": attempts,
-        "onlyIfHelped": only_if_helped,
-        "cooldown": duration(*cooldown),
-        "backoff": {"factor": backoff_factor, "max": duration(*backoff_max)},
-    })
-}
-
-fn job(step: &JobStep) -> Value {
-    let JobStep { cron_job, within, attempts, cooldown, backoff_factor, backoff_max } = step;
-    json!({
-        "cronJob": cron_job,
-        "within": duration(*within),
-        "attempts": attempts,
-        "cooldown": duration(*cooldown),
-        "backoff": {"factor": backoff_factor, "max": duration(*backoff_max)},
-    })
-}
-
-fn failover(step: &FailoverStep) -> Value {
-    let FailoverStep { group, within, attempts, cooldown } = step;
-    json!({"group": group, "within": duration(*within), "attempts": attempts, "cooldown": duration(*cooldown)})
 }
 
 fn guard(limits: &Limits, written: &Guard) -> Value {

@@ -12,7 +12,7 @@ use mainstay_analysis::foresight::Foresight;
 use mainstay_core::{
     fleet::{Fleet, PodView, PolicySnapshot},
     outage::Outages,
-    plan::OwnFacts,
+    plan::{OwnFacts, Step},
     policy::Policy,
     signal::{Mono, Now, Server},
 };
@@ -210,7 +210,10 @@ impl Context {
 
     /// A policy with its targets, and whether the other networks that it needs have a running remediation.
     pub fn snapshot(&self, key: &Key, now: Now) -> Option<PolicySnapshot> {
-        let mut snapshot = self.fleet().snapshot(key, now.mono, now.server)?;
+        let journal = self.stores.remediations.list();
+        let is_here = |entry: &&Arc<NodeRemediation>| entry.metadata.namespace.as_ref() == Some(&key.namespace);
+        let here: Vec<_> = journal.iter().filter(is_here).cloned().collect();
+        let mut snapshot = self.fleet().snapshot_with_journal(key, &here, now)?;
         if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
             // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;
@@ -223,10 +226,10 @@ impl Context {
             target.chain.witnessed_halt.clone_from(&halt);
         }
         if !snapshot.policy.joins.is_empty() {
-            let journal = self.stores.remediations.list();
             let heals = |entry: &Arc<NodeRemediation>, network: &str| {
                 entry.spec.network == network
-                    && (entry.spec.action.restart.is_some() || entry.spec.action.job.is_some())
+                    && Some(Step::of(&entry.spec.action))
+                        .is_some_and(|step| step.disrupts() && !step.spec().moves_the_work)
                     && matches!(entry.phase(), Phase::Acting | Phase::Verifying)
             };
             for joined in snapshot.targets.iter_mut().flat_map(|target| &mut target.joined) {

@@ -2,14 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mainstay_core::health::HealthState;
+use mainstay_core::{health::HealthState, steps::Step};
 
 use super::context::Context;
 use crate::server;
 
 pub fn register(ctx: &Arc<Context>) {
     // Begin at 0, so that the first failure is an increase.
-    for step in ["reroute", "rejoin", "restart", "job", "failover", "page"] {
+    for step in Step::ALL.map(Step::name) {
         drop(ctx.metrics.remediations.get_or_create(&server::ActionResult { action: step, result: "failed" }));
     }
     let weak = Arc::downgrade(ctx);

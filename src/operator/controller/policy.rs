@@ -8,7 +8,6 @@ use mainstay_core::{
     remediation::entry::{About, entry},
     signal::{Mono, Now, Server},
 };
-use mainstay_resources::reported::RemediationReason;
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase};
 
 use super::{
@@ -24,11 +23,6 @@ const TICK: u64 = 30_000;
 const SOON: u64 = 2_000;
 /// Shortest interval while a guard is about to end (milliseconds).
 const AT_ONCE: u64 = 250;
-/// Delay after a withdrawn attempt on the same pod, doubled with each up to the maximum (milliseconds).
-const WITHDRAWN: u64 = 15_000;
-const WITHDRAWN_AT_MOST: u64 = 600_000;
-/// Delay after an operator rejected a step (milliseconds).
-const REST_AFTER_NO: u64 = 3_600_000;
 
 /// Reconciles one policy. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
@@ -58,10 +52,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         return Some(TICK);
     };
     let journal = journal_of(&ctx, &snapshot);
-    for target in &mut snapshot.targets {
-        target.facts.stopped = stopped(&journal, target);
-        target.facts.awaits_verification = target.may_need_a_step() && awaits_verification(&journal, target);
-    }
+    snapshot.note_journal(&journal, now);
     report::observe(&ctx, &object, &mut snapshot, now).await;
     let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
         tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
@@ -114,11 +105,6 @@ async fn decide<'a>(
         let open = open.contains(target.facts.slot.as_str());
         let is_busy = open && !target.facts.awaits_verification;
         let mut decision = if is_busy { Decision::Nothing } else { round.propose(target) };
-        if let Decision::Proposed(proposal) = &decision
-            && let Some(refusal) = withdrawn(journal, target, proposal.step, now)
-        {
-            decision = Decision::Refused(refusal);
-        }
         if let Decision::Proposed(proposal) = &decision {
             match begin(ctx, target, proposal, journal, &round, &mut others, now).await {
                 // Counts against the later targets of this round, although it has no concurrency lock yet.
@@ -192,7 +178,7 @@ async fn begin(
             &ctx.installation.stop,
             now.server,
             cluster::Also {
-                services: proposal.step.is_a_rotation(),
+                services: proposal.step.place().is_some(),
                 cron_job: policy.escalation.job.as_ref().filter(|_| job).map(|job| (job.cron_job.as_str(), "")),
                 // Read for every step: with the live data, the next step may turn out to be a failover.
                 group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
@@ -262,59 +248,6 @@ fn too_slow(grace: u64, within: u64) -> Refusal {
         held: Blocked { why, until: None },
         results: Vec::new(),
     }
-}
-
-/// Mainstay's own entries for this pod that were withdrawn, newest first, up to the first that was not.
-fn withdrawn_of<'a>(
-    journal: &'a [Arc<NodeRemediation>],
-    target: &TargetSnapshot,
-    step: impl Fn(Step) -> bool,
-) -> Vec<&'a NodeRemediation> {
-    let ours = |entry: &&Arc<NodeRemediation>| {
-        entry.spec.target.uid == target.facts.uid && !entry.spec.by_hand() && step(Step::of(&entry.spec.action))
-    };
-    let mut entries: Vec<_> = journal.iter().filter(ours).map(AsRef::as_ref).collect();
-    entries.sort_by_key(|entry: &&NodeRemediation| std::cmp::Reverse(entry.spec.attempt));
-    entries.into_iter().take_while(|entry| entry.phase() == Phase::Withdrawn).collect()
-}
-
-/// Blocks a step whose last attempt was withdrawn a short time ago: little can have changed since.
-fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: Step, now: Now) -> Option<Refusal> {
-    let trail = withdrawn_of(journal, target, |of| of == step);
-    let status = trail.first()?.status.as_ref()?;
-    let at = Server(status.timeline.last()?.at.0.as_millisecond());
-    if at.is_of_the_future(now.server) {
-        return None;
-    }
-    let doublings = u32::try_from(trail.len() - 1).unwrap_or(u32::MAX).min(16);
-    let rest = (WITHDRAWN << doublings).min(WITHDRAWN_AT_MOST);
-    let rest = if status.reason == RemediationReason::Rejected.name() { REST_AFTER_NO } else { rest };
-    let left = at.plus(rest).since(now.server);
-    if left == 0 {
-        return None;
-    }
-    let why =
-        format!("last attempt withdrawn ({}: {}); retry in {} s", status.reason, status.message, left / 1000);
-    let held = Blocked { why, until: Some(Mono(now.mono.0 + left)) };
-    Some(Refusal { step: Some(step), guard: Guard::Withdrawn, held, results: Vec::new() })
-}
-
-/// Why the last attempt failed after all guards had passed, if an operator may have to fix that.
-fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<String> {
-    let last = withdrawn_of(journal, target, |step| !matches!(step, Step::Page | Step::Rejoin));
-    let status = last.first()?.status.as_ref()?;
-    let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), RemediationReason::Refused.name()];
-    by_cluster.contains(&status.reason.as_str()).then(|| format!("{}: {}", status.reason, status.message))
-}
-
-/// Whether the only running remediation of its replica is the restart of the pod before it.
-fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> bool {
-    let of_replica = journal.iter().filter(|entry| entry.spec.target.slot == target.facts.slot);
-    let running: Vec<_> = of_replica.filter(|entry| !entry.phase().is_final()).collect();
-    let [only] = running[..] else { return false };
-    only.phase() == Phase::Verifying
-        && only.spec.action.restart.is_some()
-        && only.spec.target.uid != target.facts.uid
 }
 
 /// The cached journal entries of a policy.

@@ -10,13 +10,11 @@ use mainstay_core::{
 };
 use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationRef};
 
-use super::{context::Context, report, rotation};
-use crate::cluster::{
-    self, JobState, OrderState, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key,
-};
+use super::{context::Context, report};
+use crate::cluster::{self, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key};
 
-mod act;
 mod look;
+mod steps;
 pub mod unreadable;
 
 /// Interval while the network belongs to another installation (milliseconds).
@@ -100,13 +98,15 @@ impl<'a> RunningRemediation<'a> {
             return None;
         }
         let end = End::of(status.phase, &status.reason, status.acted_at);
-        let mut executor = Executor::resume(status.phase, self.deadline(status.deadline), &end);
+        let mut executor = Executor::resume(status.phase, self.deadline(status.deadline), &end)
+            .at_stage(&self.order, status.stage);
         while self.ctx.leads() {
             let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
                 Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
                 Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await,
                 Ok(Effect::Write(entry)) => self.write(&entry).await,
                 Ok(Effect::Act { resource_version }) => self.act(&resource_version).await,
+                Ok(Effect::Advance { stage }) => self.advance(stage).await,
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
                 Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
                 Ok(Effect::LetGo) => self.let_go().await,
@@ -176,21 +176,7 @@ impl<'a> RunningRemediation<'a> {
     }
 
     async fn observe(&self, deadline: i64) -> Event {
-        let now = self.ctx.now();
-        let spec = &self.object.spec;
-        let healed = |stays| {
-            let (slot, uid) = (&spec.target.slot, &spec.target.uid);
-            self.ctx.fleet().observe(&self.policy_key(), slot, uid, stays, now.mono)
-        };
-        let observation = match self.order.step {
-            Step::Reroute | Step::Rejoin => {
-                rotation::observe(self.ctx, &self.key.namespace, &spec.target, self.order.step).await
-            }
-            // The job may have replaced the pod: whichever pod has the slot now must be healthy.
-            Step::Job => self.still_running().await.unwrap_or_else(|| healed(true)),
-            Step::Failover => self.ordered().await,
-            Step::Restart | Step::Page => healed(false),
-        };
+        let (now, observation) = (self.ctx.now(), self.observe_effect().await);
         if self.is_abandoned(deadline, now.server) {
             let observation =
                 Observation::Unknown("its policy or Network is gone, so the target is not observed".into());
@@ -205,30 +191,6 @@ impl<'a> RunningRemediation<'a> {
         let has_landed = now.0 > deadline.saturating_sub_unsigned(self.order.within).saturating_add(LANDS_WITHIN);
         (self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none())
             || (self.order.step == Step::Restart && has_landed && self.ctx.stores.lacks_policy(&self.policy_key()))
-    }
-
-    /// The state of its job; `None` once the job is complete and the health of the target counts.
-    async fn still_running(&self) -> Option<Observation> {
-        let (actuator, key) = (&self.ctx.clients.actuator, &self.key);
-        match cluster::read_job(actuator, &key.namespace, &key.name, &self.uid).await {
-            Ok(JobState::Running) => Some(Observation::NotYet(format!("Job {} is running", key.name))),
-            Ok(JobState::Failed(why)) => Some(Observation::Failed(why)),
-            // A deleted job has ended.
-            Ok(JobState::Complete | JobState::Absent) => None,
-            Err(error) => Some(Observation::Unknown(error.to_string())),
-        }
-    }
-
-    /// The state of its signing order.
-    async fn ordered(&self) -> Observation {
-        let Some(given) = self.given() else { return Observation::Unknown("no failover action".into()) };
-        match cluster::read_order(&self.ctx.clients.actuator, &given).await {
-            Ok(OrderState::Done(member)) => Observation::Healthy { pod: member, lasted: 0 },
-            Ok(OrderState::Refused(why)) => Observation::Failed(why),
-            Ok(OrderState::Open(why)) => Observation::NotYet(why),
-            Ok(OrderState::Absent) => Observation::NotYet(format!("SigningOrder {} is missing", self.key.name)),
-            Err(error) => Observation::Unknown(error.to_string()),
-        }
     }
 
     async fn release(&self, acted: bool, exhausted: bool) -> Event {

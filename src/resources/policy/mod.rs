@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, Guard, ProgressGuard, Schedule, Storm, Window};
-pub use remediation::{Backoff, Failover, Job, Page, Remediation, Reroute, Restart};
+pub use remediation::*;
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{Counts, HeldGuard, NodeHealthPolicyStatus, OutageStatus, TargetStatus};

@@ -203,6 +203,7 @@ impl Performer {
                 }
             }
             Effect::Act { resource_version } => self.act(resource_version, cluster)?,
+            Effect::Advance { .. } => unreachable!("these steps make one change"),
             Effect::Observe { .. } => Event::Observed { observation: cluster.observe(), now: cluster.now },
             Effect::Release { acted, exhausted } => {
                 match self.mutation {

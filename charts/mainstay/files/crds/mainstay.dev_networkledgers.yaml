@@ -147,13 +147,17 @@ spec:
                       type: string
                     step:
                       default: Restart
-                      description: The step that the lock permits.
+                      description: The step that the lock permits. With `stepName`, only whether it counts against `maxConcurrent`.
                       enum:
                       - Restart
                       - Reroute
                       - Rejoin
                       - Job
                       - Failover
+                      type: string
+                    stepName:
+                      description: The name of the step, if `step` has no value for it.
+                      maxLength: 32
                       type: string
                   required:
                   - deadline
@@ -217,6 +221,24 @@ spec:
                       description: The replica.
                       maxLength: 253
                       type: string
+                    steps:
+                      additionalProperties:
+                        description: The attempts of one step on one replica.
+                        properties:
+                          attempts:
+                            description: Number of attempts in this incident.
+                            format: int32
+                            type: integer
+                          lastAt:
+                            description: When the last one began (milliseconds, API server's clock).
+                            format: int64
+                            type: integer
+                        required:
+                        - attempts
+                        - lastAt
+                        type: object
+                      description: The attempts of every other step in this incident, by its name.
+                      type: object
                   required:
                   - attempt
                   - lastAt

@@ -5,7 +5,7 @@ use mainstay_resources::policy::Mode;
 use super::Blocked;
 use crate::{
     plan::{
-        Facts, Hours, NodeFacts, PodFacts, Stop, WorkloadFacts,
+        Facts, Hours, NodeFacts, PodFacts, Step, Stop, WorkloadFacts,
         facts::GROWTH,
         ledger::{self, budget::Reached},
     },
@@ -16,18 +16,18 @@ use crate::{
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.
 const CACHE_MAX_AGE: u64 = 60_000;
 
-pub(super) fn emergency_stop(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn emergency_stop(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.stop {
         Stop::Go => None,
         Stop::Stopped(why) => Blocked::because(format!("emergency stop is active: {why}")),
     }
 }
 
-pub(super) fn old_schema(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn old_schema(facts: &Facts<'_>) -> Option<Blocked> {
     old_crds(facts).or_else(|| crate::plan::ledger::written_later(facts.ledger).and_then(Blocked::because))
 }
 
-pub(super) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.own.schema_current {
         return None;
     }
@@ -36,7 +36,7 @@ pub(super) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
     )
 }
 
-pub(super) fn mode(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn mode(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.policy.mode != Mode::Observe || facts.target.by_hand {
         return None;
     }
@@ -44,7 +44,7 @@ pub(super) fn mode(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// An approval is worth nothing where its author can write any name.
-pub(super) fn approval(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn approval(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.policy.mode != Mode::Approve || facts.own.approvals_guarded {
         return None;
     }
@@ -54,7 +54,7 @@ pub(super) fn approval(facts: &Facts<'_>) -> Option<Blocked> {
     )
 }
 
-pub(super) fn paused(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn paused(facts: &Facts<'_>) -> Option<Blocked> {
     let reasons = &facts.policy.limits.pause;
     if reasons.is_empty() {
         return None;
@@ -62,7 +62,7 @@ pub(super) fn paused(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because(format!("paused: {}", reasons.join("; ")))
 }
 
-pub(super) fn never_touched(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn never_touched(facts: &Facts<'_>) -> Option<Blocked> {
     let PodFacts::Present(pod) = &facts.live.pod else {
         return None;
     };
@@ -79,7 +79,7 @@ pub(super) fn never_touched(facts: &Facts<'_>) -> Option<Blocked> {
     }
 }
 
-pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.pod {
         PodFacts::Gone => Blocked::because("the pod is gone"),
         PodFacts::Present(pod) if pod.uid != facts.target.uid => Blocked::because("another pod has its name now"),
@@ -88,21 +88,21 @@ pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
     }
 }
 
-pub(super) fn rollout(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn rollout(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.workload {
         WorkloadFacts::Settled => None,
         WorkloadFacts::RollingOut(what) => Blocked::because(format!("a rollout is in progress: {what}")),
     }
 }
 
-pub(super) fn node_unfit(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn node_unfit(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.node {
         NodeFacts::Ready => None,
         NodeFacts::Unfit(why) => Blocked::because(format!("the Kubernetes node cannot take the pod: {why}")),
     }
 }
 
-pub(super) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.pod {
         PodFacts::Present(pod) if pod.crash_loop => {
             Blocked::because("the kubelet restarts a container again and again: read its logs")
@@ -115,7 +115,7 @@ pub(super) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 /// clock belongs to the machine; wallets, relayer clients and keys are state of the chain; without its signer a node exits
 /// at the start, and without a beacon node a client waits; a fatal exit and a wrong state repeat themselves. A warning is
 /// enough, because its threshold was chosen for this.
-pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
     Blocked::because(format!("{}: {}; a restart cannot repair this", found.rule, found.evidence))
@@ -142,7 +142,7 @@ pub(in crate::plan) const fn repairs(signal: Signal) -> bool {
 
 /// If everything is unhealthy at once, the cause is more likely one observer, network or release. With fewer than three
 /// targets, that says too little.
-pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
     let fleet = facts.fleet;
     if fleet.targets < 3 {
         return None;
@@ -172,7 +172,7 @@ pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// Passes only if the network's head rose after the breach began and is still rising: when a chain halts together with the
 /// node, its last blocks arrive after the first failed poll.
-pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let chain = facts.chain;
     if let Some(halt) = &chain.witnessed_halt {
         return Blocked::because(halt);
@@ -193,29 +193,45 @@ pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// A relayer that starts while one of its chains is unreachable gives up that chain, or exits.
-pub(super) fn joined_network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn joined_network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let away = facts.joined.iter().find(|joined| !joined.known || !joined.moves)?;
     let what = if away.known { "makes no blocks" } else { "has no known head, or is in another shard" };
     Blocked::because(format!("network {}, which the target needs, {what}", away.network))
 }
 
 /// Nodes halt at the upgrade height on purpose, and a restart does not install the new version.
-pub(super) fn upgrading(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn upgrading(facts: &Facts<'_>) -> Option<Blocked> {
     let (name, height) = facts.chain.upgrade.as_ref()?;
     Blocked::because(format!(
         "the chain upgrades to {name} at height {height}: install the new version, nodes halt there without it"
     ))
 }
 
-pub(super) fn diverged(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn diverged(facts: &Facts<'_>) -> Option<Blocked> {
     if !facts.chain.split {
         return None;
     }
     Blocked::because("the nodes follow different chains, and none has a majority: decide which is right")
 }
 
+/// A step is due by its trigger, or as a part of the escalation.
+pub(crate) fn evidence_for(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+    if facts.target.triggers.iter().any(|trigger| trigger.step == step) {
+        None
+    } else if step.spec().is_left.is_none() {
+        Blocked::because(format!("nothing calls for the {} now", step.spec().words.noun))
+    } else {
+        evidence(facts)
+    }
+}
+
+/// Little can have changed since the last attempt.
+pub(crate) fn withdrawn(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+    facts.target.withdrawn.iter().find(|(of, _)| *of == step).map(|(_, blocked)| blocked.clone())
+}
+
 /// The target is unhealthy, and a firing rule has a fresh sample that breaches it.
-pub(super) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     let health = &facts.target.health;
     let firing = || health.firing().filter(|finding| !finding.clearing);
     let Some(newest) = firing().map(|finding| finding.observed_at).max() else {
@@ -238,7 +254,7 @@ pub(super) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     None
 }
 
-pub(super) fn stale_cache(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn stale_cache(facts: &Facts<'_>) -> Option<Blocked> {
     let age = facts.own.cache_age;
     if age <= CACHE_MAX_AGE {
         return None;
@@ -246,11 +262,11 @@ pub(super) fn stale_cache(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because(format!("the cache of pods is {} s old: check the connection to the API server", age / 1000))
 }
 
-pub(super) fn budget(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn budget(facts: &Facts<'_>) -> Option<Blocked> {
     reached(facts, facts.spending().used_up(facts.now.server)?)
 }
 
-pub(super) fn storm(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn storm(facts: &Facts<'_>) -> Option<Blocked> {
     reached(facts, facts.spending().storm(facts.now.server)?)
 }
 
@@ -261,14 +277,14 @@ fn reached(facts: &Facts<'_>, limit: Reached) -> Option<Blocked> {
     }
 }
 
-pub(super) fn window(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn window(facts: &Facts<'_>) -> Option<Blocked> {
     let Hours { closed, until } = facts.hours;
     let why = closed.as_ref()?;
     Some(Blocked { why: why.clone(), until: *until })
 }
 
 /// A relayer or an oracle that cannot reach its node waits until that node is repaired.
-pub(super) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.policy.follows_the_chain() {
         return None;
     }
@@ -289,7 +305,7 @@ pub(super) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// If only one Kubernetes node is affected, a restart would put the pod back on it. A zone is large enough for two unhealthy
 /// targets by chance, so that it counts only if none of its targets is healthy.
-pub(super) fn correlated(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn correlated(facts: &Facts<'_>) -> Option<Blocked> {
     let fleet = facts.fleet;
     let in_zone = fleet.unhealthy_in_zone;
     if in_zone >= 2 && in_zone == fleet.unhealthy && fleet.well_in_zone == 0 && fleet.healthy_others > 0 {
@@ -308,7 +324,7 @@ pub(super) fn correlated(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// A selector that suddenly matches far more pods may be a mistake.
-pub(super) fn growth(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn growth(facts: &Facts<'_>) -> Option<Blocked> {
     let fleet = facts.fleet;
     if fleet.new_targets < 3 || fleet.new_targets <= fleet.targets / 2 {
         return None;
@@ -321,7 +337,7 @@ pub(super) fn growth(facts: &Facts<'_>) -> Option<Blocked> {
     ))
 }
 
-pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     let share = facts.policy.limits.min_healthy;
     let required = required_healthy(share, facts.fleet.targets);
     if facts.fleet.healthy_others >= required {
@@ -333,7 +349,7 @@ pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     ))
 }
 
-pub(super) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
     ledger::lock_refused(&facts.locks_of_others(), facts.policy, facts.network.max_concurrent, &facts.target.slot)
         .and_then(Blocked::because)
 }

@@ -44,7 +44,7 @@ pub enum GroupFacts {
 
 /// A pod that terminates normally ends its signing term itself; on a lost Kubernetes node it never terminates. The cache has
 /// no nodes, so that only a live read decides.
-pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
     let lost = facts.live.node != NodeFacts::Ready || facts.live.group == GroupFacts::Unread;
     match &facts.live.pod {
         PodFacts::Present(pod) if pod.uid == facts.target.uid && pod.terminating && lost => None,
@@ -54,7 +54,7 @@ pub(super) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// A problem of the key or the chain affects every member; a full disk, a wrong clock and a process that exits affect only
 /// one.
-pub(super) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(is_everybodys))?;
     Blocked::because(format!("{}: {}; another signer would have the same problem", found.rule, found.evidence))
@@ -74,7 +74,7 @@ const fn is_everybodys(signal: Signal) -> bool {
 }
 
 /// The target is the active signer of the group, and another member may take over.
-pub(super) fn helps(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn helps(facts: &Facts<'_>) -> Option<Blocked> {
     let group = facts.policy.escalation.failover.as_ref().map_or("that was requested", |step| &step.group);
     Blocked::because(match &facts.live.group {
         GroupFacts::Unread => return None,

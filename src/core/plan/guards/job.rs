@@ -7,7 +7,7 @@ use crate::plan::{CronJobFacts, Facts};
 
 /// The target does not sign, and the `CronJob` exists, is suspended and may be run. A manual request may name another one
 /// than the policy does.
-pub(super) fn runnable(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn runnable(facts: &Facts<'_>) -> Option<Blocked> {
     if matches!(facts.policy.role, Role::Validator | Role::Signer) {
         return Blocked::because("a signer gets no job: an old signing state could cause a double sign");
     }

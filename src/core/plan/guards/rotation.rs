@@ -31,7 +31,7 @@ pub enum Switch {
 pub const ENDPOINTS: u64 = 30_000;
 
 /// The pod takes part, a Service selects it, and every such Service has another ready pod.
-pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     let (step, rotation) = (facts.policy.escalation.reroute?, rotation_of(facts)?);
     match rotation.place {
         Place::In => {}
@@ -68,7 +68,7 @@ pub(super) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// Before a rule fires, a pod leaves only for another that is known to be healthy.
-pub(super) fn no_other_is_healthy(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn no_other_is_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.target.health.kind != HealthState::Unhealthy && facts.fleet.healthy_others == 0 {
         return Blocked::because("no other target is known to be healthy");
     }
@@ -76,14 +76,14 @@ pub(super) fn no_other_is_healthy(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// A node that does not answer is of no use to clients during a halt either.
-pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.target.health.is_a_silence() && facts.fleet.healthy_others > 0 {
         return None;
     }
     checks::network_stalled(facts)
 }
 
-pub(super) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     let mut early = facts.target.health.findings.iter().filter(|finding| finding.reroutes);
     if early.any(|of| facts.now.mono.since(of.observed_at) <= facts.policy.evidence_max_age(of.signal)) {
         return None;
@@ -91,7 +91,7 @@ pub(super) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     checks::evidence(facts)
 }
 
-pub(super) fn may_return(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn may_return(facts: &Facts<'_>) -> Option<Blocked> {
     let (step, rotation) = (facts.policy.escalation.reroute?, rotation_of(facts)?);
     if rotation.place != Place::Out {
         return Blocked::because("the pod is already in rotation");
@@ -112,7 +112,7 @@ fn stays(facts: &Facts<'_>, rotation: &Rotation, stay: u64, place: &str) -> Opti
     Blocked::until(end, format!("the pod has been {place} rotation for only {} s", rotation.since / 1000))
 }
 
-pub(super) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
     let step = facts.policy.escalation.reroute?;
     let record = current_record(facts);
     if ledger::rerouted_enough(&record, &step) {
@@ -126,7 +126,7 @@ pub(super) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// One change at a time per Service, so that each decision sees settled endpoints.
-pub(super) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
     let services = rotation_of(facts).map(Rotation::services).unwrap_or_default();
     ledger::rotation_refused(&facts.locks_of_others(), facts.policy, &facts.target.slot, &services)
         .and_then(Blocked::because)
@@ -134,7 +134,7 @@ pub(super) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// A target that left its Services may recover without load, before it is restarted or an operator is alerted. In quarantine
 /// it does not recover by itself.
-pub(super) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
     let (step, rotation) = (facts.policy.escalation.reroute?, rotation_of(facts)?);
     let ours = rotation.place == Place::Out && rotation.by == facts.policy.id.uid;
     if !ours || rotation.since >= step.within || facts.target.health.quarantined() {
@@ -148,7 +148,7 @@ pub(super) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// Only a target that is known to be healthy, or to have been overloaded, returns to rotation.
-pub(super) fn is_well(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn is_well(facts: &Facts<'_>) -> Option<Blocked> {
     let kind = facts.target.health.kind;
     (kind != HealthState::Healthy && !overload::is_relieved(facts))
         .then(|| Blocked { why: format!("the target is {} now", kind.name()), until: None })

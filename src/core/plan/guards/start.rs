@@ -7,13 +7,13 @@ use crate::{
     signal::Signal,
 };
 
-pub(super) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {
     let PodFacts::Present(pod) = &facts.live.pod else { return None };
     warms_up(facts, pod.age, "the pod is new")
 }
 
 /// Counts from the end of the init containers, and again after a crash.
-pub(super) fn containers_warm_up(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn containers_warm_up(facts: &Facts<'_>) -> Option<Blocked> {
     pod_warms_up(facts).or_else(|| warms_up(facts, facts.target.running_for?, "its containers have just started"))
 }
 
@@ -22,7 +22,7 @@ fn warms_up(facts: &Facts<'_>, age: u64, what: &str) -> Option<Blocked> {
     Blocked::until(facts.now.mono.plus(left), format!("{what}: warmUp ends in {} s", left / 1000))
 }
 
-pub(super) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {
     if silent_start(facts)? != Start::NoPodHasAnswered {
         return None;
     }
@@ -33,7 +33,7 @@ pub(super) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// An init container that crashes again and again may need the job.
-pub(super) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
     let crashes = matches!(&facts.live.pod, PodFacts::Present(pod) if pod.crash_loop);
     if facts.target.start != Start::Pending || crashes || facts.target.by_hand {
         return None;
@@ -41,7 +41,7 @@ pub(super) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because("the pod waits for a machine, an image or its init containers: see `kubectl describe pod`")
 }
 
-pub(super) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
     if silent_start(facts) != Some(Start::NoAnswerYet) {
         return pod_is_pending(facts);
     }

@@ -8,7 +8,7 @@ use crate::{
     signal::Signal,
 };
 
-pub(super) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
     let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts);
     let lost = checks::telemetry_lost(facts).filter(|_| !(serves_nothing && may_try(facts)));
     lost.or_else(|| cut_off(facts))
@@ -25,7 +25,7 @@ fn cut_off(facts: &Facts<'_>) -> Option<Blocked> {
     )
 }
 
-pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
     let serves_nothing = is_certainly_silent(facts)
@@ -36,7 +36,7 @@ pub(super) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// With no other voter, the last answer of a hung node is all that is known about the chain.
-pub(super) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
+pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let chain = facts.chain;
     let has_moved = (facts.target.hung && chain.moved_at_last_answer) || is_idle_signer(facts);
     if !chain.known && chain.witnessed_halt.is_none() && has_moved {

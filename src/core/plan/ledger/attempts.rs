@@ -7,6 +7,7 @@ use crate::{
     plan::Step,
     policy::{Escalation, RerouteStep},
     signal::Server,
+    steps::{Class, StepLimits},
 };
 
 /// Begins a new incident, in which every step may be tried again. Attempt numbers keep rising.
@@ -15,6 +16,7 @@ pub fn begin_incident(record: &mut SlotRecord) {
     record.reroutes = 0;
     record.jobs = 0;
     record.failovers = 0;
+    record.steps.clear();
     record.paged = false;
     record.exhausted = false;
 }
@@ -22,19 +24,65 @@ pub fn begin_incident(record: &mut SlotRecord) {
 /// The record as it counts now. A new incident begins after long health since the last step, or when the last step is so old
 /// that it limits nothing any more.
 pub fn in_this_incident(mut record: SlotRecord, long_health: Option<Server>, now: Server) -> SlotRecord {
-    let last = Server(record.last_at);
+    let last = last_step_at(&record);
     if long_health.is_some_and(|since| since > last) || now.since(last) >= LONGEST {
         begin_incident(&mut record);
     }
     record
 }
 
-/// How often a disruptive step was tried on a slot in one incident, and how often it may be.
+pub(super) fn last_step_at(record: &SlotRecord) -> Server {
+    Server(record.steps.values().map(|step| step.last_at).fold(record.last_at, i64::max))
+}
+
+/// How often a step was taken in the incident of this record.
+pub fn attempts(record: &SlotRecord, step: Step) -> i32 {
+    match step {
+        Step::Reroute => record.reroutes,
+        Step::Restart => record.restarts,
+        Step::Job => record.jobs,
+        Step::Failover => record.failovers,
+        _ => record.steps.get(step.name()).map_or(0, |step| step.attempts),
+    }
+}
+
+/// The time from which the cooldown of a step counts. Only a step that touches the pod delays the others.
+pub(super) fn last_at(record: &SlotRecord, step: Step) -> i64 {
+    if has_own_time(step) { record.steps.get(step.name()).map_or(0, |step| step.last_at) } else { record.last_at }
+}
+
+const fn has_own_time(step: Step) -> bool {
+    step.spec().lock.is_none() && matches!(step.class(), Class::Rotation | Class::Request)
+}
+
+/// Adds attempts, or takes them back, and sets the time of the last. The return to rotation ends an earlier step, and is
+/// not counted.
+pub(super) fn count(record: &mut SlotRecord, step: Step, change: i32, at: i64) {
+    let attempts = match step {
+        Step::Rejoin | Step::Page => return,
+        Step::Reroute => &mut record.reroutes,
+        Step::Restart => &mut record.restarts,
+        Step::Job => &mut record.jobs,
+        Step::Failover => &mut record.failovers,
+        _ => {
+            let own = record.steps.entry(step.name().to_owned()).or_default();
+            own.last_at = at;
+            &mut own.attempts
+        }
+    };
+    *attempts = attempts.saturating_add(change).max(0);
+    record.steps.retain(|_, step| step.attempts > 0);
+    if !has_own_time(step) {
+        record.last_at = at;
+    }
+}
+
+/// How often a step was tried on a slot in one incident, and how often it may be.
 #[derive(Clone, Copy, Debug)]
 pub struct Tries {
     pub done: i32,
     pub attempts: u32,
-    /// No step of any kind is left in this incident.
+    /// No disruptive step is left in this incident.
     pub exhausted: bool,
     last_at: Server,
     cooldown: u64,
@@ -43,24 +91,11 @@ pub struct Tries {
 }
 
 impl Tries {
-    /// Of a restart, a job or a failover, if the escalation has that step.
+    /// `None` if the escalation does not have the step.
     pub fn of(step: Step, escalation: &Escalation, record: &SlotRecord) -> Option<Self> {
-        let (done, attempts, cooldown, backoff_factor, backoff_max) = match step {
-            Step::Restart => {
-                let step = escalation.restart?;
-                (record.restarts, step.attempts, step.cooldown, step.backoff_factor, step.backoff_max)
-            }
-            Step::Job => {
-                let step = escalation.job.as_ref()?;
-                (record.jobs, step.attempts, step.cooldown, step.backoff_factor, step.backoff_max)
-            }
-            Step::Failover => {
-                let step = escalation.failover.as_ref()?;
-                (record.failovers, step.attempts, step.cooldown, 1, step.cooldown)
-            }
-            Step::Reroute | Step::Rejoin | Step::Page => return None,
-        };
-        let (exhausted, last_at) = (record.exhausted, Server(record.last_at));
+        let StepLimits { attempts: most, cooldown, backoff_factor, backoff_max, .. } = step.limits(escalation)?;
+        let (done, attempts) = (attempts(record, step), most);
+        let (exhausted, last_at) = (record.exhausted && step.disrupts(), Server(last_at(record, step)));
         Some(Self { done, attempts, exhausted, last_at, cooldown, backoff_factor, backoff_max })
     }
 

@@ -15,7 +15,10 @@ pub fn settled(ledger: &NetworkLedgerSpec, now: Server) -> NetworkLedgerSpec {
     };
     settle(&mut next.retired_at);
     next.actions.iter_mut().for_each(|action| settle(&mut action.at));
-    next.slots.iter_mut().for_each(|slot| settle(&mut slot.last_at));
+    for slot in &mut next.slots {
+        settle(&mut slot.last_at);
+        slot.steps.values_mut().for_each(|step| settle(&mut step.last_at));
+    }
     for lock in &mut next.seats {
         let lasts = Server(lock.deadline).since(Server(lock.since));
         settle(&mut lock.previous_at);

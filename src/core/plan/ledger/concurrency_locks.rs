@@ -1,15 +1,21 @@
 //! Concurrency locks: which remediations may be acting now.
 
-use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep};
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef};
 
 use crate::{plan::Step, policy::Policy, signal::Server};
+
+/// A slot is locked for all policies of its namespace.
+pub fn slot_is_locked(ledger: &NetworkLedgerSpec, policy: &Policy, slot: &str) -> Option<String> {
+    let is_locked =
+        ledger.seats.iter().any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot);
+    is_locked.then(|| format!("another remediation of {slot} is in progress"))
+}
 
 /// Why a slot gets no concurrency lock.
 pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {
     let of_policy = || disruptive(ledger).filter(|lock| lock.policy.uid == policy.id.uid);
-    // A slot is locked for all policies of its namespace.
-    if ledger.seats.iter().any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot) {
-        return Some(format!("another remediation of {slot} is in progress"));
+    if let Some(why) = slot_is_locked(ledger, policy, slot) {
+        return Some(why);
     }
     let full = |taken: usize, most: u32| taken >= usize::try_from(most).unwrap_or(usize::MAX);
     let most = policy.limits.max_concurrent;
@@ -32,19 +38,21 @@ pub fn rotation_refused(
 ) -> Option<String> {
     let here = || ledger.seats.iter().filter(|lock| lock.policy.namespace == policy.id.namespace);
     // The pod that a restart has created may catch up or fail for minutes, and must not serve meanwhile.
-    let is_own_restart = |lock: &LedgerSeat| lock.step == SeatStep::Restart && lock.policy.uid == policy.id.uid;
+    let is_own_restart =
+        |lock: &LedgerSeat| Step::of_lock(lock) == Some(Step::Restart) && lock.policy.uid == policy.id.uid;
     if here().any(|lock| lock.slot == slot && !is_own_restart(lock)) {
         return Some(format!("another remediation of {slot} is in progress"));
     }
     let shares = |lock: &&LedgerSeat| {
         lock.policy.uid == policy.id.uid || lock.services.iter().any(|service| services.contains(service))
     };
-    let other = here().filter(|lock| !lock.step.disrupts()).find(shares)?;
+    let other = here().filter(|lock| Step::of_lock(lock).is_some_and(Step::is_a_rotation)).find(shares)?;
     Some(format!("the endpoints of its Services are already changing for {}", other.slot))
 }
 
 /// The lock that a step will take, for decisions that are made before it does. An alert takes none.
 pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: RemediationRef) -> Option<LedgerSeat> {
+    let (step, name) = step.lock()?;
     Some(LedgerSeat {
         slot: slot.to_owned(),
         remediation,
@@ -52,7 +60,8 @@ pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: Remediatio
         since: 0,
         deadline: 0,
         previous_at: 0,
-        step: step.lock()?,
+        step,
+        step_name: name.to_owned(),
         services: Vec::new(),
         other: OtherFields::default(),
     })

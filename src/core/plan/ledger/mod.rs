@@ -10,20 +10,19 @@ mod concurrency_locks;
 pub mod ownership;
 mod prune;
 
-use mainstay_resources::{
-    ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SeatStep, SlotRecord,
-};
+use mainstay_resources::{ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SlotRecord};
 
 use crate::{
     policy::{BudgetLimit, Policy, RerouteStep},
     signal::Server,
+    steps::Class,
 };
 
 use super::{Guard, Step};
-pub use attempts::{Tries, begin_incident, in_this_incident, rerouted_enough};
+pub use attempts::{Tries, attempts, begin_incident, in_this_incident, rerouted_enough};
 pub use budget::inherit_actions;
 pub use clamp_times::settled;
-pub use concurrency_locks::{doubtful, expected, lock_refused, rotation_refused};
+pub use concurrency_locks::{doubtful, expected, lock_refused, rotation_refused, slot_is_locked};
 use {
     budget::{Spending, stands_for},
     prune::{MOST_ACTIONS, MOST_SLOTS, forget},
@@ -104,12 +103,13 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     let claimed = ownership::claim(ledger, ask.installation, ask.now);
     let mut next = claimed.map_err(|why| Refused { guard: Guard::Conflict, why })?;
     let before = record(ledger, &ask.policy.id.uid, ask.slot, ask.simulated);
-    let previous_at = before.last_at;
+    let previous_at = attempts::last_at(&before, ask.step);
     let mut record = in_this_incident(before, ask.long_health, ask.now);
-    let refused = match ask.step {
-        Step::Restart | Step::Job | Step::Failover => disruption_refused(ledger, ask, &record),
-        Step::Reroute | Step::Rejoin => turn_refused(ledger, ask, &record),
-        Step::Page => page_refused(ask, &record),
+    let refused = match ask.step.class() {
+        Class::Disruption => attempt_refused(ask, &record).or_else(|| disruption_refused(ledger, ask)),
+        Class::Request => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
+        Class::Rotation => turn_refused(ledger, ask, &record),
+        Class::Alert => page_refused(ask, &record),
     };
     if let Some(refused) = refused {
         return Err(refused);
@@ -118,46 +118,24 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     // A repeated dry run counts once.
     let again = ask.simulated && record.attempt == ask.attempt;
     record.attempt = record.attempt.max(ask.attempt);
-    let mut lock = |step| {
-        if !ask.simulated {
-            next.seats.push(LedgerSeat {
-                slot: ask.slot.to_owned(),
-                remediation: ask.remediation.clone(),
-                policy: ask.policy.id.clone(),
-                since: ask.now.0,
-                deadline: ask.deadline.0,
-                previous_at,
-                step,
-                services: ask.services.iter().take(MOST_SERVICES).cloned().collect(),
-                other: OtherFields::default(),
-            });
-        }
-    };
-    match ask.step {
-        Step::Reroute => {
-            record.reroutes += i32::from(!again);
-            record.last_at = ask.now.0;
-            lock(SeatStep::Reroute);
-        }
-        // The return to rotation ends an earlier step, and is not counted.
-        Step::Rejoin => lock(SeatStep::Rejoin),
-        Step::Restart | Step::Job | Step::Failover => {
-            *tried(&mut record, ask.step) += 1;
-            ask.step.lock().map(lock);
-            record.last_at = ask.now.0;
-            next.actions.push(ActionRecord {
-                policy: ask.policy.id.uid.clone(),
-                remediation: ask.remediation.uid.clone(),
-                slot: stands_for(ask.slot),
-                at: ask.now.0,
-                simulated: ask.simulated,
-                other: OtherFields::default(),
-            });
-        }
-        Step::Page => {
-            record.last_at = ask.now.0;
-            record.paged = true;
-        }
+    if let Some(lock) =
+        expected(ask.policy, ask.slot, ask.step, ask.remediation.clone()).filter(|_| !ask.simulated)
+    {
+        let services = ask.services.iter().take(MOST_SERVICES).cloned().collect();
+        next.seats.push(LedgerSeat { since: ask.now.0, deadline: ask.deadline.0, previous_at, services, ..lock });
+    }
+    attempts::count(&mut record, ask.step, i32::from(!again || ask.step.disrupts()), ask.now.0);
+    match ask.step.class() {
+        Class::Rotation | Class::Request => {}
+        Class::Disruption => next.actions.push(ActionRecord {
+            policy: ask.policy.id.uid.clone(),
+            remediation: ask.remediation.uid.clone(),
+            slot: stands_for(ask.slot),
+            at: ask.now.0,
+            simulated: ask.simulated,
+            other: OtherFields::default(),
+        }),
+        Class::Alert => (record.last_at, record.paged) = (ask.now.0, true),
     }
     put_record(&mut next, record);
     if forget(&mut next, ask) {
@@ -169,17 +147,22 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     }
 }
 
-fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
-    let refuse = |guard, why: String| Some(Refused { guard, why });
-    if let Some(tries) = Tries::of(ask.step, &ask.policy.escalation, record) {
-        let step = ask.step.name();
-        if tries.used_up() {
-            return refuse(Guard::Exhausted, format!("no {step} is left in this incident"));
-        }
-        if tries.rests_until().is_some_and(|end| end > ask.now) {
-            return refuse(Guard::Cooldown, format!("the cooldown after the last {step} is not over"));
-        }
+fn attempt_refused(ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
+    let (tries, step) = (Tries::of(ask.step, &ask.policy.escalation, record)?, ask.step.name());
+    if tries.used_up() {
+        return Some(Refused { guard: Guard::Exhausted, why: format!("no {step} is left in this incident") });
     }
+    let why = format!("the cooldown after the last {step} is not over");
+    tries.rests_until().is_some_and(|end| end > ask.now).then_some(Refused { guard: Guard::Cooldown, why })
+}
+
+fn request_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refused> {
+    let why = slot_is_locked(ledger, ask.policy, ask.slot).filter(|_| !ask.simulated)?;
+    Some(Refused { guard: Guard::MaxConcurrent, why })
+}
+
+fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refused> {
+    let refuse = |guard, why: String| Some(Refused { guard, why });
     let spending = Spending {
         ledger,
         policy: ask.policy,
@@ -267,17 +250,8 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
     };
     if let Some(lock) = lock {
         if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, false)) {
-            if !acted {
-                match lock.step {
-                    SeatStep::Restart => record.restarts = (record.restarts - 1).max(0),
-                    SeatStep::Job => record.jobs = (record.jobs - 1).max(0),
-                    SeatStep::Failover => record.failovers = (record.failovers - 1).max(0),
-                    SeatStep::Reroute => record.reroutes = (record.reroutes - 1).max(0),
-                    SeatStep::Rejoin => {}
-                }
-                if lock.step != SeatStep::Rejoin {
-                    record.last_at = lock.previous_at;
-                }
+            if let Some(step) = Step::of_lock(&lock).filter(|_| !acted) {
+                attempts::count(record, step, -1, lock.previous_at);
             }
             if let Some(at) = claim.acted_at.filter(|_| acted && lock.step.disrupts()) {
                 record.last_at = record.last_at.max(at.0);
@@ -296,8 +270,7 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
         next.actions.remove(index);
         // The time of the step before is no longer known, so that the cooldown of the dry run stays.
         if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, true)) {
-            let tried = tried(record, claim.step);
-            *tried = (*tried - 1).max(0);
+            attempts::count(record, claim.step, -1, record.last_at);
         }
     } else if claim.step == Step::Page {
         // The attempt number distinguishes this alert from a later one, which must stay recorded.
@@ -307,15 +280,6 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
         next.slots.iter_mut().filter(|record| mine(record)).for_each(|record| record.paged = false);
     }
     next
-}
-
-/// The counter of attempts of a disruptive step.
-const fn tried(record: &mut SlotRecord, step: Step) -> &mut i32 {
-    match step {
-        Step::Job => &mut record.jobs,
-        Step::Failover => &mut record.failovers,
-        _ => &mut record.restarts,
-    }
 }
 
 /// What was tried on a slot; a fresh record if there is none.
@@ -333,6 +297,7 @@ pub fn record(ledger: &NetworkLedgerSpec, policy: &str, slot: &str, simulated: b
         reroutes: 0,
         jobs: 0,
         failovers: 0,
+        steps: std::collections::BTreeMap::new(),
         paged: false,
         exhausted: false,
         last_at: 0,
@@ -377,13 +342,8 @@ impl<'a> Claim<'a> {
             policy: &lock.policy.uid,
             slot: &lock.slot,
             attempt: 0,
-            step: match lock.step {
-                SeatStep::Restart => Step::Restart,
-                SeatStep::Reroute => Step::Reroute,
-                SeatStep::Rejoin => Step::Rejoin,
-                SeatStep::Job => Step::Job,
-                SeatStep::Failover => Step::Failover,
-            },
+            // Releasing a lock goes by the lock itself, so a step of a later version may count as any.
+            step: Step::of_lock(lock).unwrap_or(Step::Restart),
             acted_at: None,
         }
     }

@@ -2,8 +2,11 @@
 
 use mainstay_resources::{NetworkLedgerSpec, SlotRecord};
 
-use super::{Ask, HOUR, LONGEST};
-use crate::signal::Server;
+use super::{
+    Ask, HOUR, LONGEST,
+    attempts::{attempts, last_step_at},
+};
+use crate::{signal::Server, steps::Step};
 
 /// The largest ledger as JSON (bytes): 64 KiB, less what the metadata of the object needs.
 const MOST_BYTES: usize = 60 * 1024;
@@ -30,10 +33,9 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
     });
     while !fits(ledger) {
         let idle = |record: &SlotRecord| {
-            let tried = [record.restarts, record.reroutes, record.jobs, record.failovers];
-            tried == [0; 4] && !record.paged && !record.exhausted
+            Step::ALL.into_iter().all(|step| attempts(record, step) == 0) && !record.paged && !record.exhausted
         };
-        let over = |record: &SlotRecord| ask.now.since(Server(record.last_at)) >= LONGEST;
+        let over = |record: &SlotRecord| ask.now.since(last_step_at(record)) >= LONGEST;
         let is_asking = |record: &SlotRecord| record.policy == ask.policy.id.uid && record.slot == ask.slot;
         let held = |record: &SlotRecord| {
             ledger.seats.iter().any(|lock| lock.policy.uid == record.policy && lock.slot == record.slot)

@@ -117,7 +117,7 @@ impl Restarts {
             backoff_factor: 2,
             backoff_max: 4 * HOUR,
         };
-        Escalation { reroute: None, restart: Some(restart), job: None, failover: None, page: true }
+        Escalation { restart: Some(restart), page: true, ..Escalation::default() }
     }
 
     pub fn limits(self) -> Limits {

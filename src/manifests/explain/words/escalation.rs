@@ -1,6 +1,9 @@
 //! Explains the escalation of a policy.
 
-use mainstay_core::policy::{FailoverStep, JobStep, Policy, RerouteStep, preset};
+use mainstay_core::{
+    policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep, preset},
+    steps::Step,
+};
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,
     policy::{Failover, Job, Remediation, Reroute},
@@ -12,9 +15,29 @@ impl Page {
     pub(super) fn escalation(&mut self, object: &NodeHealthPolicy, policy: &Policy) {
         self.title("Escalation: steps in this order");
         let escalation = object.spec.remediation.as_ref();
-        if let Some(step) = &policy.escalation.reroute {
-            self.reroute(escalation, step);
+        for step in policy.escalation.steps() {
+            // These say where each of their numbers comes from.
+            match (step, &policy.escalation) {
+                (Step::Reroute, Escalation { reroute: Some(step), .. }) => self.reroute(escalation, step),
+                (Step::Restart, _) => self.restart(escalation, policy),
+                (Step::Job, Escalation { job: Some(step), .. }) => self.job(escalation, step),
+                (Step::Failover, Escalation { failover: Some(step), .. }) => self.failover(escalation, step),
+                (Step::Page, _) => self.line(
+                    "page: alert an operator when no other step is left, or when a guard blocks a step for too long",
+                    escalation.is_some(),
+                ),
+                _ => {}
+            }
+            for line in (step.spec().explain)(&policy.escalation) {
+                self.line(&line, true);
+            }
         }
+        if policy.escalation.is_empty() {
+            self.line("nothing", true);
+        }
+    }
+
+    fn restart(&mut self, escalation: Option<&Remediation>, policy: &Policy) {
         let written = escalation.and_then(|escalation| escalation.restart.as_ref());
         if let Some(step) = &policy.escalation.restart {
             let method = match step.method {
@@ -54,21 +77,6 @@ impl Page {
                 &format!("  its pods should have terminationGracePeriodSeconds of {grace} or more"),
                 "preset: with less time, databases of this family lose blocks or break",
             );
-        }
-        if let Some(step) = &policy.escalation.job {
-            self.job(escalation, step);
-        }
-        if let Some(step) = &policy.escalation.failover {
-            self.failover(escalation, step);
-        }
-        if policy.escalation.page {
-            self.line(
-                "page: alert an operator when no other step is left, or when a guard blocks a step for too long",
-                escalation.is_some(),
-            );
-        }
-        if policy.escalation.is_empty() {
-            self.line("nothing", true);
         }
     }
 

@@ -149,7 +149,7 @@ impl RunningRemediation<'_> {
             order: &self.key.name,
         });
         let cron_job = spec.action.job.as_ref().map(|job| (job.cron_job.as_str(), self.uid.as_str()));
-        cluster::Also { services: self.order.step.is_a_rotation(), cron_job, group }
+        cluster::Also { services: self.order.step.place().is_some(), cron_job, group }
     }
 
     /// Adds the finalizer that a manual request lacks, so that it cannot be deleted while it runs.

@@ -9,6 +9,7 @@ use mainstay_core::{
     plan::Step,
     remediation::Entry,
     signal::{Now, Server, text::line},
+    steps::Verification,
 };
 use mainstay_resources::reported::{AlertLabel, RemediationReason};
 use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};
@@ -44,6 +45,7 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
         message: line(&entry.message).chars().take(MOST_TEXT).collect(),
         deadline: entry.deadline.or(status.deadline),
         acted_at: entry.acted_at.or(status.acted_at),
+        stage: entry.stage.or(status.stage),
         replacement: if entry.replacement.is_empty() { status.replacement } else { entry.replacement.clone() },
         timeline: status.timeline,
         other: status.other,
@@ -52,7 +54,8 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
 
 /// Reports a change of phase that is already in the journal.
 pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
-    let action = action(object);
+    let (action, step) = (action(object), Step::of(&object.spec.action));
+    let is_accepted = entry.phase == Phase::Verifying && entry.stage.is_none();
     tracing::info!(
         remediation = object.metadata.name,
         namespace = object.metadata.namespace,
@@ -67,13 +70,11 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
     // A duration in milliseconds is exact in a float.
     #[expect(clippy::cast_precision_loss)]
     let seconds = |at: Server| at.since(breach) as f64 / 1000.0;
-    match (entry.phase, action) {
-        (Phase::Verifying, _) => {
-            ctx.metrics.healed(Stage::Detected, seconds(Server(object.spec.detected_at)));
-            ctx.metrics.healed(Stage::Acted, seconds(Server(entry.acted_at.unwrap_or(now.server.0))));
-        }
-        (Phase::Succeeded, "restart" | "job") => ctx.metrics.healed(Stage::Healthy, seconds(now.server)),
-        _ => {}
+    if is_accepted {
+        ctx.metrics.healed(Stage::Detected, seconds(Server(object.spec.detected_at)));
+        ctx.metrics.healed(Stage::Acted, seconds(Server(entry.acted_at.unwrap_or(now.server.0))));
+    } else if entry.phase == Phase::Succeeded && matches!(step.spec().verification, Verification::Work { .. }) {
+        ctx.metrics.healed(Stage::Healthy, seconds(now.server));
     }
     if entry.phase.is_final() {
         let result = result(entry.phase);
@@ -86,7 +87,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
         note: format!("{}: {} ({})", object.spec.target.pod, entry.message, entry.reason),
     };
     ctx.events.report(&object.object_ref(&()), reported).await;
-    if entry.phase.is_final() || entry.phase == Phase::Verifying {
+    if entry.phase.is_final() || is_accepted {
         tell_sinks(ctx, object, entry, now);
     }
 }

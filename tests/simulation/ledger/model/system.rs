@@ -291,6 +291,7 @@ impl System {
         let effect = of.executor.clone().begin(&self.order(which), Mono(0)).expect("no time passes");
         let event = match &effect {
             Effect::Look => self.look(state, which, held),
+            Effect::Advance { .. } => unreachable!("these steps make one change"),
             Effect::TakeLock { .. } | Effect::Release { .. } => match of.put.clone() {
                 None => {
                     let (next, _) = self.change(&state.ledger, which, &effect);

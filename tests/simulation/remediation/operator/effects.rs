@@ -32,6 +32,7 @@ impl Run {
         };
         Some(match effect {
             Effect::Look => self.look(journal, &claim),
+            Effect::Advance { .. } => unreachable!("these steps make one change"),
             Effect::TakeLock { simulated } => {
                 let mut policy = self.policy_now();
                 let mut network_max = self.network.max_concurrent;

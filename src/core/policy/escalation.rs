@@ -1,20 +1,119 @@
 //! The escalation of a policy, with every default filled in.
 
 use mainstay_resources::{
-    Duration,
+    Duration, RestartMethod,
     policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role},
 };
 
-use super::{
-    Escalation, FailoverStep, JobStep, RerouteStep, RestartStep,
-    validate::{Problem, count},
-};
+use serde::{Deserialize, Serialize};
+
+use super::validate::{Problem, count};
+use crate::steps::Step;
 
 const HOUR: u64 = 3_600_000;
 /// Fetching and unpacking the snapshot of a large chain takes about an hour. If one job did not help, an operator has to.
 const JOB: Defaults = Defaults { within: HOUR, attempts: 1, cooldown: HOUR, factor: 2, max: 4 * HOUR };
 /// A signer has ten seconds to seal, and the others check twice a second: a failover that takes minutes needs an operator.
 const FAILOVER_WITHIN: u64 = 120_000;
+
+/// The allowed steps, gentlest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Escalation {
+    pub reroute: Option<RerouteStep>,
+    pub restart: Option<RestartStep>,
+    #[serde(default)]
+    pub job: Option<JobStep>,
+    #[serde(default)]
+    pub failover: Option<FailoverStep>,
+    pub page: bool,
+}
+
+/// Take the pod out of its Services, and back in when it is healthy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RerouteStep {
+    /// For how long a pod may fail its clients before it leaves. `None` in decisions of versions that waited for the rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
+    /// Time for the pod to recover out of rotation before the next step.
+    pub within: u64,
+    /// Maximum per incident.
+    pub attempts: u32,
+    /// Minimum time in rotation, and out of it.
+    pub stay: u64,
+    /// Whether a target on another chain is taken out even if it is the last one.
+    pub quarantine_the_last: bool,
+    /// Whether Mainstay puts the label on targets that lack it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub add_label: bool,
+}
+
+/// Remove the pod, so that its workload recreates it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RestartStep {
+    /// How the pod is removed; depends on the role.
+    pub method: RestartMethod,
+    /// From the accepted removal to a healthy target.
+    pub within: u64,
+    /// Maximum per incident.
+    pub attempts: u32,
+    /// Whether a further attempt is made only if the target was healthy after the last.
+    #[serde(default)]
+    pub only_if_helped: bool,
+    /// Pause after the first restart of an incident.
+    pub cooldown: u64,
+    /// Factor by which each further pause is longer.
+    pub backoff_factor: u32,
+    /// Longest pause.
+    pub backoff_max: u64,
+}
+
+/// Run a suspended `CronJob` once.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobStep {
+    pub cron_job: String,
+    /// From the creation of the job to a healthy target.
+    pub within: u64,
+    /// Maximum per incident.
+    pub attempts: u32,
+    /// Pause after the first job of an incident.
+    pub cooldown: u64,
+    /// Factor by which each further pause is longer.
+    pub backoff_factor: u32,
+    /// Longest pause.
+    pub backoff_max: u64,
+}
+
+/// Let another member of a failover group sign.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FailoverStep {
+    pub group: String,
+    /// From the order until another member has taken over.
+    pub within: u64,
+    /// Maximum number of failovers away from one slot per incident.
+    pub attempts: u32,
+    pub cooldown: u64,
+}
+
+impl Escalation {
+    /// Its steps, the gentlest first.
+    pub fn steps(&self) -> impl Iterator<Item = Step> {
+        Step::ALL.into_iter().filter(|step| step.limits(self).is_some())
+    }
+
+    /// Its disruptive steps.
+    pub fn repairs(&self) -> impl Iterator<Item = Step> {
+        self.steps().filter(|step| step.disrupts())
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.steps().next().is_none()
+    }
+}
 
 /// Defaults of a job step.
 struct Defaults {

@@ -1,0 +1,110 @@
+//! PURE. The steps, one per file. `ARCHITECTURE.md` says how to add one.
+
+mod failover;
+mod job;
+mod page;
+mod restart;
+mod rotation;
+mod spec;
+
+use mainstay_resources::{Action, LedgerSeat, SeatStep};
+use serde::{Deserialize, Serialize};
+pub use spec::{Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
+
+use crate::{plan::Place, policy::Escalation};
+
+macro_rules! steps {
+    ($($step:ident => $spec:path,)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        pub enum Step { $($step,)* }
+
+        impl Step {
+            /// Every step, the gentlest first.
+            pub const ALL: [Self; [$(Self::$step),*].len()] = [$(Self::$step),*];
+
+            pub const fn spec(self) -> &'static StepSpec {
+                match self { $(Self::$step => &$spec,)* }
+            }
+        }
+    };
+}
+
+steps! {
+    Reroute => rotation::REROUTE,
+    Rejoin => rotation::REJOIN,
+    Restart => restart::SPEC,
+    Job => job::SPEC,
+    Failover => failover::SPEC,
+    Page => page::SPEC,
+}
+
+/// A step that is due for a target, whatever its health.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trigger {
+    pub step: Step,
+    pub evidence: String,
+}
+
+impl Step {
+    pub fn of(action: &Action) -> Self {
+        Self::ALL.into_iter().find(|step| (step.spec().timing)(action).is_some()).unwrap_or(Self::Page)
+    }
+
+    /// `None` for a step of a later version.
+    pub fn of_lock(lock: &LedgerSeat) -> Option<Self> {
+        let has = |step: &Self| step.lock().is_some_and(|own| own == (lock.step, lock.step_name.as_str()));
+        Self::ALL.into_iter().find(has)
+    }
+
+    pub const fn name(self) -> &'static str {
+        self.spec().name
+    }
+
+    pub const fn class(self) -> Class {
+        self.spec().class
+    }
+
+    pub const fn is_a_rotation(self) -> bool {
+        matches!(self.class(), Class::Rotation)
+    }
+
+    pub const fn disrupts(self) -> bool {
+        matches!(self.class(), Class::Disruption)
+    }
+
+    /// `None` if the escalation does not have it.
+    pub fn limits(self, escalation: &Escalation) -> Option<StepLimits> {
+        (self.spec().limits)(escalation)
+    }
+
+    /// For a step that takes the pod out of rotation or back in, where the pod is afterwards.
+    pub const fn place(self) -> Option<Place> {
+        match self {
+            Self::Reroute => Some(Place::Out),
+            Self::Rejoin => Some(Place::In),
+            _ => None,
+        }
+    }
+
+    /// Whether a user may request it: it is a part of the escalation, and changes something.
+    pub fn can_be_requested(self) -> bool {
+        self.spec().is_left.is_some() && self.class() != Class::Alert
+    }
+
+    /// Whether it needs approval in mode `Approve`.
+    pub fn needs_approval(self) -> bool {
+        !self.spec().exempt.contains(&crate::plan::Guard::Approval)
+    }
+
+    /// `step` and `stepName` of its concurrency lock; an alert takes none.
+    pub const fn lock(self) -> Option<(SeatStep, &'static str)> {
+        match (self.spec().lock, self.class()) {
+            (Some(own), _) => Some((own, "")),
+            (None, Class::Disruption) => Some((SeatStep::Restart, self.name())),
+            (None, Class::Rotation | Class::Request) => Some((SeatStep::Rejoin, self.name())),
+            (None, Class::Alert) => None,
+        }
+    }
+}

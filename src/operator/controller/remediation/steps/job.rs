@@ -1,0 +1,40 @@
+//! Creates the job, and waits for its end.
+
+use mainstay_core::remediation::{Observation, Outcome};
+
+use super::{Perform, RunningRemediation, no_action};
+use crate::cluster::{self, JobState};
+
+pub(super) struct Job;
+
+impl Perform for Job {
+    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
+        let Some(job) = &running.object.spec.action.job else { return no_action() };
+        let spec = &running.object.spec;
+        let order = cluster::JobOrder {
+            namespace: running.key.namespace.clone(),
+            cron_job: job.cron_job.clone(),
+            revision: job.revision.clone(),
+            within: running.order.within,
+            name: running.key.name.clone(),
+            purpose: cluster::Purpose::Remediation {
+                uid: running.uid.clone(),
+                target: spec.target.pod.clone(),
+                slot: spec.target.slot.clone(),
+            },
+        };
+        let outcome = cluster::run_job(&running.ctx.clients.actuator, &order).await;
+        running.answered(outcome)
+    }
+
+    async fn observe(running: &RunningRemediation<'_>) -> Observation {
+        let (actuator, key) = (&running.ctx.clients.actuator, &running.key);
+        match cluster::read_job(actuator, &key.namespace, &key.name, &running.uid).await {
+            Ok(JobState::Running) => Observation::NotYet(format!("Job {} is running", key.name)),
+            Ok(JobState::Failed(why)) => Observation::Failed(why),
+            // A deleted job has ended. It may have replaced the pod: whichever pod has the slot now must be healthy.
+            Ok(JobState::Complete | JobState::Absent) => running.observe_health(true),
+            Err(error) => Observation::Unknown(error.to_string()),
+        }
+    }
+}

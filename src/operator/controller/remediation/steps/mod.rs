@@ -1,0 +1,89 @@
+//! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::steps`.
+
+mod failover;
+mod job;
+mod page;
+mod restart;
+mod rotation;
+
+use mainstay_core::{
+    plan::{Step, Stop},
+    remediation::{Event, Observation, Outcome, Progress},
+};
+
+use super::RunningRemediation;
+use crate::{cluster, controller::report};
+
+trait Perform {
+    /// Makes the first change once, to this version of the pod. The state machine handles an unknown outcome.
+    async fn act(running: &RunningRemediation<'_>, version: &str) -> Outcome;
+
+    /// Makes a further change, if the cluster shows that those before it have taken effect.
+    async fn advance(_: &RunningRemediation<'_>, _stage: u8) -> Progress {
+        Progress::Done
+    }
+
+    async fn observe(running: &RunningRemediation<'_>) -> Observation;
+}
+
+macro_rules! perform {
+    ($step:expr, $($call:tt)*) => {
+        match $step {
+            Step::Reroute | Step::Rejoin => rotation::Rotation::$($call)*.await,
+            Step::Restart => restart::Restart::$($call)*.await,
+            Step::Job => job::Job::$($call)*.await,
+            Step::Failover => failover::Failover::$($call)*.await,
+            Step::Page => page::Page::$($call)*.await,
+        }
+    };
+}
+
+impl RunningRemediation<'_> {
+    pub(super) async fn act(&self, resource_version: &str) -> Event {
+        let outcome = perform!(self.order.step, act(self, resource_version));
+        Event::Acted { outcome, now: self.ctx.now().server.0 }
+    }
+
+    /// A step that has begun is finished whatever the other guards say by then: half of it is worse than none.
+    pub(super) async fn advance(&self, stage: u8) -> Event {
+        let progress = match cluster::read_stop(&self.ctx.clients.actuator, &self.ctx.installation.stop).await {
+            Ok(Stop::Go) => perform!(self.order.step, advance(self, stage)),
+            Ok(Stop::Stopped(why)) => Progress::Waits(format!("emergency stop is active: {why}")),
+            Err(error) => Progress::Waits(error.to_string()),
+        };
+        Event::Advanced { progress, now: self.ctx.now().server.0 }
+    }
+
+    pub(super) async fn observe_effect(&self) -> Observation {
+        perform!(self.order.step, observe(self))
+    }
+
+    /// The pod that fills the target's slot now. `stays`: the step does not replace the target.
+    fn observe_health(&self, stays: bool) -> Observation {
+        let (target, now) = (&self.object.spec.target, self.ctx.clock.mono());
+        self.ctx.fleet().observe(&self.policy_key(), &target.slot, &target.uid, stays, now)
+    }
+
+    fn answered(&self, outcome: cluster::Outcome) -> Outcome {
+        let (step, pod) = (self.order.step.name(), &self.object.spec.target.pod);
+        report::effect(&self.ctx.metrics, step, outcome.label());
+        tracing::info!(remediation = self.key.name, pod, outcome = outcome.label(), "{step}");
+        match outcome {
+            cluster::Outcome::Done => Outcome::Done,
+            // Gone or changed: the next check finds out which, and whether this remediation may have caused it.
+            cluster::Outcome::Gone => Outcome::Moved("the pod is gone".into()),
+            cluster::Outcome::Moved(why) => Outcome::Moved(why),
+            cluster::Outcome::Blocked(why) | cluster::Outcome::Misconfigured(why) => Outcome::Blocked(why),
+            cluster::Outcome::Throttled { retry_after_ms } => {
+                Outcome::Blocked(format!("the API server throttles: retry in {retry_after_ms} ms"))
+            }
+            cluster::Outcome::Refused(why) => Outcome::Refused(why),
+            cluster::Outcome::Unknown(why) => Outcome::Unknown(why),
+        }
+    }
+}
+
+/// The journal has the action of the step that it is taken for.
+fn no_action() -> Outcome {
+    Outcome::Refused("the remediation has no action of this step".into())
+}
