@@ -40,6 +40,8 @@ pub struct Cluster<'a> {
     pub nodes: usize,
     /// Whether it is known that no Service follows the rotation of the pods.
     pub lacks_service: bool,
+    /// The names in `needs` that no evaluated policy has.
+    pub missing_needs: &'a [String],
     pub now: Mono,
 }
 
@@ -68,6 +70,12 @@ pub fn limitations(
     }
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
+        for name in cluster.missing_needs {
+            let message = format!(
+                "no policy {name} of this namespace is evaluated by this operator, so its failures lead to restarts here"
+            );
+            add(ConditionReason::NoPartner, "spec.needs", &message);
+        }
     }
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
         let asks_peers =
@@ -261,8 +269,15 @@ mod tests {
         let decisions =
             &DecisionContext::new(&snapshot, "a/b", NetworkLedgerSpec::default(), Hours::default(), own, now);
         let nodes = fleet.count_nodes("net");
-        let mut cluster =
-            Cluster { decisions, has_sink: true, any_answered: true, nodes, lacks_service: false, now: now.mono };
+        let mut cluster = Cluster {
+            missing_needs: &[],
+            decisions,
+            has_sink: true,
+            any_answered: true,
+            nodes,
+            lacks_service: false,
+            now: now.mono,
+        };
         change(&mut cluster);
         limitations(&policy, Some(&network), Some(&cluster))
     }

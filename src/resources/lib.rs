@@ -77,6 +77,15 @@ pub const IN_ROTATION: &str = "mainstay.dev/in-rotation";
 /// member.
 pub const SIGNING: &str = "mainstay.dev/signing";
 
+/// Label by which a Service selects the one node that relayers, oracles and validator clients use.
+pub const SERVING: &str = "mainstay.dev/serving";
+
+/// Annotation on the pod that Mainstay made that node: time of that change (Unix milliseconds, API server's clock).
+pub const SERVING_SINCE: &str = "mainstay.dev/serving-since";
+
+/// Annotation on a pod that was that node: when another took its place.
+pub const SERVING_UNTIL: &str = "mainstay.dev/serving-until";
+
 /// Annotation on a pod whose rotation label Mainstay has changed: uid of the policy that requested it.
 pub const ROTATED_BY: &str = "mainstay.dev/rotated-by";
 

@@ -132,6 +132,7 @@ words! {
         NoReferences,
         NoRerouting,
         NoSource,
+        NoPartner,
         NeverAnswered,
         Guarded,
         Remediating,

@@ -79,6 +79,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     pod::lost_machine(case)
         .or_else(|| pod::known_exit(case))
         .or_else(|| signals::lasting_fault(case))
+        .or_else(|| signals::dependency(case))
         .or_else(|| pod::not_running(case))
         .or_else(|| signals::chain(case))
         .or_else(|| shared::diagnose(case))

@@ -69,6 +69,14 @@ pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
     findings.filter(counts).filter_map(of_finding).find(|diagnosis| diagnosis.lasting)
 }
 
+/// During a halt or an upgrade, every node of the chain stands.
+pub(super) fn dependency(case: &Case<'_>) -> Option<Diagnosis> {
+    let dependency = case.target.facts.dependency.as_ref().filter(|_| chain(case).is_none())?;
+    let advice =
+        format!("see the status of policy {}: this pod should recover with that one's", dependency.policy);
+    Some(Diagnosis::new(dependency.cause, &dependency.why).with_advice(&advice))
+}
+
 pub(super) fn chain(case: &Case<'_>) -> Option<Diagnosis> {
     if let Some((name, height)) = &case.target.chain.upgrade {
         let evidence = format!("the chain upgrades to {name} at height {height}, where older releases halt");

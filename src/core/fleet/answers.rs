@@ -98,6 +98,11 @@ impl Answers {
                 || (sibling_may_be && self.silence == Some(Silence::NoLongerAccepted)))
     }
 
+    /// Whether its port is closed, which has ended the connections of its clients.
+    pub fn is_refused(&self) -> bool {
+        self.silence == Some(Silence::Refused)
+    }
+
     /// How far the node has come with its start. Clients open their API last, after a download, a migration or a replay
     /// that may take hours. One whose port is open and silent has started, and hangs.
     pub fn start(&self, pod: &PodView, fault: Option<Fault>) -> Start {

@@ -3,11 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mainstay_resources::policy::Matching;
+
 use super::{Key, Selected};
 use crate::policy::Policy;
 
-/// The policies that act on each pod (uid), with their priorities.
-pub(super) struct Claims(BTreeMap<String, Vec<(Key, i32)>>);
+/// The policies that act on each pod (uid).
+pub(super) struct Claims<'a>(BTreeMap<String, Vec<(Key, &'a Policy)>>);
 
 /// The other policies that act on one pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,15 +22,12 @@ pub(super) struct OtherPolicies {
     pub tied: bool,
 }
 
-impl Claims {
-    pub(super) fn of(selected: &[Selected<'_>]) -> Self {
+impl<'a> Claims<'a> {
+    pub(super) fn of(selected: &'a [Selected<'_>]) -> Self {
         let mut claims: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for Selected { key, policy, pods } in selected.iter().filter(|of| of.policy.mode.acts()) {
             for pod in pods {
-                claims
-                    .entry(pod.uid.clone())
-                    .or_insert_with(|| Vec::with_capacity(1))
-                    .push((key.clone(), policy.priority));
+                claims.entry(pod.uid.clone()).or_insert_with(|| Vec::with_capacity(1)).push((key.clone(), policy));
             }
         }
         Self(claims)
@@ -36,8 +35,12 @@ impl Claims {
 
     /// The other policies that act on a pod, relative to this one.
     pub(super) fn rivals(&self, uid: &str, key: &Key, policy: &Policy) -> OtherPolicies {
-        let others: BTreeSet<_> =
-            self.0.get(uid).into_iter().flatten().filter(|(other, _)| other != key).collect();
+        // Each has a container of its own, and `needs` says which is at fault.
+        let shares_the_pod =
+            |other: &Policy| [policy.need_for(other), other.need_for(policy)].contains(&Some(Matching::SamePod));
+        let others =
+            self.0.get(uid).into_iter().flatten().filter(|(other, of)| other != key && !shares_the_pod(of));
+        let others: BTreeSet<_> = others.map(|(other, of)| (other, of.priority)).collect();
         let names = |least: i32| {
             others.iter().filter(|(_, priority)| *priority >= least).map(|(other, _)| other.to_string()).collect()
         };

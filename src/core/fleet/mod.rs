@@ -27,6 +27,7 @@ mod journal;
 mod labelling;
 mod lists;
 mod missing_work;
+mod needs;
 mod pod;
 mod pod_index;
 mod pod_json;
@@ -58,7 +59,7 @@ pub use readiness::Gate;
 pub use replicas::{Replica, assign_replicas};
 use seen::seen;
 use signatures::Signatures;
-pub use signatures::{CommitNode, CommitRequest, Votes};
+pub use signatures::{CommitNode, CommitRequest, GroupView, Votes};
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
 use votes::view;
@@ -284,6 +285,11 @@ impl Fleet {
             }
         }
         touched
+    }
+
+    fn in_namespace<'a>(&'a self, namespace: &'a str) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
+        let first = Key { namespace: namespace.into(), name: String::new() };
+        self.policies.range(first..).take_while(move |(key, _)| key.namespace == namespace)
     }
 
     fn evaluate(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {

@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use mainstay_resources::IN_ROTATION;
+use mainstay_resources::{IN_ROTATION, SERVING};
 
 use super::{Gate, Replica};
 use crate::{
@@ -32,6 +32,9 @@ pub struct PodView {
     /// The policy (uid) that last changed its rotation; empty if none did.
     pub rotated_by: String,
     pub rotated_at: Option<Server>,
+    /// Since when Mainstay has had it serve as the upstream, or until when it did.
+    pub serving_since: Option<Server>,
+    pub serving_until: Option<Server>,
     pub ip: Option<String>,
     pub node: Option<String>,
     pub host_network: bool,
@@ -158,6 +161,11 @@ impl PodView {
             Some(Gate::Open) | None => false,
         };
         shut && !self.ignored && !self.terminating && !self.finished
+    }
+
+    /// Whether it has the label by which a Service selects the upstream.
+    pub fn is_serving(&self) -> bool {
+        self.labels.get(SERVING).is_some_and(|value| value == "true")
     }
 
     /// Whether it waits for a machine, an image or its init containers.

@@ -23,6 +23,19 @@ const READ_EVERY: u64 = 4_000;
 const LONGEST_BLOCK: u64 = 20_000;
 /// For how long the key of a replica without a pod is remembered.
 const KEPT: u64 = 600_000;
+/// After a change of the signer, the next commits may still have signatures of the former one.
+const HANDOVER_BLOCKS: u64 = 3;
+/// A new signer waits for its first height. Its misses count once it has signed, or after this many blocks.
+const FIRST_SIGNATURE_BLOCKS: u64 = 30;
+
+/// A failover group, as its status shows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupView {
+    /// The pod (uid) of the active signer; `None` during a handover.
+    pub signer: Option<String>,
+    pub epoch: i64,
+    pub has_ready_standby: bool,
+}
 
 /// The votes for one block, as the next block has them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,6 +69,10 @@ pub(super) struct Signatures {
     /// By slot, for those with voting power: a new pod has the misses of its predecessor until it signs.
     keys: BTreeMap<String, KeyRecord>,
     newest: Option<NewestCommit>,
+    /// Of its members, only the active signer has duties.
+    pub group: Option<GroupView>,
+    /// Set while the active signer has not signed yet: the height of the newest commit when its term began.
+    term_began: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -70,6 +87,8 @@ struct KeyRecord {
     address: String,
     /// The chain's time (milliseconds) of the blocks that it has missed alone since its last signature.
     unsigned_for: u64,
+    /// The number of these blocks.
+    missed_blocks: u64,
     /// How many validators were absent at its last signature. On some chains a tenth always is.
     usually_absent: usize,
     /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
@@ -108,11 +127,12 @@ impl KeyRecord {
     fn note_votes(&mut self, votes: &Votes, since: (u64, u64)) {
         let newly_absent = votes.absent.saturating_sub(self.usually_absent);
         if votes.voted.contains(&self.address) {
-            (self.unsigned_for, self.usually_absent) = (0, votes.absent);
+            (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
         } else if !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
             let (blocks, millis) = since;
             // It may have signed all blocks before the first that it is known to have missed.
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
+            self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
             self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
         }
     }
@@ -121,6 +141,30 @@ impl KeyRecord {
 impl Signatures {
     fn fresh(&self, block_time: u64, now: Mono) -> Option<NewestCommit> {
         self.newest.filter(|newest| now.since(newest.read_at) <= latency(block_time))
+    }
+
+    /// The key of a target, if it is the one that has to sign with it.
+    fn duty_of(&self, target: &TargetEntry) -> Option<&KeyRecord> {
+        let key = self.keys.get(&*slot_of(&target.pod))?;
+        let has_duty =
+            self.group.as_ref().map_or(!key.is_shared, |of| of.signer.as_ref() == Some(&target.pod.uid));
+        has_duty.then_some(key)
+    }
+
+    pub fn missed_blocks(&self, target: &TargetEntry, block_time: u64, now: Mono) -> u64 {
+        self.fresh(block_time, now).and_then(|_| self.duty_of(target)).map_or(0, |key| key.missed_blocks)
+    }
+
+    /// Whether this commit says nothing about the active signer, which is new.
+    fn awaits_first_signature(&mut self, votes: &Votes) -> bool {
+        let Some(began) = &mut self.term_began else { return false };
+        if *began == 0 {
+            *began = votes.height;
+        }
+        let blocks = votes.height.saturating_sub(*began);
+        let has_signed =
+            blocks > HANDOVER_BLOCKS && self.keys.values().any(|key| votes.voted.contains(&key.address));
+        self.term_began.take_if(|_| has_signed || blocks > FIRST_SIGNATURE_BLOCKS).is_none()
     }
 
     /// Learns from a poll of its RPC which key a validator has, and whether it follows the chain.
@@ -143,7 +187,7 @@ impl Signatures {
 
     /// Gives a target its `last_signed_age`. Without duties or commits it has none, and is judged by its head.
     pub fn report(&self, target: &mut TargetEntry, block_time: u64, stale_after: u64, now: Mono) {
-        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| !key.is_shared);
+        let key = self.duty_of(target);
         let age = self.fresh(block_time, now).and(key).map(|key| Value::of_millis(key.unsigned_for));
         let values = vec![(Signal::LastSignedAge, age.ok_or(Unknown::Unsupported))];
         target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, RANK, stale_after);
@@ -165,6 +209,17 @@ impl Signatures {
 }
 
 impl Fleet {
+    /// Takes over the state of a policy's failover group; `None` if the policy does not fail over first.
+    pub fn note_group(&mut self, key: &Key, group: Option<GroupView>) {
+        let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return };
+        let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone()));
+        if term(&group) != term(&signatures.group) {
+            signatures.term_began = group.as_ref().map(|_| signatures.newest.map_or(0, |newest| newest.height));
+            signatures.keys.values_mut().for_each(|key| (key.unsigned_for, key.missed_blocks) = (0, 0));
+        }
+        signatures.group = group;
+    }
+
     /// The commit that a policy needs now, with the nodes to ask in turn: own nodes before references, and validators last of
     /// the own. Empty if none is due.
     pub fn commit_requests(&self, key: &Key, now: Mono) -> Vec<CommitRequest<'_>> {
@@ -179,7 +234,7 @@ impl Fleet {
         if !is_in_doubt && signatures.newest.is_some_and(|newest| now.since(newest.read_at) < READ_EVERY) {
             return Vec::new();
         }
-        let mut policies: Vec<_> = self.neighbours(key, entry).map(|(_, entry)| entry).collect();
+        let mut policies: Vec<_> = self.neighbours(entry).map(|(_, entry)| entry).collect();
         policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
         let mut nodes = Vec::new();
         for (entry, (port, path)) in
@@ -217,7 +272,7 @@ impl Fleet {
         let mut touched = Touched::default();
         let Some(entry) = self.policies.get(key) else { return touched };
         let mut slots = BTreeMap::<&str, BTreeSet<&str>>::new();
-        for (slot, key) in self.neighbours(key, entry).flat_map(|(_, entry)| &entry.signatures.keys) {
+        for (slot, key) in self.neighbours(entry).flat_map(|(_, entry)| &entry.signatures.keys) {
             slots.entry(&key.address).or_default().insert(slot);
         }
         let shared = slots.into_iter().filter(|(_, slots)| slots.len() > 1);
@@ -235,9 +290,14 @@ impl Fleet {
         });
         signatures.newest = Some(NewestCommit { height: votes.height, time: votes.time, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
-        for key in signatures.keys.values_mut() {
+        let counts = !signatures.awaits_first_signature(votes);
+        for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
             key.note_votes(votes, since);
+        }
+        // A failover is due before the health of its target changes.
+        if signatures.group.is_some() && signatures.keys.values().any(|key| key.missed_blocks > 0) {
+            touched.policies.insert(key.clone());
         }
         let stale_after = policy.sources.iter().map(crate::policy::Source::stale_after).max().unwrap_or(0);
         for target in targets.values_mut() {
@@ -250,15 +310,8 @@ impl Fleet {
     }
 
     /// The policies of the same namespace and network, this one among them.
-    fn neighbours<'a>(
-        &'a self,
-        key: &Key,
-        entry: &'a PolicyEntry,
-    ) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
-        let first = Key { namespace: key.namespace.clone(), name: String::new() };
-        let in_namespace =
-            self.policies.range(first..).take_while(|(of, _)| of.namespace == entry.policy.id.namespace);
-        in_namespace.filter(|(_, other)| other.policy.network == entry.policy.network)
+    fn neighbours<'a>(&'a self, entry: &'a PolicyEntry) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
+        self.in_namespace(&entry.policy.id.namespace).filter(|(_, of)| of.policy.network == entry.policy.network)
     }
 }
 

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 
 use super::{
-    Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync,
-    slot_of,
+    Fleet, GroupView, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation,
+    seen::sync, slot_of,
 };
 use crate::{
     chain::{ReferenceHead, Split},
@@ -35,12 +35,19 @@ pub struct PolicySnapshot {
     pub targets: Vec<TargetSnapshot>,
     /// How many more targets there are than a while ago.
     pub new_targets: u32,
+    /// Its failover group, if it fails over first.
+    pub group: Option<GroupView>,
 }
 
 /// A target at one instant.
 #[derive(Clone, Debug)]
 pub struct TargetSnapshot {
     pub facts: TargetFacts,
+    pub pod: Arc<PodView>,
+    /// Why it has to be restarted because of a partner, however well it looks.
+    pub restart_reason: Option<String>,
+    /// The blocks that its key has missed alone since its last signature.
+    pub missed_blocks: u64,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -149,10 +156,17 @@ impl Fleet {
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);
         let any_cut_off = sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
+        let partners = self.partners(entry, journal, at);
         let targets = sorted
             .into_iter()
             .map(|(_, target)| TargetSnapshot {
-                facts: target_facts(entry, target, network, any_cut_off, now, server),
+                facts: TargetFacts {
+                    dependency: partners.find_dependency(target),
+                    ..target_facts(entry, target, network, any_cut_off, now, server)
+                },
+                pod: Arc::clone(&target.pod),
+                restart_reason: partners.find_restart_reason(target),
+                missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
                 chain: chain_facts(network, &entry.policy, target, now),
                 joined: joined(&self.networks, &entry.policy, target, now),
@@ -166,6 +180,7 @@ impl Fleet {
             network: Arc::clone(&network.plan),
             targets,
             new_targets: entry.sizes.grown(entry.since, now),
+            group: entry.signatures.group.clone(),
         };
         snapshot.note_triggers(journal, at);
         Some(snapshot)
@@ -342,6 +357,7 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         by_hand: false,
         stopped: None,
+        dependency: None,
         withdrawn: Vec::new(),
         triggers: Vec::new(),
         awaits_verification: false,

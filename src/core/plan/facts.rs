@@ -1,6 +1,6 @@
 //! Everything that a decision is based on.
 
-use mainstay_resources::NetworkLedgerSpec;
+use mainstay_resources::{NetworkLedgerSpec, reported::Cause};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -87,6 +87,9 @@ pub struct TargetFacts {
     /// a full ledger, or a refusal of the API server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
+    /// The partner that is at fault if this target fails.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dependency: Option<Dependency>,
     /// The steps whose last attempt was withdrawn a short time ago.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withdrawn: Vec<(Step, Blocked)>,
@@ -100,6 +103,18 @@ pub struct TargetFacts {
     /// Other policies (`namespace/name`) that act on the pod and keep this one from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rivals: Vec<String>,
+}
+
+/// A pod that a target needs, and that fails or has only just recovered.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Dependency {
+    pub cause: Cause,
+    /// The name of its policy.
+    pub policy: String,
+    pub why: String,
+    /// For one that has recovered, when the target should have too.
+    pub until: Option<Mono>,
 }
 
 /// The targets of the policy, counted. "Others" are all but the target of the decision.

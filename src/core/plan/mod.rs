@@ -18,9 +18,9 @@ pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{current_record, is_to_rejoin, next_steps};
 pub use facts::{
-    ChainFacts, CronJobFacts, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts, OwnFacts, Pace,
-    Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Start, Stop, SyncFacts, TargetFacts,
-    WorkloadFacts,
+    ChainFacts, CronJobFacts, Dependency, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts,
+    OwnFacts, Pace, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Start, Stop, SyncFacts,
+    TargetFacts, WorkloadFacts,
 };
 pub use guards::{
     Blocked, Check, Guard, GuardResult, all,

@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             by_hand: false,
             stopped: None,
+            dependency: None,
             withdrawn: Vec::new(),
             triggers: Vec::new(),
             awaits_verification: false,
@@ -140,6 +141,7 @@ pub fn policy() -> Policy {
         generation: 1,
         network: "hub".into(),
         joins: Vec::new(),
+        needs: Vec::new(),
         family: Family::CometBFT,
         role: Role::FullNode,
         mode: Mode::Enforce,
@@ -361,8 +363,13 @@ impl Given {
 
     /// The policy has a failover in the group `hub`.
     pub fn failover(mut self) -> Self {
-        self.policy.escalation.failover =
-            Some(FailoverStep { group: "hub".into(), within: 2 * MINUTE, attempts: 1, cooldown: HOUR });
+        self.policy.escalation.failover = Some(FailoverStep {
+            first: false,
+            group: "hub".into(),
+            within: 2 * MINUTE,
+            attempts: 1,
+            cooldown: HOUR,
+        });
         self
     }
 

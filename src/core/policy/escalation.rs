@@ -92,6 +92,9 @@ pub struct JobStep {
 #[serde(rename_all = "camelCase")]
 pub struct FailoverStep {
     pub group: String,
+    /// Whether it comes before a restart.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub first: bool,
     /// From the order until another member has taken over.
     pub within: u64,
     /// Maximum number of failovers away from one slot per incident.
@@ -108,6 +111,10 @@ impl Escalation {
     /// Its disruptive steps.
     pub fn repairs(&self) -> impl Iterator<Item = Step> {
         self.steps().filter(|step| step.disrupts())
+    }
+
+    pub fn fails_over_first(&self) -> bool {
+        self.failover.as_ref().is_some_and(|step| step.first)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -203,6 +210,7 @@ fn failover(written: &Failover, signs: bool) -> Result<FailoverStep, Problem> {
     }
     Ok(FailoverStep {
         group: written.group.clone(),
+        first: written.first,
         within: written.within.map_or(FAILOVER_WITHIN, Duration::as_millis),
         attempts: count(written.attempts, 1, 1, "spec.remediation.failover.attempts")?,
         cooldown: written.cooldown.map_or(HOUR, Duration::as_millis),

@@ -25,7 +25,7 @@ pub use window::{Window, closed};
 
 use mainstay_resources::{
     Family, HealthyShare, PolicyIdentity, PolicyRef,
-    policy::{Anomalies, Exporter, Mode, Role, Severity},
+    policy::{Anomalies, Exporter, Mode, Need, Role, Severity},
 };
 use serde::{Deserialize, Serialize};
 
@@ -41,6 +41,8 @@ pub struct Policy {
     pub network: String,
     /// Other networks that it depends on.
     pub joins: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<Need>,
     /// The family of its network.
     pub family: Family,
     pub role: Role,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::{
     Duration, NodeHealthPolicy, PolicyRef, Threshold,
-    policy::{Budget, Forecast, Guard, HealthRule, Severity},
+    policy::{Budget, Forecast, Guard, HealthRule, Need, Severity},
 };
 
 use super::{
@@ -44,7 +44,12 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let sources = base.sources;
     let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, spec.role)?;
-    let limits = limits(&spec.guard, base.limits)?;
+    let mut usual_limits = base.limits;
+    if escalation.fails_over_first() {
+        // The restart of the former signer follows each failover.
+        usual_limits.budget.iter_mut().for_each(|budget| budget.actions *= 2);
+    }
+    let limits = limits(&spec.guard, usual_limits)?;
     for source in &sources {
         if source.every + source.timeout > limits.evidence_max_age {
             return Err(Problem::new(
@@ -65,6 +70,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         generation: object.metadata.generation.unwrap_or_default(),
         network: spec.network.clone(),
         joins: spec.joins.clone(),
+        needs: needs(object)?,
         family,
         role: spec.role,
         mode: spec.mode,
@@ -77,6 +83,16 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         limits,
         sinks: spec.notify.iter().map(|name| line(name)).collect(),
     })
+}
+
+fn needs(object: &NodeHealthPolicy) -> Result<Vec<Need>, Problem> {
+    let mut seen: BTreeSet<_> = object.metadata.name.iter().collect();
+    match object.spec.needs.iter().find(|need| !seen.insert(&need.policy)) {
+        Some(need) => {
+            Err(Problem::new(format!("spec.needs[{}]", need.policy), "name each policy once, and not this one"))
+        }
+        None => Ok(object.spec.needs.clone()),
+    }
 }
 
 fn selector(object: &NodeHealthPolicy) -> Result<Selector, Problem> {

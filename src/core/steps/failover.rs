@@ -1,16 +1,23 @@
 //! `failover` lets another member of a `FailoverGroup` sign.
 
-use mainstay_resources::{Action, Duration, FailoverAction, SeatStep};
+use mainstay_resources::{Action, Duration, FailoverAction, Phase, SeatStep};
 use serde_json::{Value, json};
 
-use super::{Step, StepLimits, StepSpec, Timing, Verification, Words};
+use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Verification, Words};
 use crate::{
+    fleet::TargetSnapshot,
     plan::{
         Guard, escalation,
         guards::{failover, start},
     },
     policy::{Escalation, FailoverStep, words::duration},
+    signal::Server,
 };
+
+/// A miss shows a block later and is read a poll later, and the handover takes two more: the standby signs by the tenth.
+const MISSED_BLOCKS: u64 = 4;
+/// For this long (milliseconds) after a failover, the restart of the former signer is due.
+const RESTART_WITHIN: u64 = 3_600_000;
 
 pub(super) const SPEC: StepSpec = StepSpec {
     name: "failover",
@@ -50,6 +57,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     is_left: Some(|facts, record| escalation::has_attempt_left(facts, record, Step::Failover)),
     gives_way: |guard, _| matches!(guard, Guard::Failover | Guard::Cause),
+    trigger: Some(find_failing_signer),
     moves_the_work: true,
     action: |policy, _, about| {
         let step = policy.escalation.failover.as_ref()?;
@@ -69,10 +77,54 @@ pub(super) const SPEC: StepSpec = StepSpec {
         Some(format!("another member of FailoverGroup {group} signs after term {epoch}, within {within}"))
     },
     write_settings,
+    explain: |escalation| {
+        let line = format!(
+            "  first, if another member is ready and a rule fires or {MISSED_BLOCKS} blocks are missed; then the restart"
+        );
+        escalation.fails_over_first().then_some(line).into_iter().collect()
+    },
     ..StepSpec::BASE
 };
 
 fn write_settings(escalation: &Escalation, remediation: &mut Value) {
-    let Some(FailoverStep { group, within, attempts, cooldown }) = &escalation.failover else { return };
+    let Some(FailoverStep { group, first, within, attempts, cooldown }) = &escalation.failover else { return };
     remediation["failover"] = json!({"group": group, "within": duration(*within), "attempts": attempts, "cooldown": duration(*cooldown)});
+    if *first {
+        remediation["failover"]["first"] = json!(true);
+    }
+}
+
+/// Whether another member signs is decided by the signing record, which the guards read.
+fn find_failing_signer(situation: &Situation<'_>) -> Vec<Due> {
+    let Some(group) = situation.snapshot.group.as_ref().filter(|group| group.has_ready_standby) else {
+        return Vec::new();
+    };
+    situation.find_due(|target| {
+        let (health, missed) = (&target.facts.health, target.missed_blocks);
+        if group.signer.as_ref() != Some(&target.facts.uid) || health.quarantined() {
+            None
+        } else if missed >= MISSED_BLOCKS {
+            Some(format!("it has missed {missed} blocks in a row, which the other validators have signed"))
+        } else {
+            health.firing().next().map(|finding| finding.evidence.clone())
+        }
+    })
+}
+
+/// As a standby it may look healthy with the fault that kept it from signing.
+pub(super) fn find_former_signer(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+    let signer =
+        situation.snapshot.group.as_ref()?.signer.as_ref().filter(|signer| **signer != target.facts.uid)?;
+    let is_recent = |at: i64| situation.now.server.since(Server(at)) < RESTART_WITHIN;
+    let mut own = situation.journal.iter().filter(|entry| entry.spec.target.uid == target.facts.uid);
+    own.any(|entry| {
+        entry.spec.action.failover.is_some()
+            && !entry.spec.by_hand()
+            && entry.phase() == Phase::Succeeded
+            && entry.status.as_ref().and_then(|status| status.acted_at).is_some_and(is_recent)
+    })
+    .then(|| {
+        let signer = situation.snapshot.targets.iter().find(|other| other.facts.uid == *signer);
+        format!("{} signs now, because this pod had stopped", signer.map_or("another member", |of| &of.facts.pod))
+    })
 }

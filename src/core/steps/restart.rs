@@ -3,8 +3,9 @@
 use mainstay_resources::{Action, Duration, RestartAction, SeatStep};
 use serde_json::{Value, json};
 
-use super::{Step, StepLimits, StepSpec, Timing, Words};
+use super::{Step, StepLimits, StepSpec, Timing, Words, failover};
 use crate::{
+    fleet::TargetSnapshot,
     plan::{Guard, escalation, guards::trial},
     policy::{Escalation, RestartStep, words::duration},
 };
@@ -35,6 +36,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
             || (next.spec().moves_the_work && escalation::is_a_detour(Step::Restart, guard))
             || (matches!(guard, Guard::Cause | Guard::CrashLoop) && next != Step::Page)
     },
+    trigger: Some(|situation| {
+        let is_due = |target: &&TargetSnapshot| !target.pod.terminating && !target.facts.health.quarantined();
+        situation.find_due(|target| {
+            let target = Some(target).filter(is_due)?;
+            target.restart_reason.clone().or_else(|| failover::find_former_signer(situation, target))
+        })
+    }),
     action: |policy, _, _| {
         let RestartStep { method, within, .. } = policy.escalation.restart?;
         let (within, clear) = (Duration::from_millis(within), Duration::from_millis(policy.clear_for()));

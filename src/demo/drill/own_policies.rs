@@ -113,6 +113,7 @@ impl OwnPolicies {
             ("/guard", "approvals"),
             ("", "adaptToSlashing"),
             ("", "joins"),
+            ("", "needs"),
         ] {
             if spec.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|of| of.remove(field)).is_some() {
                 leave_out(format!("`{field}`"));

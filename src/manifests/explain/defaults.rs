@@ -14,6 +14,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         generation: _,
         network,
         joins,
+        needs,
         family,
         role,
         mode,
@@ -53,6 +54,9 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
             "guard": guard(limits, &object.spec.guard),
             "notify": sinks,
     });
+    if !needs.is_empty() {
+        spec["needs"] = json!(needs);
+    }
     if !joins.is_empty() {
         spec["joins"] = json!(joins);
     }

@@ -3,10 +3,11 @@
 use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{CommitNode, Key, Votes},
+    fleet::{CommitNode, GroupView, Key, Votes},
     policy::Policy,
 };
 use mainstay_net::address::{probe_url, resolve_port};
+use mainstay_resources::{MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::cometbft::commit_at;
 
 use super::{context::Context, observation::wake};
@@ -14,8 +15,7 @@ use super::{context::Context, observation::wake};
 /// How often the fleet state is asked whether a commit is due.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Members of a failover group are left out: a standby and a signer that waits for its first height have no duties, and
-/// only the signing record tells which pod has.
+/// Members of a failover group are left out, unless the policy fails over first: then it follows which of them signs.
 pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
     let has_group = || {
         let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
@@ -23,7 +23,30 @@ pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
             group.spec.network == policy.network && group.metadata.namespace.as_ref() == Some(&policy.id.namespace)
         })
     };
-    policy.reads_commits() && policy.escalation.failover.is_none() && !has_group()
+    let escalation = &policy.escalation;
+    policy.reads_commits() && (escalation.fails_over_first() || (escalation.failover.is_none() && !has_group()))
+}
+
+/// The status of a group may be late. It only suggests a step, whose guards read the signing record.
+pub(super) fn note_group(ctx: &Context, policy: &Policy) {
+    let view = policy.escalation.failover.as_ref().filter(|step| step.first).map(|step| {
+        let group = ctx.stores.failover.as_ref().and_then(|of| of.groups.get(&policy.id.namespace, &step.group));
+        let Some(status) = group.as_ref().and_then(|group| group.status.as_ref()) else {
+            return GroupView::default();
+        };
+        let holds = |member: &&MemberStatus| status.holder.as_ref() == Some(&member.name);
+        let signer = status
+            .members
+            .iter()
+            .find(holds)
+            .filter(|_| status.phase.as_deref() == Some(GroupPhase::Active.name()));
+        GroupView {
+            signer: signer.and_then(|member| member.pod.clone()),
+            epoch: status.epoch.unwrap_or(0),
+            has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
+        }
+    });
+    ctx.fleet().note_group(&Key::of(policy), view);
 }
 
 /// Runs until it is cancelled.

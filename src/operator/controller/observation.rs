@@ -147,6 +147,9 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         (wanted, fleet.evaluated())
     };
     super::labelling::wake(ctx);
+    for policy in &policies {
+        commits::note_group(ctx, policy);
+    }
     probes.follow(wanted, stop);
     probes.follow_references(ctx, &networks, stop);
     let validators = policies.iter().filter(|policy| commits::is_wanted(ctx, policy));
@@ -269,7 +272,9 @@ pub(super) fn wake(ctx: &Context, touched: Touched) {
     for health in touched.turned {
         ctx.metrics.health_transitions.get_or_create(&server::HealthLabel { verdict: health.name() }).inc();
     }
-    for policy in touched.policies {
+    let partners: Vec<_> =
+        touched.policies.iter().flat_map(|policy| ctx.fleet().partner_policies(policy)).collect();
+    for policy in touched.policies.into_iter().chain(partners) {
         ctx.queues.policies.push(policy, now);
     }
     for network in touched.networks {

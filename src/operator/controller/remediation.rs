@@ -218,8 +218,11 @@ impl<'a> RunningRemediation<'a> {
             }
             Err(error) => return Event::Failed(error.to_string()),
         }
-        // The next step of the policy may have waited for this end.
-        self.ctx.queues.policies.push(self.policy_key(), self.ctx.clock.mono());
+        // The next step of the policy or of a partner may have waited for this end.
+        let partners = self.ctx.fleet().partner_policies(&self.policy_key());
+        for policy in partners.into_iter().chain([self.policy_key()]) {
+            self.ctx.queues.policies.push(policy, self.ctx.clock.mono());
+        }
         Event::LetGo
     }
 

@@ -2,6 +2,7 @@
 
 mod forecast;
 mod guard;
+mod needs;
 mod remediation;
 mod rules;
 mod signals;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, Guard, ProgressGuard, Schedule, Storm, Window};
+pub use needs::{Matching, Need};
 pub use remediation::*;
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
@@ -67,6 +69,11 @@ pub struct NodeHealthPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(min = 1, max = 253)))]
     pub joins: Vec<String>,
+    /// What the targets need: a signer, sentries, a beacon node, an execution client, RPC nodes. While that fails, it is
+    /// repaired and the target is left alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8))]
+    pub needs: Vec<Need>,
     /// What the pods do on that network. The preset follows from family and role.
     pub role: Role,
     /// Selects pods of this namespace. It must require at least one label.

@@ -103,6 +103,10 @@ pub struct Failover {
     /// Name of the group, in this namespace.
     #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub group: String,
+    /// Fail over before a restart if another member is ready, and restart the former signer afterwards. The preset's
+    /// budget is doubled for that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub first: bool,
     /// Time from the order to the takeover by another member. Default: 2m.
     pub within: Option<Duration>,
     /// Maximum number of failovers in one incident. Default: 1.

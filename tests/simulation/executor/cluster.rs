@@ -34,7 +34,7 @@ static POLICY: LazyLock<Policy> = LazyLock::new(|| {
         backoff_max: HOUR,
     });
     policy.escalation.failover =
-        Some(FailoverStep { group: "hub".into(), within: 60_000, attempts: 1, cooldown: HOUR });
+        Some(FailoverStep { first: false, group: "hub".into(), within: 60_000, attempts: 1, cooldown: HOUR });
     policy
 });
 

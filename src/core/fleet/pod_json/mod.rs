@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use mainstay_resources::{IGNORE, IN_ROTATION, ROTATED_AT, ROTATED_BY};
+use mainstay_resources::{IGNORE, IN_ROTATION, ROTATED_AT, ROTATED_BY, SERVING_SINCE, SERVING_UNTIL};
 use serde::{Deserialize, Deserializer};
 
 use crate::{
@@ -38,7 +38,10 @@ impl From<raw::Pod> for PodView {
         let (rotated_by, rotated_at) = last_turned(&metadata, gate, &status).unzip();
         let ready = ready(&spec, gate, &status);
         let (last_exit, exited_at, known_exit) = last_exit(&status);
+        let time = |annotation| metadata.annotations.get(annotation)?.parse().ok().map(Server);
         Self {
+            serving_since: time(SERVING_SINCE),
+            serving_until: time(SERVING_UNTIL),
             ignored: says_ignore(&metadata.labels) || says_ignore(&metadata.annotations),
             gate,
             rotated_by: rotated_by.unwrap_or_default(),

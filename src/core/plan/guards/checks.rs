@@ -5,7 +5,7 @@ use mainstay_resources::policy::Mode;
 use super::Blocked;
 use crate::{
     plan::{
-        Facts, Hours, NodeFacts, PodFacts, Step, Stop, WorkloadFacts,
+        Dependency, Facts, Hours, NodeFacts, PodFacts, Step, Stop, WorkloadFacts,
         facts::GROWTH,
         ledger::{self, budget::Reached},
     },
@@ -283,9 +283,13 @@ pub(crate) fn window(facts: &Facts<'_>) -> Option<Blocked> {
     Some(Blocked { why: why.clone(), until: *until })
 }
 
-/// A relayer or an oracle that cannot reach its node waits until that node is repaired.
+/// The fault is repaired where it is. Without `needs`, a relayer or an oracle may depend on any node of its networks.
 pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
-    if facts.policy.follows_the_chain() {
+    if let Some(Dependency { why, until, .. }) = facts.target.dependency.as_ref().filter(|_| !facts.target.by_hand)
+    {
+        return Some(Blocked { why: why.clone(), until: *until });
+    }
+    if facts.policy.follows_the_chain() || !facts.policy.needs.is_empty() {
         return None;
     }
     let own = facts

@@ -90,7 +90,7 @@ guards! {
     Correlated { _ => |facts| checks::correlated(facts).or_else(|| overload::shared(facts)) }
     /// The policy suddenly has far more targets than before.
     Growth { _ => checks::growth }
-    /// A node that the target depends on is being remediated.
+    /// A pod that the target needs fails, or is being remediated.
     Dependency { _ => checks::dependency }
     /// The chain is about to be upgraded, or waits for it.
     Upgrading { _ => checks::upgrading }

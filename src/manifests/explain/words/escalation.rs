@@ -6,7 +6,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,
-    policy::{Failover, Job, Remediation, Reroute},
+    policy::{Failover, Job, Matching, Need, Remediation, Reroute},
 };
 
 use super::{Page, duration, times};
@@ -34,6 +34,15 @@ impl Page {
         }
         if policy.escalation.is_empty() {
             self.line("nothing", true);
+        }
+        for Need { policy, matching } in &policy.needs {
+            let pods = match matching {
+                Matching::Any => "every pod",
+                Matching::SameOrdinal => "the pod with the same number",
+                Matching::SamePod => "the target's own pod",
+                Matching::Serving => "the serving pod",
+            };
+            self.line(&format!("no restart while {pods} of policy {policy} fails"), true);
         }
     }
 

@@ -1,0 +1,281 @@
+//! Which of two pods that work together is at fault. That one is repaired, and the other is left alone.
+
+use std::sync::Arc;
+
+use mainstay_resources::{
+    Family, NodeRemediation, Phase,
+    policy::{Matching, Role},
+    reported::Cause,
+};
+
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
+use crate::{
+    health::{Finding, HealthState},
+    plan::Dependency,
+    policy::{Policy, two_epochs},
+    signal::{Mono, Now, Server, Signal, Value},
+};
+
+#[cfg(test)]
+mod tests;
+
+/// A shorter breach (milliseconds) of a partner is a pause, and explains nothing.
+const PAUSE: u64 = 15_000;
+/// For this long (milliseconds) a partner of unknown health counts as one that starts. Longer, a wrong source in its policy
+/// would keep the target from every repair.
+const STARTS_WITHIN: u64 = 120_000;
+/// The time (milliseconds) that a target has to recover by itself after its partner.
+const RECOVERS_WITHIN: u64 = 60_000;
+/// For this long (milliseconds) after the restart of a validator has failed, that of its signer is due.
+const SIGNER_IS_NEXT_FOR: u64 = 900_000;
+/// The kubelet reports the start of a container in whole seconds.
+const SECOND: u64 = 1_000;
+
+/// A target with its policy.
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    entry: &'a PolicyEntry,
+    target: &'a TargetEntry,
+}
+
+/// A need of one policy for another, as one of the two sees it.
+struct Link<'a> {
+    other: &'a PolicyEntry,
+    matching: Matching,
+    /// Whether it is the other that needs this one.
+    is_reverse: bool,
+}
+
+/// What the targets of one policy work together with.
+pub(super) struct Partners<'a> {
+    entry: &'a PolicyEntry,
+    links: Vec<Link<'a>>,
+    journal: &'a [Arc<NodeRemediation>],
+    now: Now,
+}
+
+impl Policy {
+    /// How it uses the pods of another policy, if it needs them.
+    pub fn need_for(&self, other: &Self) -> Option<Matching> {
+        let needs = self.needs.iter().filter(|_| self.id.namespace == other.id.namespace);
+        needs.into_iter().find(|need| need.policy == other.id.name).map(|need| need.matching)
+    }
+
+    /// Whether its targets tell the other's which blocks to execute, over the Engine API. Then each needs the other.
+    fn drives(&self, other: &Self) -> bool {
+        (self.family, other.family) == (Family::EthereumConsensus, Family::EthereumExecution)
+            && self.votes()
+            && other.votes()
+            && self.need_for(other).is_some()
+    }
+}
+
+impl Fleet {
+    /// The policies that need this one, or that it needs.
+    pub fn partner_policies(&self, key: &Key) -> Vec<Key> {
+        let entry = self.policies.get(key);
+        entry.into_iter().flat_map(|entry| self.links(entry)).map(|link| Key::of(&link.other.policy)).collect()
+    }
+
+    /// The names in `needs` that no evaluated policy has.
+    pub fn missing_needs(&self, policy: &Policy) -> Vec<String> {
+        let key = |name: &String| Key { namespace: policy.id.namespace.clone(), name: name.clone() };
+        let names = policy.needs.iter().map(|need| &need.policy);
+        names.filter(|name| !self.policies.contains_key(&key(name))).cloned().collect()
+    }
+
+    fn links<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Link<'a>> {
+        let link = |(_, other): (&Key, &'a PolicyEntry)| {
+            let needed = entry.policy.need_for(&other.policy).filter(|_| !other.policy.drives(&entry.policy));
+            let matching = needed.or_else(|| other.policy.need_for(&entry.policy))?;
+            Some(Link { other, matching, is_reverse: needed.is_none() })
+        };
+        self.in_namespace(&entry.policy.id.namespace).filter_map(link).collect()
+    }
+
+    pub(super) fn partners<'a>(
+        &'a self,
+        entry: &'a PolicyEntry,
+        journal: &'a [Arc<NodeRemediation>],
+        now: Now,
+    ) -> Partners<'a> {
+        Partners { entry, links: self.links(entry), journal, now }
+    }
+}
+
+impl<'a> Partners<'a> {
+    /// The partner that is at fault if this target fails.
+    pub fn find_dependency(&self, target: &'a TargetEntry) -> Option<Dependency> {
+        let own = Member { entry: self.entry, target };
+        self.links.iter().find_map(|link| {
+            let partners = link.partners_of(target);
+            let is_blamed = if link.is_reverse {
+                link.other.policy.drives(&own.entry.policy)
+                    && partners.iter().all(|consensus| self.only_follows(own, *consensus, link.matching))
+            } else {
+                !own.entry.policy.drives(&link.other.policy)
+                    || partners.is_empty()
+                    || !partners.iter().all(|execution| self.is_led_astray(*execution, own))
+            };
+            self.blame(own, link, &partners).filter(|_| is_blamed)
+        })
+    }
+
+    /// Why this target has to be restarted because of a partner, however well it looks.
+    pub fn find_restart_reason(&self, target: &'a TargetEntry) -> Option<String> {
+        self.links.iter().find_map(|link| match (link.is_reverse, link.matching) {
+            (false, Matching::Serving) => self.find_old_connection(target, link),
+            (true, _) if self.entry.policy.role == Role::Signer => self.find_idle_validator(target, link),
+            _ => None,
+        })
+    }
+
+    /// Some unless one of the partners works, and has for long enough.
+    fn blame(&self, own: Member<'_>, link: &Link<'_>, partners: &[Member<'_>]) -> Option<Dependency> {
+        let (policy, other) = (&own.entry.policy, &link.other.policy);
+        let is_partner = other.role == Role::Signer || policy.drives(other) || other.drives(policy);
+        let cause = if is_partner { Cause::Partner } else { Cause::Upstream };
+        let dependency = |why, until| Some(Dependency { cause, policy: other.id.name.clone(), why, until });
+        let now = self.now.mono;
+        let working = partners.iter().filter(|partner| partner.failure(now).is_none());
+        let Some(best) = working.min_by_key(|partner| partner.healthy_since()) else {
+            let why = match partners {
+                [] => format!("it needs a pod of policy {}, which has none for it", other.id.name),
+                [only] => format!("it needs {}, which fails: {}", only.target.pod.name, only.failure(now)?),
+                all => format!("it needs a pod of policy {}, and all {} fail", other.id.name, all.len()),
+            };
+            return dependency(why, None);
+        };
+        let since = best.healthy_since()?;
+        let breach = own.target.state.health().critical().map(|finding| finding.breach_since).min()?;
+        // A validator client shows its recovery only with its next attestation.
+        let until = since.plus(if policy.counts_attestations() { two_epochs(0) } else { RECOVERS_WITHIN });
+        let why = format!("{}, which it needs, has only just recovered", best.target.pod.name);
+        dependency(why, Some(until)).filter(|_| breach < since && now < until)
+    }
+
+    /// Whether an execution client stands only because its consensus client gives it no blocks.
+    fn is_led_astray(&self, execution: Member<'_>, consensus: Member<'_>) -> bool {
+        let (values, now) = (&execution.target.state.latest_values, self.now.mono);
+        let is_about_head = |of: &Finding| matches!(of.signal, Some(Signal::Head | Signal::HeadLag));
+        let offline = consensus.target.state.latest_values.read(Signal::ExecutionOffline, now);
+        let is_offline = offline.known().is_some_and(|sample| sample.value.micros() == Value::Whole(1).micros());
+        let syncs = sync(values, execution.entry.policy.limits.evidence_max_age, now).0;
+        let is_silent = consensus.target.state.health().critical().any(|of| of.signal == Some(Signal::Reachable));
+        let health = execution.target.state.health();
+        health.kind != HealthState::Unknown
+            && health.critical().all(is_about_head)
+            && (is_silent || !(is_offline || syncs))
+    }
+
+    /// If the restart of the consensus client has failed, the execution client is next, unless it was restarted with it.
+    fn only_follows(&self, execution: Member<'_>, consensus: Member<'_>, matching: Matching) -> bool {
+        self.is_led_astray(execution, consensus)
+            && (matching == Matching::SamePod || self.failed_restart_of(consensus).is_none())
+    }
+
+    /// When the restart of a replica ended as a failure, if it has not worked since.
+    fn failed_restart_of(&self, member: Member<'_>) -> Option<Server> {
+        let (policy, slot) = (&member.entry.policy.id, slot_of(&member.target.pod));
+        let failed = self.journal.iter().filter(|entry| {
+            entry.serves(policy)
+                && entry.spec.target.slot == slot
+                && entry.spec.action.restart.is_some()
+                && entry.phase() == Phase::Failed
+        });
+        let ended = failed.filter_map(|entry| Some(entry.status.as_ref()?.timeline.last()?.at.0.as_millisecond()));
+        let ended = Server(ended.max()?);
+        let worked = member.entry.history.health[member.target.slot].map(|health| health.until);
+        worked.is_none_or(|at| self.now.mono.since(at) > self.now.server.since(ended)).then_some(ended)
+    }
+
+    /// A Service sends only new connections to another pod. A relayer needs its events and its queries from one node, and
+    /// other clients suffer only from a node that fails.
+    fn find_old_connection(&self, target: &TargetEntry, link: &Link<'_>) -> Option<String> {
+        let (started, now) = (target.pod.running_since?, self.now.mono);
+        let mut all = link.other.targets.values().map(|target| Member { entry: link.other, target });
+        let serving = all.clone().find(|of| of.target.pod.is_serving() && of.failure(now).is_none())?;
+        let former = all.find(|of| {
+            let pod = &of.target.pod;
+            let was_left =
+                |until: Server| started.plus(SECOND) <= until && pod.running_since.is_some_and(|at| at < until);
+            !pod.is_serving()
+                && pod.serving_until.is_some_and(was_left)
+                && !of.target.answers.is_refused()
+                && (self.entry.policy.role == Role::Relayer || of.is_failing())
+        })?;
+        let (former, serving) = (&former.target.pod.name, &serving.target.pod.name);
+        Some(format!("its upstream is {serving} now, and it keeps its connections to {former}"))
+    }
+
+    /// A signer shows no error when its connection to the validator has died.
+    fn find_idle_validator(&self, signer: &TargetEntry, link: &Link<'a>) -> Option<String> {
+        let is_next = |ended: Server| {
+            self.now.server.since(ended) < SIGNER_IS_NEXT_FOR
+                && signer.pod.running_since.is_some_and(|at| at < ended)
+        };
+        let validator = link.partners_of(signer).into_iter().find(|validator| {
+            let health = validator.target.state.health();
+            health.firing().any(|of| matches!(of.signal, Some(Signal::Head | Signal::LastSignedAge)))
+                && !health.quarantined()
+                && self.failed_restart_of(*validator).is_some_and(is_next)
+        });
+        let validator = validator.filter(|_| link.matching != Matching::SamePod)?;
+        Some(format!(
+            "{}, which needs it, does not sign, and its own restart has not helped",
+            validator.target.pod.name
+        ))
+    }
+}
+
+impl<'a> Link<'a> {
+    fn partners_of(&self, target: &TargetEntry) -> Vec<Member<'a>> {
+        let own = &target.pod;
+        let fits = |pod: &PodView| match self.matching {
+            Matching::Any => true,
+            Matching::SameOrdinal => ordinal(pod) == ordinal(own),
+            Matching::SamePod => pod.uid == own.uid,
+            Matching::Serving => {
+                if self.is_reverse {
+                    own.is_serving()
+                } else {
+                    pod.is_serving()
+                }
+            }
+        };
+        let targets = self.other.targets.values().filter(|target| fits(&target.pod));
+        targets.map(|target| Member { entry: self.other, target }).collect()
+    }
+}
+
+/// The only pod of a Deployment counts as the first.
+fn ordinal(pod: &PodView) -> &str {
+    pod.name.rsplit_once('-').filter(|_| pod.has_ordinal()).map_or("0", |(_, number)| number)
+}
+
+impl Member<'_> {
+    fn failure(&self, now: Mono) -> Option<String> {
+        let health = self.target.state.health();
+        let is_new = now.since(self.target.first_seen) < STARTS_WITHIN;
+        let has_worked =
+            self.entry.history.health[self.target.slot].is_some_and(|of| of.until > self.target.first_seen);
+        let mut lasting =
+            health.critical().filter(|of| of.firing || !has_worked || now.since(of.breach_since) >= PAUSE);
+        if self.target.pod.terminating {
+            Some("its pod is being deleted".into())
+        } else if health.kind == HealthState::Unknown {
+            is_new.then(|| "it has not been seen to work yet".into())
+        } else {
+            lasting.next().map(|finding| finding.evidence.clone())
+        }
+    }
+
+    fn is_failing(&self) -> bool {
+        self.target.state.health().grounds().next().is_some()
+    }
+
+    /// Single timeouts do not interrupt it.
+    fn healthy_since(&self) -> Option<Mono> {
+        self.entry.history.health[self.target.slot].map(|health| health.since)
+    }
+}
