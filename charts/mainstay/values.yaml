@@ -98,6 +98,11 @@ jobs:
   # permission to create Jobs, and thereby pods, in its namespaces.
   enabled: false
 
+standby:
+  # Whether policies (remediation.standby) may fail a relayer over to another workload. Grants Mainstay the permission to
+  # scale Deployments and StatefulSets of its namespaces between zero and one replica.
+  enabled: false
+
 failover:
   # Whether Mainstay manages FailoverGroups (docs/failover). Grants it the permission to write the records of which member
   # signs which heights. With admission.enabled, signers can make only the changes to these records that they need.

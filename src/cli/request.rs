@@ -55,6 +55,8 @@ enum What {
     Job,
     /// Let another member of the policy's failover group sign
     Failover,
+    /// Move a relayer's work from this pod's workload to the other
+    Standby,
 }
 
 /// Why no request was created.
@@ -88,6 +90,7 @@ impl What {
             Self::Restart => Step::Restart,
             Self::Job => Step::Job,
             Self::Failover => Step::Failover,
+            Self::Standby => Step::Standby,
         }
     }
 }

@@ -165,6 +165,15 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         let hint = "; a validator client has no Beacon API: write {name: rpc, scrape: {port: metrics, reads: EthereumValidator}}";
         add(NeverAnswered, "spec.telemetry", &[message, if may_be_a_client { hint } else { "" }].concat());
     }
+    if let Some(step) =
+        policy.escalation.dial_peers.as_ref().filter(|_| cluster.decisions.snapshot().peers.is_none())
+    {
+        let message = format!(
+            "{} is no evaluated policy for sentries or full nodes of this namespace and network",
+            step.from
+        );
+        add(ConditionReason::NoPartner, "spec.remediation.dialPeers.from", &message);
+    }
     let count = u32::try_from(targets.len()).unwrap_or(u32::MAX);
     if policy.escalation.restart.is_some() && required_healthy(policy.limits.min_healthy, count) >= count {
         add(

@@ -24,9 +24,11 @@ use serde_json::{Value, json};
 use tokio::{task::AbortHandle, time::Instant};
 
 use super::{
+    answers::repairs::find_repair,
     answers::{Node, answer, rpc_error},
     chain::{Chain, Condition, Software},
     described::{self, Described},
+    drill::Repair,
     signer::{self, Signature},
     symptoms::{RequestFault, Symptoms},
     votes::Votes,
@@ -82,6 +84,8 @@ struct Running {
     script_random: Option<fastrand::Rng>,
     /// Counts the changes of scripts that a kubelet would notice.
     script_changes: u64,
+    /// The repairs that nodes were asked for, with their names.
+    requests: Vec<(String, Repair)>,
 }
 
 /// How a node of a drill behaves at present.
@@ -207,6 +211,10 @@ impl Machines {
     }
 
     /// The height of the `CometBFT` chain, or of a drill's.
+    pub(super) fn take_requests(&self) -> Vec<(String, Repair)> {
+        std::mem::take(&mut self.state().requests)
+    }
+
     pub(super) fn height(&self) -> u64 {
         self.state().chain.height(Software::Signer, self.now())
     }
@@ -369,6 +377,10 @@ impl Machines {
         let Some(node) = machines.look(&uid) else { return std::future::pending().await };
         if uri.path() == "/usage" {
             return axum::Json(json!({"used": machines.used(&node.name)})).into_response();
+        }
+        if let Some((repair, answer)) = find_repair(&node, uri.path(), &body) {
+            machines.state().requests.push((node.name, repair));
+            return axum::Json(answer).into_response();
         }
         match machines.0.described.as_ref().filter(|_| node.software == Software::Described) {
             Some(described) => {

@@ -99,18 +99,24 @@ pub struct TargetIdentity {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("[has(self.reroute), has(self.rejoin), has(self.restart), has(self.job), has(self.failover), has(self.page)].filter(x, x).size() == 1").message("exactly one of reroute, rejoin, restart, job, failover and page"))]
+#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, restart, job, failover, standby and page"))]
 pub struct Action {
+    /// Make the pod the only one with the label `mainstay.dev/serving: "true"`.
+    pub switch_upstream: Option<RotationAction>,
     /// Take the pod out of its Services, by its label or its readiness gate.
     pub reroute: Option<RotationAction>,
     /// Return the pod to its Services.
     pub rejoin: Option<RotationAction>,
+    /// Give the node the addresses of healthy nodes.
+    pub dial_peers: Option<RequestAction>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<RestartAction>,
     /// Run a suspended `CronJob` once.
     pub job: Option<JobAction>,
     /// Let another member of a failover group sign.
     pub failover: Option<FailoverAction>,
+    /// Stop the pod's workload, and start another.
+    pub standby: Option<StandbyAction>,
     /// Alert an operator.
     pub page: Option<PageAction>,
 }
@@ -167,6 +173,42 @@ pub struct FailoverAction {
     pub epoch: i64,
     /// Time from the order to the takeover by another member.
     pub within: Duration,
+}
+
+/// Parameters of a request to the pod, at the time of the decision.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RequestAction {
+    /// Time from the request to its effect.
+    pub within: Duration,
+}
+
+/// Parameters of the failover of a relayer, at the time of the decision.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StandbyAction {
+    /// The kind of both workloads.
+    pub kind: WorkloadKind,
+    /// Name of the workload that is scaled to zero.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub from: String,
+    /// Name of the workload that is scaled to one.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub to: String,
+    /// Time from the first change to a healthy pod.
+    pub within: Duration,
+    /// How long that pod must be healthy without interruption.
+    pub clear: Duration,
+}
+
+/// A kind of workload that Mainstay can scale.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub enum WorkloadKind {
+    /// A `Deployment`.
+    #[default]
+    Deployment,
+    /// A `StatefulSet`.
+    StatefulSet,
 }
 
 /// How a pod is removed.

@@ -72,6 +72,7 @@ words! {
         StormActive,
         SinksReady,
         MemoryExhausted,
+        ReplicasReset,
         // Forecasts and anomalies, of policies and networks.
         RunningOut,
         Forecast,
@@ -133,6 +134,7 @@ words! {
         NoRerouting,
         NoSource,
         NoPartner,
+        Scaled,
         NeverAnswered,
         Guarded,
         Remediating,
@@ -211,6 +213,7 @@ words! {
         OutOfRotation,
         InRotation,
         HandedOver,
+        Serving,
         DryRun,
         // Failed.
         StillUnhealthy,

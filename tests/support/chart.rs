@@ -63,6 +63,7 @@ fn everything() -> Value {
     json!({
         "namespaces": ["cosmos", NAMESPACE],
         "replicas": 3,
+        "standby": {"enabled": true},
         "image": {"digest": format!("sha256:{}", "0".repeat(64))},
         "imagePullSecrets": [{"name": "registry"}],
         "config": {

@@ -49,6 +49,12 @@
   resources: [jobs]
   verbs: [get, list, create]
 {{- end }}
+{{- if (.Values.standby).enabled }}
+# For remediation.standby of policies. The admission policy in admission.yaml limits it to one replica.
+- apiGroups: [apps]
+  resources: [deployments/scale, statefulsets/scale]
+  verbs: [get, update]
+{{- end }}
 {{- if .Values.failover.enabled }}
 # For failover groups and the orders about them.
 - apiGroups: [mainstay.dev]

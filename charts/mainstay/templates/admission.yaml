@@ -53,6 +53,19 @@ spec:
     messageExpression: >-
       'Mainstay would create Jobs in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
       ', who may not: ask for a Role that allows the verb create on jobs there, or leave job out'
+  - expression: >-
+      variables.operator ||
+      !(request.resource.resource == 'nodehealthpolicies'
+        ? has(object.spec.remediation) && has(object.spec.remediation.standby)
+        : has(object.spec.action.standby)) ||
+      authorizer.group('apps').resource(
+        (request.resource.resource == 'nodehealthpolicies' ? object.spec.remediation.standby.kind : object.spec.action.standby.kind)
+          == 'StatefulSet' ? 'statefulsets' : 'deployments'
+      ).subresource('scale').namespace(request.namespace).check('update').allowed()
+    reason: Forbidden
+    messageExpression: >-
+      'Mainstay would scale workloads in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
+      ', who may not: ask for a Role that allows the verb update on their subresource scale there, or leave standby out'
   # Checked here because Mainstay creates the failover order under its own name.
   - expression: >-
       variables.operator ||
@@ -199,6 +212,7 @@ spec:
   - expression: >-
       object.spec == oldObject.spec &&
       variables.after.all(key, key == 'mainstay.dev/in-rotation' ||
+        key == 'mainstay.dev/serving' && variables.after[key] in ['true', 'false'] ||
         {{- if .Values.failover.enabled }}
         key == 'mainstay.dev/signing' && variables.after[key] in ['true', 'false'] ||
         {{- end }}
@@ -215,7 +229,8 @@ spec:
     reason: Forbidden
     message: >-
       on pods, Mainstay can change only the label mainstay.dev/in-rotation
-      {{- if .Values.failover.enabled }} and mainstay.dev/signing, and during deletion the finalizer mainstay.dev/signer{{ end }}
+      {{- if .Values.failover.enabled }} and mainstay.dev/signing, and during deletion the finalizer mainstay.dev/signer,{{ end }}
+      and the label mainstay.dev/serving
   {{- if .Values.rotation.readinessGate }}
   - expression: >-
       !has(request.subResource) || request.subResource != 'status' || (
@@ -238,6 +253,42 @@ metadata:
 spec:
   policyName: {{ $name }}
   validationActions: [Deny]
+{{- if (.Values.standby).enabled }}
+{{- $name := printf "%s-standby" (include "mainstay.globalName" .) }}
+---
+# The permission to scale workloads allows to stop a large one, or to fill the cluster. This policy limits Mainstay to those
+# with one replica or none.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}
+  labels: {{- include "mainstay.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [apps]
+      apiVersions: [v1]
+      operations: [UPDATE]
+      resources: [deployments/scale, statefulsets/scale]
+  matchConditions:
+  - name: by-mainstay
+    expression: >-
+      request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "mainstay.fullname" . }}'
+  validations:
+  - expression: '[object, oldObject].all(scale, !has(scale.spec) || !has(scale.spec.replicas) || scale.spec.replicas <= 1)'
+    reason: Forbidden
+    message: Mainstay can scale a workload only between zero and one replica
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}
+  labels: {{- include "mainstay.labels" . | nindent 4 }}
+spec:
+  policyName: {{ $name }}
+  validationActions: [Deny]
+{{- end }}
 {{- if .Values.jobs.enabled }}
 {{- $name := printf "%s-jobs" (include "mainstay.globalName" .) }}
 ---

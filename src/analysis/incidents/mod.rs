@@ -91,7 +91,8 @@ pub(crate) fn replicas(journal: &[NodeRemediation]) -> impl Iterator<Item = Vec<
 pub fn group(journal: &[NodeRemediation]) -> Vec<Incident> {
     let mut incidents = Vec::new();
     for mut entries in replicas(journal) {
-        entries.retain(|entry| entry.phase() != Phase::DryRun);
+        // The target of a switch is the node that works.
+        entries.retain(|entry| entry.phase() != Phase::DryRun && entry.spec.action.switch_upstream.is_none());
         let continues = |before: &&NodeRemediation, next: &&NodeRemediation| {
             let pause = summarize(next).began.as_second() - ended(before).as_second();
             next.spec.action.rejoin.is_some() || pause < if recovers(before) { 0 } else { APART }

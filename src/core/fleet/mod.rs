@@ -28,6 +28,7 @@ mod labelling;
 mod lists;
 mod missing_work;
 mod needs;
+mod peers;
 mod pod;
 mod pod_index;
 mod pod_json;
@@ -44,6 +45,7 @@ mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
+mod verification;
 mod votes;
 mod watched;
 
@@ -53,6 +55,7 @@ use answers::{Answers, PolicyAnswers};
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
 use missing_work::missing_work;
+pub use peers::Peers;
 pub use pod::{Owner, PodView};
 pub use probes::Wanted;
 pub use readiness::Gate;

@@ -108,17 +108,18 @@ fn spread(block_time: u64) -> u64 {
     2 + 5_000 / block_time.max(1)
 }
 
-fn find_rpc(policy: &Policy) -> Option<(&PortName, &str)> {
-    policy.sources.iter().find_map(|source| match &source.kind {
-        SourceKind::CometBft { port, .. } => Some((port, source.options.path.as_str())),
-        _ => None,
-    })
-}
-
 impl Policy {
+    /// The port and the path of the `CometBFT` RPC of its targets.
+    pub fn find_rpc(&self) -> Option<(&PortName, &str)> {
+        self.sources.iter().find_map(|source| match &source.kind {
+            SourceKind::CometBft { port, .. } => Some((port, source.options.path.as_str())),
+            _ => None,
+        })
+    }
+
     /// Whether its targets are judged by the commits of their chain.
     pub fn reads_commits(&self) -> bool {
-        self.role == Role::Validator && find_rpc(self).is_some()
+        self.role == Role::Validator && self.find_rpc().is_some()
     }
 }
 
@@ -238,7 +239,7 @@ impl Fleet {
         policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
         let mut nodes = Vec::new();
         for (entry, (port, path)) in
-            policies.into_iter().filter_map(|entry| Some((entry, find_rpc(&entry.policy)?)))
+            policies.into_iter().filter_map(|entry| Some((entry, entry.policy.find_rpc()?)))
         {
             let follows = |target: &&TargetEntry| {
                 !target.state.health().quarantined() && network.chain.had_recent_block(&target.voter)

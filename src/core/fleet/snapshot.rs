@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 
 use super::{
-    Fleet, GroupView, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation,
-    seen::sync, slot_of,
+    Fleet, GroupView, Key, NetworkEntry, Peers, PodView, PolicyEntry, TargetEntry,
+    attesting::awaits_first_attestation, seen::sync, slot_of,
 };
 use crate::{
     chain::{ReferenceHead, Split},
@@ -18,9 +18,8 @@ use crate::{
         may_need_a_step,
     },
     policy::{NetworkPlan, Policy},
-    remediation::Observation,
     signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade, Wall},
-    steps::{Due, Situation, Trigger},
+    steps::{Due, Situation, Trigger, standby},
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -37,6 +36,10 @@ pub struct PolicySnapshot {
     pub new_targets: u32,
     /// Its failover group, if it fails over first.
     pub group: Option<GroupView>,
+    /// For the step `dialPeers`.
+    pub peers: Option<Peers>,
+    /// For the step `standby`: what shows that something else sets the replicas.
+    pub replicas_reset: Option<String>,
 }
 
 /// A target at one instant.
@@ -48,6 +51,7 @@ pub struct TargetSnapshot {
     pub restart_reason: Option<String>,
     /// The blocks that its key has missed alone since its last signature.
     pub missed_blocks: u64,
+    pub peers: Option<u64>,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -96,6 +100,10 @@ impl TargetSnapshot {
 
 impl PolicySnapshot {
     fn note_triggers(&mut self, journal: &[Arc<NodeRemediation>], now: Now) {
+        self.replicas_reset = standby::find_reset(&Situation { snapshot: self, journal, now });
+        for target in &mut self.targets {
+            target.facts.replicas_reset.clone_from(&self.replicas_reset);
+        }
         for step in Arc::clone(&self.policy).escalation.steps() {
             let Some(trigger) = step.spec().trigger else { continue };
             for Due { target, evidence } in trigger(&Situation { snapshot: self, journal, now }) {
@@ -152,6 +160,9 @@ impl Fleet {
         // A pod that takes long to end must not count against the replica that its replacement already is.
         let current =
             entry.targets.values().filter(|target| !target.pod.replica.as_ref().is_some_and(|of| of.is_replaced));
+        let pods = || entry.targets.values().map(|target| &*target.pod);
+        let current =
+            current.filter(|of| !(of.pod.terminating && entry.policy.is_stood_down(&slot_of(&of.pod), pods())));
         // Sorted first, because snapshots are too large to move around.
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);
@@ -165,6 +176,7 @@ impl Fleet {
                     ..target_facts(entry, target, network, any_cut_off, now, server)
                 },
                 pod: Arc::clone(&target.pod),
+                peers: target.state.latest_values.read(Signal::Peers, now).whole(),
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
@@ -181,6 +193,8 @@ impl Fleet {
             targets,
             new_targets: entry.sizes.grown(entry.since, now),
             group: entry.signatures.group.clone(),
+            peers: self.find_peers(&entry.policy),
+            replicas_reset: None,
         };
         snapshot.note_triggers(journal, at);
         Some(snapshot)
@@ -203,40 +217,10 @@ impl Fleet {
             references: entry.chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
         })
     }
-
-    /// Observes the pod that fills a slot after an action on the pod `former`; `stays`: the action does not replace that
-    /// pod.
-    pub fn observe(&self, key: &Key, slot: &str, former: &str, stays: bool, now: Mono) -> Observation {
-        let Some(entry) = self.policies.get(key) else {
-            return Observation::Unknown(
-                "the policy or its Network is gone or invalid, so the target is not observed".into(),
-            );
-        };
-        let replacement = || entry.targets.values().find(|target| target.pod.replaces(slot, former));
-        let kept = entry.targets.get(former).filter(|target| stays && !target.pod.terminating);
-        let Some(target) = kept.or_else(replacement) else {
-            return Observation::Unknown("there is no replacement pod yet".into());
-        };
-        let health = target.state.health();
-        let pod = target.pod.name.clone();
-        let rose = !awaits_first_block(&entry.policy, target);
-        match (health.kind, target.state.healthy_since()) {
-            (HealthState::Healthy, _) if awaits_first_attestation(&entry.policy, target, now) => {
-                Observation::NotYet(format!("{pod}: it has not attested yet"))
-            }
-            (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
-            (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
-            (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
-            (HealthState::Suspect | HealthState::Unhealthy, _) => {
-                let evidence = health.findings.first().map(|finding| finding.evidence.clone());
-                Observation::NotYet(format!("{pod}: {}", evidence.unwrap_or_default()))
-            }
-        }
-    }
 }
 
 /// A stalled node is healthy until its second poll, so health alone does not show that a restart has helped.
-fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
+pub(super) fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
     let heads = target.first_head.zip(target.state.latest_values.peak(Signal::Head));
     heads.is_none_or(|(first, (highest, _))| highest <= first) && has_head(policy, target)
 }
@@ -357,6 +341,7 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         by_hand: false,
         stopped: None,
+        replicas_reset: None,
         dependency: None,
         withdrawn: Vec::new(),
         triggers: Vec::new(),
@@ -404,6 +389,7 @@ mod tests {
             TargetKey,
             testing::{network, pod, policy},
         },
+        remediation::Observation,
         signal::{Poll, Value},
     };
     use mainstay_resources::Family;

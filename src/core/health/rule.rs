@@ -15,6 +15,7 @@ use super::{
 use crate::chain::NetworkView;
 use crate::policy::{Condition, Policy, Rule, Trigger, words};
 use crate::signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value};
+use crate::steps::switch_upstream::FAILED_FOR;
 
 /// A node that fails only most of the time leaves its Services after this many times `reroute.after`.
 const INTERMITTENT: u64 = 6;
@@ -36,11 +37,14 @@ impl Serving {
         let applies = is_critical && policy.serves_clients();
         let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
         // No operator should be asked for an approval because of a pause of some seconds.
-        let reroute = policy.escalation.reroute.filter(|_| policy.mode != Mode::Approve);
+        let escalation = Some(&policy.escalation).filter(|_| policy.mode != Mode::Approve);
+        let after = escalation.and_then(|of| {
+            of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
+        });
         Self {
             bridges_gaps: applies && rule.signal == Signal::Reachable && matches!(rule.trigger, Trigger::For(_)),
             waits_for_sync: is_critical && rule.signal == Signal::HeadLag,
-            reroute_after: reroute.and_then(|step| step.after).filter(|_| applies && affects_clients),
+            reroute_after: after.filter(|_| applies && affects_clients),
         }
     }
 }

@@ -187,6 +187,9 @@ impl Outages {
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
         let chosen = representatives(policy, &snapshot.targets);
         self.recent.forget_old(now.mono);
+        let pods = || snapshot.targets.iter().map(|target| &*target.pod);
+        self.replicas
+            .retain(|replica, _| chosen.contains_key(replica.as_str()) || !policy.is_stood_down(replica, pods()));
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
         let mut diagnosed_targets = Vec::new();
         for (index, target) in snapshot.targets.iter().enumerate() {
@@ -391,7 +394,12 @@ fn failing_since(target: &TargetSnapshot, now: Mono) -> Mono {
 /// Whether waiting for the deadline is useless. This only brings an alert forward: any other guard leads to one then.
 fn cannot_pass_in_time(refusal: &Refusal, cause: Cause, deadline: Mono) -> bool {
     let needs_a_person = |guard: Guard, blocked: &Blocked| match guard {
-        Guard::OldSchema | Guard::Approval | Guard::NeverTouched | Guard::Cause | Guard::Exhausted => true,
+        Guard::OldSchema
+        | Guard::Approval
+        | Guard::NeverTouched
+        | Guard::Cause
+        | Guard::Standby
+        | Guard::Exhausted => true,
         // A machine may come back, while a cordon stays.
         Guard::NodeUnfit => !matches!(cause, Cause::MachineLost | Cause::Starting),
         Guard::Window | Guard::Cooldown | Guard::Budget | Guard::Storm => {

@@ -90,6 +90,9 @@ pub struct TargetFacts {
     /// The partner that is at fault if this target fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dependency: Option<Dependency>,
+    /// What shows that something else sets the replicas of a relayer and its standby.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas_reset: Option<String>,
     /// The steps whose last attempt was withdrawn a short time ago.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withdrawn: Vec<(Step, Blocked)>,

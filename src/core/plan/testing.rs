@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             by_hand: false,
             stopped: None,
+            replicas_reset: None,
             dependency: None,
             withdrawn: Vec::new(),
             triggers: Vec::new(),

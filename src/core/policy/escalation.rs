@@ -1,14 +1,19 @@
 //! The escalation of a policy, with every default filled in.
 
 use mainstay_resources::{
-    Duration, RestartMethod,
-    policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role},
+    Duration, Family, RestartMethod,
+    policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role, Standby},
 };
 
 use serde::{Deserialize, Serialize};
 
 use super::validate::{Problem, count};
-use crate::steps::Step;
+use crate::steps::{
+    Step,
+    dial_peers::{self, DialPeersStep},
+    standby,
+    switch_upstream::{self, UpstreamStep},
+};
 
 const HOUR: u64 = 3_600_000;
 /// Fetching and unpacking the snapshot of a large chain takes about an hour. If one job did not help, an operator has to.
@@ -20,12 +25,18 @@ const FAILOVER_WITHIN: u64 = 120_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Escalation {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switch_upstream: Option<UpstreamStep>,
     pub reroute: Option<RerouteStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dial_peers: Option<DialPeersStep>,
     pub restart: Option<RestartStep>,
     #[serde(default)]
     pub job: Option<JobStep>,
     #[serde(default)]
     pub failover: Option<FailoverStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby: Option<Standby>,
     pub page: bool,
 }
 
@@ -135,13 +146,20 @@ struct Defaults {
 pub(super) fn escalation(
     written: Option<&Remediation>,
     base: Escalation,
-    role: Role,
+    (family, role): (Family, Role),
 ) -> Result<Escalation, Problem> {
     let Some(written) = written else {
         return Ok(base);
     };
     let signs = matches!(role, Role::Validator | Role::Signer);
     Ok(Escalation {
+        switch_upstream: written
+            .switch_upstream
+            .as_ref()
+            .map(|step| switch_upstream::compile(step, role))
+            .transpose()?,
+        dial_peers: written.dial_peers.as_ref().map(|step| dial_peers::compile(step, family, role)).transpose()?,
+        standby: written.standby.as_ref().map(|step| standby::compile(step, role)).transpose()?,
         reroute: written.reroute.as_ref().map(|step| reroute(step, base.reroute)).transpose()?,
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,
         job: written.job.as_ref().map(|step| job(step, signs)).transpose()?,

@@ -28,7 +28,7 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub(super) fn new(place: impl Into<String>, help: impl Into<String>) -> Self {
+    pub(crate) fn new(place: impl Into<String>, help: impl Into<String>) -> Self {
         Self { place: place.into(), help: help.into() }
     }
 }
@@ -43,7 +43,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let base = base.with_sources(spec.role, sources);
     let sources = base.sources;
     let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
-    let escalation = escalation(spec.remediation.as_ref(), base.escalation, spec.role)?;
+    let escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
     let mut usual_limits = base.limits;
     if escalation.fails_over_first() {
         // The restart of the former signer follows each failover.

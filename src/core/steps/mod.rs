@@ -1,11 +1,15 @@
 //! PURE. The steps, one per file. `ARCHITECTURE.md` says how to add one.
 
+pub mod dial_peers;
 mod failover;
 mod job;
 mod page;
+mod request;
 mod restart;
 mod rotation;
 mod spec;
+pub mod standby;
+pub mod switch_upstream;
 
 use mainstay_resources::{Action, LedgerSeat, SeatStep};
 use serde::{Deserialize, Serialize};
@@ -31,11 +35,14 @@ macro_rules! steps {
 }
 
 steps! {
+    SwitchUpstream => switch_upstream::SPEC,
     Reroute => rotation::REROUTE,
     Rejoin => rotation::REJOIN,
+    DialPeers => dial_peers::SPEC,
     Restart => restart::SPEC,
     Job => job::SPEC,
     Failover => failover::SPEC,
+    Standby => standby::SPEC,
     Page => page::SPEC,
 }
 

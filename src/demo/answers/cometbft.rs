@@ -90,8 +90,9 @@ fn status(node: &Node) -> String {
     let (Node { name, head, syncing, .. }, network) = (node, json!(node.chain_id()));
     let (hash, time, address, key) =
         (to_hex(&node.hash(*head)), node.time(*head), hash_of(&key), json!(ByteString(key)));
+    let id = hash_of(name.as_bytes()).to_lowercase();
     format!(
-        r#"{{"node_info":{{"network":{network},"version":"0.38.17","moniker":"{name}"}},
+        r#"{{"node_info":{{"id":"{id}","network":{network},"version":"0.38.17","moniker":"{name}"}},
 "sync_info":{{"latest_block_hash":"{hash}","latest_block_height":"{head}","latest_block_time":"{time}","catching_up":{syncing}}},
 "validator_info":{{"address":"{address}","pub_key":{{"type":"tendermint/PubKeyEd25519","value":{key}}},"voting_power":"{power}"}}}}"#
     )

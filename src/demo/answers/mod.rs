@@ -4,6 +4,7 @@
 mod beacon;
 mod cometbft;
 mod execution;
+pub(crate) mod repairs;
 mod services;
 pub(crate) mod solana;
 mod substrate;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mainstay_resources::{Duration, policy::Role};
 
 use super::{
-    MINUTE, SECOND,
+    MINUTE, SECOND, connections,
     format::{Drill, Event, Fault, Owner, Repair},
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
@@ -24,6 +24,8 @@ pub(super) struct ListedPod<'a> {
     pub workload: &'a str,
     pub is_deleted: bool,
     pub is_in_service: bool,
+    pub is_upstream: bool,
+    pub instance: &'a str,
 }
 
 /// What has happened, for the cluster and the referee. Numbers are indexes of nodes and events.
@@ -40,6 +42,11 @@ pub(super) enum Change {
         uid: String,
     },
     PodReplaced {
+        node: usize,
+        ended_a_fault: bool,
+    },
+    /// The other workload has taken over.
+    FailedOver {
         node: usize,
         ended_a_fault: bool,
     },
@@ -112,14 +119,16 @@ impl<'a> Fleet<'a> {
         self.shared_faults.iter().any(|active| active.event.fault == *fault)
     }
 
-    /// The data of a node are replaced. The faults that this ends do not return.
-    pub fn restore(&mut self, node: usize) {
-        for occurrence in self.occurrences.iter_mut().filter(|of| of.node == Some(node)) {
-            if self.drill.events[occurrence.event].ended_by.contains(&Repair::Restore) {
+    /// Returns whether the repair ends a fault. Those do not return.
+    pub fn repair(&mut self, node: usize, repair: Repair) -> bool {
+        let before = self.nodes[node].faults.len();
+        for occurrence in self.occurrences.iter_mut().filter(|of| of.node == Some(node) && of.has_begun) {
+            if self.drill.events[occurrence.event].ended_by.contains(&repair) {
                 self.nodes[node].end_fault(occurrence.event);
                 occurrence.begins_at = None;
             }
         }
+        self.nodes[node].faults.len() < before
     }
 
     /// Whether no fault is present or to come.
@@ -138,6 +147,7 @@ impl<'a> Fleet<'a> {
             of.begins_at.is_some() || of.node.is_some_and(is_active)
         };
         self.occurrences.iter().any(|of| of.needs_restarts.contains(&node) && is_present(of))
+            || connections::is_outdated(&self.nodes, node)
     }
 
     /// The machines that Kubernetes knows to be lost.
@@ -155,6 +165,9 @@ impl<'a> Fleet<'a> {
         self.assign_pods(pods, at, &mut changes);
         self.begin_faults(at, &mut changes);
         self.share_traffic();
+        if at.now >= self.zero {
+            connections::follow(self.drill, &mut self.nodes, at);
+        }
         for node in &mut self.nodes {
             let Some((pod, workload)) = node.pod.as_ref().zip(node.workload) else { continue };
             let is_overdue = lost_for(node, at.now).is_some_and(|time| time >= LOSS_NOTICED + LOSS_TOLERATED);
@@ -174,6 +187,7 @@ impl<'a> Fleet<'a> {
             let Some(pod) = &mut node.pod else { continue };
             let listed = pods.iter().find(|listed| listed.uid == pod.uid);
             pod.is_in_service = listed.is_some_and(|listed| listed.is_in_service);
+            pod.is_upstream = listed.is_some_and(|listed| listed.is_upstream);
             if !pod.is_deleted && listed.is_none_or(|listed| listed.is_deleted) {
                 pod.is_deleted = true;
                 changes.push(Change::PodDeleted { node: index, pod: pod.name.clone(), uid: pod.uid.clone() });
@@ -203,9 +217,19 @@ impl<'a> Fleet<'a> {
             node.faults.retain(|of| !matches!(of.event.fault, Fault::MachineLost {} | Fault::Terminating {}));
             node.stop();
             let (uid, name) = (listed.uid.to_owned(), listed.name.to_owned());
-            if node.pod.replace(Pod { uid, name, machine, is_deleted: false, is_in_service: false }).is_some() {
-                changes.push(Change::PodReplaced { node: index, ended_a_fault: self.note_restart(index, at.now) });
-            }
+            let instance = listed.instance.to_owned();
+            let pod =
+                Pod { uid, name, machine, is_deleted: false, is_in_service: false, is_upstream: false, instance };
+            let Some(former) = node.pod.replace(pod) else { continue };
+            let ended_a_fault = self.note_restart(index, at.now);
+            changes.push(if former.instance == listed.instance {
+                Change::PodReplaced { node: index, ended_a_fault }
+            } else {
+                Change::FailedOver {
+                    node: index,
+                    ended_a_fault: self.repair(index, Repair::Failover) || ended_a_fault || is_lost,
+                }
+            });
         }
     }
 

@@ -58,6 +58,8 @@ pub(super) struct Workload {
     pub new: bool,
     pub service: Option<bool>,
     pub watched: Option<bool>,
+    /// The workload without which its pods do not work.
+    pub uses: Option<String>,
     #[serde(default)]
     pub policy: Map<String, Value>,
 }
@@ -150,6 +152,7 @@ pub(crate) enum Fault {
     },
     Rollout {},
     ScaledToZero {},
+    Reapplied {},
     ChainHalt {},
     ApiDown {},
     ApiSlow {
@@ -307,6 +310,20 @@ impl Workload {
         self.service.unwrap_or(matches!(self.role, Role::FullNode | Role::Sentry))
     }
 
+    fn step(&self, name: &str) -> Option<&Value> {
+        self.policy.get("remediation")?.get(name)
+    }
+
+    /// Whether its clients reach it through a Service that selects one pod.
+    pub fn has_upstream(&self) -> bool {
+        self.step("switchUpstream").is_some()
+    }
+
+    /// The name of its standby workload.
+    pub fn standby(&self) -> Option<&str> {
+        self.step("standby")?["secondary"].as_str()
+    }
+
     pub fn is_validator_client(&self) -> bool {
         self.client.is_some_and(|client| client != Client::Besu)
     }
@@ -348,7 +365,9 @@ impl Fault {
             | Self::Terminating {}
             | Self::Deleted {}
             | Self::MachineLost {} => Scope::Pod,
-            Self::Overload { .. } | Self::Rollout {} | Self::ScaledToZero {} => Scope::Workload,
+            Self::Overload { .. } | Self::Rollout {} | Self::ScaledToZero {} | Self::Reapplied {} => {
+                Scope::Workload
+            }
             Self::ChainHalt {} => Scope::Chain,
             Self::ApiDown {} | Self::ApiSlow { .. } | Self::OperatorDown {} | Self::OperatorCutOff {} => {
                 Scope::ControlPlane
@@ -359,7 +378,7 @@ impl Fault {
 
     /// Whether it happens, and does not last.
     pub fn is_momentary(&self) -> bool {
-        matches!(self, Self::Crash(_) | Self::Deleted {} | Self::Rollout {})
+        matches!(self, Self::Crash(_) | Self::Deleted {} | Self::Rollout {} | Self::Reapplied {})
     }
 
     /// Whether it is work that ends when it is done, and that a restart would lose.

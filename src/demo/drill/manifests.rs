@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use mainstay_apiserver::controllers::node_set_definition;
-use mainstay_resources::IN_ROTATION;
+use mainstay_resources::{IN_ROTATION, SERVING};
 use serde_json::{Value, json};
 
 use super::format::{Drill, Fault, Owner, Workload};
@@ -11,6 +11,10 @@ use crate::{chain::Software, virtual_time::SINK};
 
 const NAMESPACE: &str = "chain";
 const NETWORK: &str = "drill";
+/// The label that tells the pods of a standby from those of its primary.
+pub(super) const INSTANCE: &str = "instance";
+/// Ends the name of the Service that selects the upstream.
+pub(super) const UPSTREAM: &str = "-upstream";
 const VALIDATOR_METRICS: u64 = 5064;
 /// Fields of a policy's spec.
 pub(super) const SET_BY_THE_DRILL: [&str; 4] = ["network", "role", "selector", "notify"];
@@ -62,6 +66,12 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         objects.push(json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata(workload),
             "spec": {"selector": labels}}));
     }
+    if workload.has_upstream() {
+        labels[SERVING] = json!("true");
+        objects.push(json!({"apiVersion": "v1", "kind": "Service",
+            "metadata": {"name": workload.name.clone() + UPSTREAM, "namespace": NAMESPACE},
+            "spec": {"selector": {"app": workload.name, SERVING: "true"}}}));
+    }
     let container = json!({"name": "node", "image": "simulated", "ports": ports(drill, workload),
         "terminationMessagePolicy": "FallbackToLogsOnError"});
     let mut pod = json!({"containers": [container]});
@@ -73,6 +83,15 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         "template": {"metadata": {"labels": labels}, "spec": pod}});
     if workload.owner != Owner::Deployment {
         owner["spec"]["podManagementPolicy"] = json!("Parallel");
+    }
+    if let Some(name) = workload.standby() {
+        let mut standby = owner.clone();
+        (standby["metadata"]["name"], standby["spec"]["replicas"]) = (json!(name), json!(0));
+        for (object, name) in [(&mut owner, workload.name.as_str()), (&mut standby, name)] {
+            object["spec"]["selector"]["matchLabels"][INSTANCE] = json!(name);
+            object["spec"]["template"]["metadata"]["labels"][INSTANCE] = json!(name);
+        }
+        objects.push(standby);
     }
     objects.push(owner);
     objects.extend(workload.is_watched().then(|| policy(workload)));
@@ -124,10 +143,17 @@ fn ports(drill: &Drill, workload: &Workload) -> Vec<Value> {
         Software::Hyperlane | Software::Pyth => 9090,
         Software::Chainlink => 6688,
     };
+    // Those that no preset polls: for peers, and the REST API.
+    let further = match workload.software(&drill.network) {
+        Software::CometBft { .. } => Some(26656),
+        Software::Hermes => Some(3000),
+        _ => None,
+    };
     let sources = workload.policy.get("telemetry").and_then(Value::as_array).into_iter().flatten();
     let kinds = sources.filter_map(Value::as_object).flat_map(serde_json::Map::values);
     let ports: Vec<_> = kinds.flat_map(|kind| [&kind["port"], &kind["rest"]]).collect();
-    let numbers: BTreeSet<_> = ports.iter().filter_map(|port| port.as_u64()).chain([usual]).collect();
+    let numbers: BTreeSet<_> =
+        ports.iter().filter_map(|port| port.as_u64()).chain([usual]).chain(further).collect();
     let names: BTreeSet<_> = ports.iter().filter_map(|port| port.as_str()).collect();
     let by_name = names.iter().zip(30_000..).map(|(name, number)| json!({"name": name, "containerPort": number}));
     numbers.iter().map(|number| json!({"containerPort": number})).chain(by_name).collect()

@@ -1,5 +1,6 @@
 //! Drills: the operator against simulated incidents, in virtual time. `docs/drills.md` describes their format.
 
+mod connections;
 mod control_plane;
 mod fleet;
 mod format;
@@ -15,6 +16,7 @@ mod validate;
 
 pub use format::Drill;
 pub(crate) use format::Fault;
+pub(crate) use format::Repair;
 pub use own_policies::OwnPolicies;
 pub use report::{BrokenPromise, Outcome, Promise, Report, Times};
 pub use run::{run, run_all};

@@ -56,6 +56,10 @@ pub(super) struct Pod {
     pub machine: String,
     pub is_deleted: bool,
     pub is_in_service: bool,
+    /// Whether the Service of the upstream lists it.
+    pub is_upstream: bool,
+    /// The name of its Deployment, if that has a standby or is one.
+    pub instance: String,
 }
 
 #[derive(Clone, Debug)]
@@ -92,6 +96,8 @@ pub(super) struct Node<'a> {
     pub faults: Vec<ActiveFault<'a>>,
     /// The percentage of requests that it has no capacity for.
     pub excess: u8,
+    /// Its own pod and that of its upstream (uids), while they are connected.
+    pub connection: Option<(String, String)>,
     /// `None` while it has no pod, or that is not scheduled.
     process: Option<Process>,
     /// `None` at the head of the chain.
@@ -108,7 +114,20 @@ impl<'a> Node<'a> {
     pub fn new(name: String, workload: Option<usize>, software: Software, last: Moment) -> Self {
         let (pod, process, faults, excess) = (None, None, Vec::new(), 0);
         let (head, import_time, syncs_after_start) = (None, 0, false);
-        Self { name, workload, software, pod, faults, excess, process, head, import_time, syncs_after_start, last }
+        Self {
+            name,
+            workload,
+            software,
+            pod,
+            faults,
+            excess,
+            connection: None,
+            process,
+            head,
+            import_time,
+            syncs_after_start,
+            last,
+        }
     }
 
     pub fn has(&self, fault: &Fault) -> bool {
@@ -259,6 +278,11 @@ impl<'a> Node<'a> {
         self.process.as_ref().is_some_and(has_started)
             && !self.has(&Fault::Starting {})
             && !self.has(&Fault::Terminating {})
+    }
+
+    /// Whether the connections of its clients last.
+    pub fn keeps_connections(&self, now: u64) -> bool {
+        self.is_open(now) && !self.has(&Fault::Closed {})
     }
 
     fn request_faults(&self, now: u64) -> Vec<(RequestFault, u8)> {

@@ -110,10 +110,13 @@ impl OwnPolicies {
         for (parent, field) in [
             ("/remediation", "job"),
             ("/remediation", "failover"),
+            ("/remediation", "standby"),
+            ("/remediation", "dialPeers"),
             ("/guard", "approvals"),
             ("", "adaptToSlashing"),
             ("", "joins"),
             ("", "needs"),
+            ("/remediation", "switchUpstream"),
         ] {
             if spec.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|of| of.remove(field)).is_some() {
                 leave_out(format!("`{field}`"));

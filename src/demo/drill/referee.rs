@@ -175,6 +175,12 @@ impl<'a> Referee<'a> {
         self.has_repaired |= std::mem::take(&mut self.histories[index].is_being_restarted) && ended_a_fault;
     }
 
+    /// Another repair than a restart.
+    pub fn note_repair(&mut self, now: u64, what: String, ended_a_fault: bool) {
+        self.has_repaired |= ended_a_fault;
+        self.note(now, what);
+    }
+
     /// The uids of the pods that are out of rotation now.
     pub fn note_rerouted(&mut self, rerouted: BTreeSet<String>, fleet: &Fleet<'_>, now: u64) {
         for (node, pod) in fleet.nodes.iter().filter_map(|node| Some((&node.name, node.pod.as_ref()?))) {

@@ -145,6 +145,15 @@ impl<'a> Run<'a> {
         for change in self.fleet.advance(&listed, at) {
             self.apply(change, &pods, &before, now)?;
         }
+        for (name, repair) in self.cluster.machines.take_requests() {
+            let Some(node) = self.fleet.nodes.iter().position(|node| node.name == name) else { continue };
+            let ended_a_fault = self.fleet.repair(node, repair);
+            self.referee.note_repair(
+                now,
+                format!("Mainstay asks {name} for the repair {repair:?}"),
+                ended_a_fault,
+            );
+        }
         self.scale_workloads()?;
         self.run_scripts(&listed, at);
         if now >= OPERATOR_STARTS {
@@ -178,12 +187,23 @@ impl<'a> Run<'a> {
                         .merge(&manifests::owner(&self.drill.workloads[workload]), change)
                         .map_err(refused)?;
                 }
+                if let Some(workload) =
+                    node.and_then(|node| node.workload).filter(|_| event.fault == Fault::Reapplied {})
+                {
+                    for object in manifests::installation(self.drill, &self.drill.workloads[workload]) {
+                        self.cluster.api.merge(&object, json!({"spec": object["spec"]})).map_err(refused)?;
+                    }
+                }
             }
             Change::PodDeleted { node, pod, uid } if self.control_plane.has_removed(&pod) => {
                 self.referee.note_restart(node, &self.fleet.nodes[node].name, uid, needed[node], now);
             }
             Change::PodDeleted { .. } => {}
             Change::PodReplaced { node, ended_a_fault } => self.referee.note_replacement(node, ended_a_fault),
+            Change::FailedOver { node, ended_a_fault } => {
+                let text = format!("the other workload takes over {}", self.fleet.nodes[node].name);
+                self.referee.note_repair(now, text, ended_a_fault);
+            }
             Change::DeletePod(name) => {
                 let named = pods.iter().filter(|pod| pod["metadata"]["name"] == *name);
                 // It is gone already if two faults delete it.
@@ -236,15 +256,24 @@ impl<'a> Run<'a> {
 }
 
 fn list_pods<'a>(pods: &'a [Object], slices: &[Object]) -> Vec<ListedPod<'a>> {
-    let endpoints = slices.iter().flat_map(|slice| slice["endpoints"].as_array().into_iter().flatten());
-    let ready = endpoints.filter(|endpoint| endpoint["conditions"]["ready"] == true);
-    let serving: Vec<_> = ready.map(|endpoint| text(&endpoint["targetRef"]["uid"])).collect();
+    let ready = |of_upstream: bool| {
+        let service = |slice: &&Object| {
+            text(&slice["metadata"]["labels"]["kubernetes.io/service-name"]).ends_with(manifests::UPSTREAM)
+        };
+        let slices = slices.iter().filter(|slice| service(slice) == of_upstream);
+        let endpoints = slices.flat_map(|slice| slice["endpoints"].as_array().into_iter().flatten());
+        let ready = endpoints.filter(|endpoint| endpoint["conditions"]["ready"] == true);
+        ready.map(|endpoint| text(&endpoint["targetRef"]["uid"])).collect::<Vec<_>>()
+    };
+    let (serving, upstreams) = (ready(false), ready(true));
     let listed = |pod: &'a Object| {
         let metadata = &pod["metadata"];
         let (uid, name, workload) =
             (text(&metadata["uid"]), text(&metadata["name"]), text(&metadata["labels"]["app"]));
         let is_deleted = metadata["deletionTimestamp"].is_string();
-        ListedPod { uid, name, workload, is_deleted, is_in_service: serving.contains(&uid) }
+        let (is_in_service, is_upstream) = (serving.contains(&uid), upstreams.contains(&uid));
+        let instance = text(&metadata["labels"][manifests::INSTANCE]);
+        ListedPod { uid, name, workload, is_deleted, is_in_service, is_upstream, instance }
     };
     pods.iter().map(listed).collect()
 }

@@ -108,6 +108,8 @@ impl Stage for SyntheticTelemetry<'_> {
         }
         let uids: Vec<_> = self.pods.iter().map(|(pod, _)| pod.uid()).collect();
         let listed = self.pods.iter().zip(&uids).map(|((pod, _), uid)| ListedPod {
+            is_upstream: false,
+            instance: "",
             uid,
             name: &pod.name,
             workload: "",
@@ -156,7 +158,7 @@ impl Stage for SyntheticTelemetry<'_> {
             Step::Restart => (pod.terminating, *replaced_at) = (true, Some(self.at.now + GRACE)),
             Step::Job => {
                 (pod.terminating, *replaced_at) = (true, Some(self.at.now + JOB));
-                self.fleet.restore(index);
+                self.fleet.repair(index, super::Repair::Restore);
             }
             // Scenarios have no fault that another step ends.
             _ => {}

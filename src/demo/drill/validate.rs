@@ -7,7 +7,7 @@ use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, policy::Role}
 
 use super::{
     MINUTE, SECOND,
-    format::{Client, Drill, Event, Expectation, Fault, REFERENCES, Scope, Workload},
+    format::{Client, Drill, Event, Expectation, Fault, Owner, REFERENCES, Scope, Workload},
     manifests,
 };
 use crate::chain::Software;
@@ -56,6 +56,7 @@ pub(super) fn check(drill: &Drill) -> Result<(), String> {
 
 fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<String>) -> Result<(), String> {
     check_name(&workload.name, 40)?;
+    require(!workload.name.ends_with(manifests::UPSTREAM), "name: the drill names Services so: choose another")?;
     require((1..=50).contains(&workload.pods), "pods: write 1 to 50")?;
     for name in workload.pod_names().into_iter().chain([workload.name.clone()]) {
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
@@ -70,6 +71,23 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
             (drill.network.family(), workload.role) == (Family::EthereumConsensus, Role::Validator),
             "client: a validator client has the role Validator in the family EthereumConsensus",
         )?,
+    }
+    let is_other =
+        |name: &String| *name != workload.name && drill.workloads.iter().any(|other| other.name == *name);
+    require(workload.uses.as_ref().is_none_or(is_other), "uses: name another workload of the drill")?;
+    if let Some(standby) = workload.standby() {
+        let step = &workload.policy["remediation"]["standby"];
+        let fits = workload.pods == 1
+            && step["primary"] == *workload.name
+            && step["kind"].as_str().unwrap_or("Deployment") == "Deployment";
+        require(
+            fits && workload.owner == Owner::Deployment,
+            "policy: a drill has a standby only for a Deployment of one pod, which is its primary",
+        )?;
+        require(
+            names.insert(standby.to_owned()),
+            &format!("policy: {standby} is used already: choose another name"),
+        )?;
     }
     if let Some(field) = manifests::SET_BY_THE_DRILL.iter().find(|field| workload.policy.contains_key(**field)) {
         return Err(format!("policy.{field}: the drill sets it: leave it out"));

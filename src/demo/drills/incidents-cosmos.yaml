@@ -150,7 +150,7 @@ source: https://github.com/iqlusioninc/tmkms/issues/215
 # Assumed: the validator's head stands, as in other reports of this log line. The signer shows no error.
 network: {family: CometBFT, references: 2}
 workloads:
-- {name: validator, role: Validator}
+- {name: validator, role: Validator, policy: {needs: [{policy: signer}]}}
 - {name: signer, role: Signer}
 events:
 - fault: stalled

@@ -11,7 +11,7 @@ use mainstay_core::{
     fleet::PodView,
     plan::{ServiceFacts, Switch},
 };
-use mainstay_resources::IN_ROTATION;
+use mainstay_resources::{IN_ROTATION, SERVING};
 
 use super::{Failed, call::list};
 
@@ -22,6 +22,19 @@ const SERVICE: &str = "kubernetes.io/service-name";
 
 /// The Services that send requests to this pod while it is in rotation, by name.
 pub(super) async fn read(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
+    read_chosen(actuator, pod, chooses).await
+}
+
+/// The Services that send requests to this pod while it is the upstream, by name.
+pub async fn read_upstream_services(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
+    read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING)).await
+}
+
+async fn read_chosen(
+    actuator: &Client,
+    pod: &PodView,
+    chooses: fn(&Service, &PodView) -> bool,
+) -> Result<Vec<ServiceFacts>, Failed> {
     let services: Api<Service> = Api::namespaced(actuator.clone(), &pod.namespace);
     let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
     let all = ListParams::default().limit(MOST);
@@ -50,10 +63,7 @@ fn chooses(service: &Service, pod: &PodView) -> bool {
     let has = |(key, value): (&String, &String)| pod.labels.get(key) == Some(value);
     match pod.switch() {
         // A Service without the label in its selector does not follow the rotation.
-        Switch::Label => {
-            selector.get(IN_ROTATION).is_some_and(|value| value == "true")
-                && selector.iter().all(|pair| pair.0 == IN_ROTATION || has(pair))
-        }
+        Switch::Label => selects_by(service, pod, IN_ROTATION),
         // The readiness gate has no effect on a Service that publishes unready addresses, and an `ExternalName` has no
         // endpoints.
         Switch::Gate => {
@@ -62,6 +72,14 @@ fn chooses(service: &Service, pod: &PodView) -> bool {
             asks && !selector.is_empty() && selector.iter().all(has)
         }
     }
+}
+
+/// Whether a Service selects the pod if, and only if, this label is true.
+fn selects_by(service: &Service, pod: &PodView, label: &str) -> bool {
+    service.spec.as_ref().and_then(|spec| spec.selector.as_ref()).is_some_and(|selector| {
+        selector.get(label).is_some_and(|value| value == "true")
+            && selector.iter().all(|(key, value)| key == label || pod.labels.get(key) == Some(value))
+    })
 }
 
 /// The uids of the pods that receive new connections. Terminating pods do not, whatever their other conditions are.

@@ -6,7 +6,6 @@ use mainstay_core::{
     fleet::{CommitNode, GroupView, Key, Votes},
     policy::Policy,
 };
-use mainstay_net::address::{probe_url, resolve_port};
 use mainstay_resources::{MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::cometbft::commit_at;
 
@@ -69,10 +68,7 @@ pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
 fn requests(ctx: &Context, policy: &Key) -> Vec<(String, u64)> {
     let base = |node: CommitNode<'_>| match node {
         CommitNode::Reference(url) => Some(url.trim_end_matches('/').to_owned()),
-        CommitNode::Own(pod, port, path) => {
-            let (ip, port) = (pod.ip.as_deref()?.parse().ok()?, resolve_port(port, &pod.ports).ok()?);
-            probe_url(ip, port, ctx.probes.reach(), ctx.probes.denied()).ok().map(|base| base + path)
-        }
+        CommitNode::Own(pod, port, path) => ctx.pod_url(pod, port).ok().map(|base| base + path),
     };
     let fleet = ctx.fleet();
     let requests = fleet.commit_requests(policy, ctx.clock.mono());

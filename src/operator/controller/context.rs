@@ -14,11 +14,15 @@ use mainstay_core::{
     outage::Outages,
     plan::{OwnFacts, Step},
     policy::Policy,
-    signal::{Mono, Now, Server},
+    signal::{Mono, Now, Server, Unknown},
 };
-use mainstay_net::Clock;
+use mainstay_net::{
+    Clock,
+    address::{probe_url, resolve_port},
+};
 use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder,
+    policy::PortName,
 };
 
 use super::{installation::Installation, queue::Queue, witnesses_and_governance::External};
@@ -237,6 +241,13 @@ impl Context {
             }
         }
         Some(snapshot)
+    }
+
+    /// The URL of a port of a pod, if Mainstay may connect to it.
+    pub fn pod_url(&self, pod: &PodView, port: &PortName) -> Result<String, Unknown> {
+        let ip = pod.ip.as_deref().and_then(|ip| ip.parse().ok());
+        let ip = ip.ok_or_else(|| Unknown::OurSide("the pod has no address".into()))?;
+        probe_url(ip, resolve_port(port, &pod.ports)?, self.probes.reach(), self.probes.denied())
     }
 
     /// The configured sinks among those that a policy names, as far as its namespace may use them.

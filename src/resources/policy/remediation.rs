@@ -1,21 +1,29 @@
 //! The escalation: steps in a fixed order, least disruptive first.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use crate::Duration;
+use super::PortName;
+use crate::{Duration, WorkloadKind};
 
 /// The steps that Mainstay may take, least disruptive first. An omitted step is skipped.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Remediation {
+    /// Keep the label `mainstay.dev/serving: "true"` on exactly one healthy pod, for the Service of relayers, oracles and
+    /// validator clients. Only for `FullNode`.
+    pub switch_upstream: Option<SwitchUpstream>,
     /// Take the pod out of its Services, and back in when it is healthy. Only for `FullNode` and `Sentry`, and only for pods
     /// with the label `mainstay.dev/in-rotation: "true"` in their template and a Service that selects by it, or with a
     /// readiness gate of that name.
     pub reroute: Option<Reroute>,
+    /// Give a `CometBFT` node that has no peers, or gets no blocks, the addresses of healthy nodes. It needs `rpc.unsafe`.
+    pub dial_peers: Option<DialPeers>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<Restart>,
     /// Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
@@ -25,6 +33,9 @@ pub struct Remediation {
     /// Let another member of a `FailoverGroup` sign, when restarts are used up or cannot help. Only for `Validator` and
     /// `Signer`.
     pub failover: Option<Failover>,
+    /// Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
+    /// `Relayer`.
+    pub standby: Option<Standby>,
     /// Alert an operator when no other step is left, or when a target does not work and no repair is under way.
     pub page: Option<Page>,
 }
@@ -114,6 +125,51 @@ pub struct Failover {
     pub attempts: Option<i32>,
     /// Minimum time between two failovers away from one replica. Default: 1h.
     pub cooldown: Option<Duration>,
+}
+
+/// Keep the label `mainstay.dev/serving: "true"` on exactly one healthy pod.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SwitchUpstream {
+    /// Sets of labels, the most wanted first. Pods that have none of them come last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8))]
+    pub prefer: Vec<BTreeMap<String, String>>,
+    /// For how long a more wanted pod must be healthy, and the upstream must have served, before the first takes its place.
+    /// Default: 1h.
+    pub stay: Option<Duration>,
+}
+
+/// Give a `CometBFT` node the addresses of healthy nodes.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DialPeers {
+    /// The policy of those nodes, in this namespace and on this network, with the role `Sentry` or `FullNode`.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub from: String,
+    /// Their peer-to-peer port, by number or name. Default: 26656.
+    pub port: Option<PortName>,
+}
+
+/// Move a relayer's work between two workloads of this namespace, of which one has one replica and the other none. The
+/// policy must select the pods of both.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Standby {
+    /// The kind of both.
+    #[serde(default)]
+    pub kind: WorkloadKind,
+    /// Name of the workload that usually runs.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub primary: String,
+    /// Name of the one that takes over.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub secondary: String,
+    /// Go back to the primary when the secondary has been healthy for this long. Default: only when it fails.
+    pub return_after: Option<Duration>,
 }
 
 /// How a cooldown grows.

@@ -10,12 +10,16 @@ use serde::de::DeserializeOwned;
 
 use crate::ask::uri_outcome;
 
-const CAP: usize = 64 * 1024;
-const WITHIN: Duration = Duration::from_secs(2);
+pub(super) const CAP: usize = 64 * 1024;
+pub(super) const WITHIN: Duration = Duration::from_secs(2);
 
 /// `None` if the node does not answer, or the answer lacks that part.
 pub(super) async fn status<T: DeserializeOwned>(client: &Client, ip: IpAddr, port: u16) -> Option<T> {
-    let url = format!("http://{}/status", SocketAddr::new(ip, port));
+    status_at(client, &format!("http://{}", SocketAddr::new(ip, port))).await
+}
+
+pub(super) async fn status_at<T: DeserializeOwned>(client: &Client, base: &str) -> Option<T> {
+    let url = format!("{base}/status");
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
     uri_outcome(&answer.body).ok()
 }

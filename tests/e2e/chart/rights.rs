@@ -74,6 +74,24 @@ fn permissions_per_namespace_equal_those_for_all() {
 
 #[test]
 #[ignore = "needs helm"]
+fn workloads_can_be_scaled_only_if_enabled_and_never_changed() {
+    let writes = |values: Value| -> Vec<String> {
+        let granted = grants(&manifests(&values));
+        granted
+            .iter()
+            .filter(|grant| grant.group == "apps" && grant.verb != "get")
+            .map(ToString::to_string)
+            .collect()
+    };
+    assert_eq!(writes(json!({})), Vec::<String>::new());
+    assert_eq!(
+        writes(json!({"standby": {"enabled": true}, "namespaces": ["cosmos"]})),
+        ["cosmos: update deployments.apps/scale", "cosmos: update statefulsets.apps/scale"]
+    );
+}
+
+#[test]
+#[ignore = "needs helm"]
 fn jobs_can_be_created_only_if_enabled() {
     let on_batch = |values: Value| -> Vec<String> {
         grants(&manifests(&values))

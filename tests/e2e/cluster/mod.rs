@@ -10,6 +10,7 @@ mod presets;
 mod readiness;
 mod removals;
 mod reroute;
+mod sentries;
 mod sink;
 mod smoke;
 mod stalled_node;

@@ -10,8 +10,10 @@ mod format;
 mod hard_faults;
 mod noise;
 mod outcomes;
+mod partners;
 mod random_drill;
 mod random_fleets;
+mod random_partners;
 mod scenarios;
 
 use mainstay_demo::drill;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{binary::run_drills, number, random_drill::random_drill};
+use super::{binary::run_drills, number, random_drill::random_drill, random_partners::random_partners};
 
 /// Failing drills that are printed in full.
 const SHOWN: usize = 5;
@@ -23,7 +23,17 @@ fn describe_faults(report: &Value) -> Vec<String> {
 #[test]
 #[ignore = "simulates days"]
 fn promises_hold_on_random_fleets() {
-    let (first, runs, most_failures) = (number("FIRST_SEED", 0), number("RUNS", 300), number("MOST_FAILURES", 50));
+    check_promises(random_drill, number("RUNS", 300));
+}
+
+#[test]
+#[ignore = "simulates hours"]
+fn promises_hold_on_random_validators_and_relayers_with_their_partners() {
+    check_promises(random_partners, number("RUNS", 300) / 3);
+}
+
+fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
+    let (first, most_failures) = (number("FIRST_SEED", 0), number("MOST_FAILURES", 50));
     let (mut failures, mut done) = (Vec::new(), 0);
     while done < runs && (failures.len() as u64) < most_failures {
         let end = runs.min(done + done.clamp(1, LARGEST_BATCH));

@@ -67,6 +67,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::Rerouted => Test("a_re_routed_target_has_time_to_recover_before_a_restart"),
         Guard::Rotation => Test("the_last_pod_of_a_service_is_restarted_instead"),
         Guard::Failover => Test("an_alert_is_sent_once_when_a_failover_cannot_help"),
+        Guard::Standby => Test("manifests_that_are_applied_again_stop_the_failover_and_are_paged"),
         Guard::LedgerFull => Test("a_full_ledger_refuses_steps_until_its_records_expire"),
         Guard::DisruptionBudget => Test("every_scenario_ends_in_the_expected_phase"),
         Guard::Withdrawn => Test("rejected_restart_is_not_proposed_again_for_an_hour"),

@@ -339,6 +339,33 @@ spec:
                 - Approve
                 - Enforce
                 type: string
+              needs:
+                description: |-
+                  What the targets need: a signer, sentries, a beacon node, an execution client, RPC nodes. While that fails, it is
+                  repaired and the target is left alone.
+                items:
+                  description: The pods of another policy, without which a target cannot work.
+                  properties:
+                    match:
+                      default: Any
+                      description: Which of its pods a target uses.
+                      enum:
+                      - Any
+                      - SameOrdinal
+                      - SamePod
+                      - Serving
+                      type: string
+                    policy:
+                      description: Name of that policy, in this namespace.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      type: string
+                  required:
+                  - policy
+                  type: object
+                maxItems: 8
+                type: array
               network:
                 description: Name of the `Network` of these nodes. It must allow this namespace.
                 maxLength: 253
@@ -365,6 +392,28 @@ spec:
                   The escalation: the steps that Mainstay may take, least disruptive first. An omitted step is skipped. Default: the
                   preset's.
                 properties:
+                  dialPeers:
+                    description: Give a `CometBFT` node that has no peers, or gets no blocks, the addresses of healthy nodes. It needs `rpc.unsafe`.
+                    properties:
+                      from:
+                        description: The policy of those nodes, in this namespace and on this network, with the role `Sentry` or `FullNode`.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      port:
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        description: 'Their peer-to-peer port, by number or name. Default: 26656.'
+                        maxLength: 15
+                        maximum: 65535
+                        minimum: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-int-or-string: true
+                    required:
+                    - from
+                    type: object
                   failover:
                     description: |-
                       Let another member of a `FailoverGroup` sign, when restarts are used up or cannot help. Only for `Validator` and
@@ -383,6 +432,11 @@ spec:
                         x-kubernetes-validations:
                         - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      first:
+                        description: |-
+                          Fail over before a restart if another member is ready, and restart the former signer afterwards. The preset's
+                          budget is doubled for that.
+                        type: boolean
                       group:
                         description: Name of the group, in this namespace.
                         maxLength: 63
@@ -566,6 +620,64 @@ spec:
                     - fieldPath: .within
                       message: 'within: between 10s and 168h, and longer than the pod''s own grace period'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''10s'') && duration(self.within) <= duration(''168h''))'
+                  standby:
+                    description: |-
+                      Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
+                      `Relayer`.
+                    properties:
+                      kind:
+                        default: Deployment
+                        description: The kind of both.
+                        enum:
+                        - Deployment
+                        - StatefulSet
+                        type: string
+                      primary:
+                        description: Name of the workload that usually runs.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      returnAfter:
+                        description: 'Go back to the primary when the secondary has been healthy for this long. Default: only when it fails.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      secondary:
+                        description: Name of the one that takes over.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - primary
+                    - secondary
+                    type: object
+                  switchUpstream:
+                    description: |-
+                      Keep the label `mainstay.dev/serving: "true"` on exactly one healthy pod, for the Service of relayers, oracles and
+                      validator clients. Only for `FullNode`.
+                    properties:
+                      prefer:
+                        description: Sets of labels, the most wanted first. Pods that have none of them come last.
+                        items:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        maxItems: 8
+                        type: array
+                      stay:
+                        description: |-
+                          For how long a more wanted pod must be healthy, and the upstream must have served, before the first takes its place.
+                          Default: 1h.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
                 type: object
               role:
                 description: What the pods do on that network. The preset follows from family and role.

@@ -44,6 +44,19 @@ spec:
               action:
                 description: The action to take.
                 properties:
+                  dialPeers:
+                    description: Give the node the addresses of healthy nodes.
+                    properties:
+                      within:
+                        description: Time from the request to its effect.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - within
+                    type: object
                   failover:
                     description: Let another member of a failover group sign.
                     properties:
@@ -179,10 +192,65 @@ spec:
                     - method
                     - within
                     type: object
+                  standby:
+                    description: Stop the pod's workload, and start another.
+                    properties:
+                      clear:
+                        description: How long that pod must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      from:
+                        description: Name of the workload that is scaled to zero.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      kind:
+                        description: The kind of both workloads.
+                        enum:
+                        - Deployment
+                        - StatefulSet
+                        type: string
+                      to:
+                        description: Name of the workload that is scaled to one.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      within:
+                        description: Time from the first change to a healthy pod.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - from
+                    - kind
+                    - to
+                    - within
+                    type: object
+                  switchUpstream:
+                    description: 'Make the pod the only one with the label `mainstay.dev/serving: "true"`.'
+                    properties:
+                      within:
+                        description: Time from the change to the update of the endpoints.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - within
+                    type: object
                 type: object
                 x-kubernetes-validations:
-                - message: exactly one of reroute, rejoin, restart, job, failover and page
-                  rule: '[has(self.reroute), has(self.rejoin), has(self.restart), has(self.job), has(self.failover), has(self.page)].filter(x, x).size() == 1'
+                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, restart, job, failover, standby and page
+                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
               attempt:
                 description: 'Number of this attempt on the replica; it only rises. For a user''s request it has no meaning: write 1.'
                 format: int32

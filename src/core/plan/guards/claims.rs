@@ -13,7 +13,7 @@ use crate::{
 impl Facts<'_> {
     /// The ledger with the concurrency locks that block this step. A dry run takes none, so that the lock of another policy
     /// that acts on the same pod does not block it.
-    pub(super) fn locks_of_others(&self) -> Cow<'_, NetworkLedgerSpec> {
+    pub(crate) fn locks_of_others(&self) -> Cow<'_, NetworkLedgerSpec> {
         let id = &self.policy.id;
         let elsewhere = |lock: &LedgerSeat| {
             lock.policy.uid == id.uid || lock.policy.namespace != id.namespace || lock.slot != self.target.slot

@@ -120,6 +120,8 @@ guards! {
     Rotation {}
     /// Another signer would not help, or no other member may sign.
     Failover {}
+    /// The pod is of neither workload of the step `standby`, or something else sets their replicas.
+    Standby {}
     /// Every attempt of this incident is used up.
     Exhausted { step => escalation::exhausted }
     /// The cooldown after the last step is not over.

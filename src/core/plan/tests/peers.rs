@@ -107,9 +107,9 @@ fn only_silence_needs_confirmation() {
 }
 
 #[test]
-fn unconfirmed_silence_blocks_every_step_but_alerts() {
+fn unconfirmed_silence_blocks_every_step_against_the_silent_pod() {
     for step in Step::ALL {
-        let does_something = matches!(step, Step::Reroute | Step::Restart | Step::Job | Step::Failover);
+        let does_something = step == Step::Reroute || step.disrupts();
         assert_eq!(guards_of(step).contains(&Guard::Unconfirmed), does_something, "{step:?}");
         assert_eq!(others(silent(), &[REACHES]).holding(step).contains(&Guard::Unconfirmed), does_something);
     }

@@ -12,7 +12,16 @@ use super::{
 use crate::notify::{Alert, Notice, Severity};
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 4] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
+    // A pod is gone for a moment when it is replaced.
+    ConditionAlert {
+        after: 60_000,
+        ..caused(
+            Cause::Configuration,
+            ConditionType::ReplicasReset,
+            "cannot fail over: something else sets the replicas",
+        )
+    },
     warning(ConditionType::RunningOut, "has a target that reaches a limit soon"),
     warning(ConditionType::Anomalous, "has a target with unusual values"),
     lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),

@@ -225,7 +225,13 @@ fn conditions(
     let pause = &policy.limits.pause;
     let blind = is_blind(snapshot, now);
     let lost_sight = lost.is_some() || blind;
-    vec![
+    let reset = policy.escalation.standby.as_ref().map(|_| NewCondition {
+        kind: ConditionType::ReplicasReset,
+        holds: Some(snapshot.replicas_reset.is_some()),
+        reason: if snapshot.replicas_reset.is_some() { ConditionReason::Scaled } else { ConditionReason::None },
+        message: snapshot.replicas_reset.clone().unwrap_or_default(),
+    });
+    let always = [
         NewCondition {
             kind: ConditionType::Ready,
             holds: Some(conflict.is_none()),
@@ -271,7 +277,8 @@ fn conditions(
             reason: ConditionReason::Valid,
             message: String::new(),
         },
-    ]
+    ];
+    always.into_iter().chain(reset).collect()
 }
 
 /// Whether the health of most targets has been unknown for longer than `evidenceMaxAge`, which excludes new policies.

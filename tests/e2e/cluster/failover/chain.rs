@@ -81,7 +81,7 @@ impl Group {
 }
 
 /// The pieces of evidence in a block, if it exists already.
-fn evidence(address: &str, height: u64) -> Option<usize> {
+pub fn evidence(address: &str, height: u64) -> Option<usize> {
     let text = http_get((address, 26657), &format!("/block?height={height}")).ok()?;
     let body: Value = serde_json::from_str(&text).ok()?;
     let block = &body["result"]["block"];

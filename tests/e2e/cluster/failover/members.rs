@@ -46,8 +46,13 @@ impl Members {
 
     /// The same with additional arguments for Helm.
     pub fn with(name: &str, helm: &[&str]) -> Self {
+        Self::with_pause(name, helm, "700")
+    }
+
+    /// The same with this pause after each block (milliseconds).
+    pub fn with_pause(name: &str, helm: &[&str], pause: &str) -> Self {
         let kind = Kind::wanted();
-        let chain = ["--kind", kind.program(), "--full-nodes", "1", "--block-time", "700"];
+        let chain = ["--kind", kind.program(), "--full-nodes", "1", "--block-time", pause];
         let scenario = Scenario::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
         let homes = state().join("chains").join(&scenario.namespace);
         scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);

@@ -6,6 +6,7 @@
 
 mod conformance;
 mod escalation;
+mod first;
 mod frozen;
 mod group;
 mod keys;

@@ -3,5 +3,6 @@
 mod failover_groups;
 mod launchers;
 mod records_and_orders;
+mod relayers;
 mod remote_signer;
 mod workloads;

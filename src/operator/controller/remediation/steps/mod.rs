@@ -1,12 +1,18 @@
 //! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::steps`.
 
+mod dial_peers;
 mod failover;
 mod job;
 mod page;
 mod restart;
 mod rotation;
+mod standby;
+mod switch_upstream;
+
+use std::sync::Arc;
 
 use mainstay_core::{
+    fleet::PodView,
     plan::{Step, Stop},
     remediation::{Event, Observation, Outcome, Progress},
 };
@@ -30,6 +36,9 @@ macro_rules! perform {
     ($step:expr, $($call:tt)*) => {
         match $step {
             Step::Reroute | Step::Rejoin => rotation::Rotation::$($call)*.await,
+            Step::SwitchUpstream => switch_upstream::SwitchUpstream::$($call)*.await,
+            Step::DialPeers => dial_peers::DialPeers::$($call)*.await,
+            Step::Standby => standby::Standby::$($call)*.await,
             Step::Restart => restart::Restart::$($call)*.await,
             Step::Job => job::Job::$($call)*.await,
             Step::Failover => failover::Failover::$($call)*.await,
@@ -62,6 +71,26 @@ impl RunningRemediation<'_> {
     fn observe_health(&self, stays: bool) -> Observation {
         let (target, now) = (&self.object.spec.target, self.ctx.clock.mono());
         self.ctx.fleet().observe(&self.policy_key(), &target.slot, &target.uid, stays, now)
+    }
+
+    /// After a request to the pod: it is healthy, and nothing calls for the step any more.
+    fn observe_request(&self) -> Observation {
+        let targets = self.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
+        let own =
+            targets.filter(|target| target.facts.uid == self.order.uid).flat_map(|target| target.facts.triggers);
+        let mut due = own.filter(|trigger| trigger.step == self.order.step);
+        due.next().map_or_else(|| self.observe_health(true), |trigger| Observation::NotYet(trigger.evidence))
+    }
+
+    /// The target, as the cache has it.
+    fn cached_pod(&self) -> Option<Arc<PodView>> {
+        let target = &self.object.spec.target;
+        self.ctx.stores.pods.get(&self.key.namespace, &target.pod).filter(|pod| pod.uid == target.uid)
+    }
+
+    /// A pod that refuses a request would refuse another.
+    fn requested(&self, result: Result<(), String>) -> Outcome {
+        self.answered(result.map_or_else(cluster::Outcome::Refused, |()| cluster::Outcome::Done))
     }
 
     fn answered(&self, outcome: cluster::Outcome) -> Outcome {

@@ -1,0 +1,29 @@
+//! The nodes whose addresses the step `dialPeers` may hand out.
+
+use std::sync::Arc;
+
+use super::{Fleet, Key, PodView};
+use crate::{health::HealthState, policy::Policy};
+
+#[derive(Clone, Debug)]
+pub struct Peers {
+    pub policy: Arc<Policy>,
+    /// Its healthy pods.
+    pub pods: Vec<Arc<PodView>>,
+}
+
+impl Fleet {
+    /// The address of a validator is never handed out.
+    pub(super) fn find_peers(&self, policy: &Policy) -> Option<Peers> {
+        let name = policy.escalation.dial_peers.as_ref()?.from.clone();
+        let entry = self.policies.get(&Key { namespace: policy.id.namespace.clone(), name })?;
+        let healthy = entry
+            .targets
+            .values()
+            .filter(|of| of.state.health().kind == HealthState::Healthy && !of.pod.terminating);
+        (entry.policy.serves_clients() && entry.policy.network == policy.network).then(|| Peers {
+            policy: Arc::clone(&entry.policy),
+            pods: healthy.map(|target| Arc::clone(&target.pod)).collect(),
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! Whether a replica works again after a step.
+
+use super::{
+    Fleet, Key, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation,
+    snapshot::awaits_first_block,
+};
+use crate::{health::HealthState, remediation::Observation, signal::Mono};
+
+impl Fleet {
+    /// Observes the pod that fills a slot after an action on the pod `former`; `stays`: the action does not replace that
+    /// pod.
+    pub fn observe(&self, key: &Key, slot: &str, former: &str, stays: bool, now: Mono) -> Observation {
+        let is_kept = |pod: &PodView| stays && pod.uid == former && !pod.terminating;
+        let kept =
+            self.policies.get(key).and_then(|entry| entry.targets.get(former)).is_some_and(|of| is_kept(&of.pod));
+        self.observe_pod(key, &|pod| if kept { is_kept(pod) } else { pod.replaces(slot, former) }, now)
+    }
+
+    /// Observes the first pod of a policy that fits.
+    pub fn observe_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Observation {
+        let Some(entry) = self.policies.get(key) else {
+            return Observation::Unknown(
+                "the policy or its Network is gone or invalid, so the target is not observed".into(),
+            );
+        };
+        match entry.targets.values().find(|target| fits(&target.pod)) {
+            Some(target) => judge(entry, target, now),
+            None => Observation::Unknown("there is no replacement pod yet".into()),
+        }
+    }
+}
+
+fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
+    let health = target.state.health();
+    let pod = target.pod.name.clone();
+    let rose = !awaits_first_block(&entry.policy, target);
+    match (health.kind, target.state.healthy_since()) {
+        (HealthState::Healthy, _) if awaits_first_attestation(&entry.policy, target, now) => {
+            Observation::NotYet(format!("{pod}: it has not attested yet"))
+        }
+        (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
+        (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
+        (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
+        (HealthState::Suspect | HealthState::Unhealthy, _) => {
+            let evidence = health.findings.first().map(|finding| finding.evidence.clone());
+            Observation::NotYet(format!("{pod}: {}", evidence.unwrap_or_default()))
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! `dialPeers` gives a `CometBFT` node the addresses of healthy nodes. It resolves the name of a peer only once, and so loses
+//! a sentry whose pod was replaced (`p2p/switch.go`, 0.38).
+
+use mainstay_resources::{
+    Action, Family,
+    policy::{DialPeers, PortName, Role},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{Situation, StepSpec, Words, request};
+use crate::{fleet::TargetSnapshot, policy::Problem, signal::Signal};
+
+/// A connection takes a second, and the blocks that the node has missed a few more (milliseconds).
+const WITHIN: u64 = 30_000;
+/// A node dials a lost peer again every 5 s by itself (milliseconds).
+const WITHOUT_PEERS_FOR: u64 = 10_000;
+/// A peer that hangs stays connected (milliseconds).
+const STALLED_FOR: u64 = 15_000;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DialPeersStep {
+    /// The name of the policy whose nodes are dialled.
+    pub from: String,
+    pub port: PortName,
+}
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "dialPeers",
+    words: Words {
+        noun: "dialling of peers",
+        doing: "Dialling peers",
+        letter: "D",
+        accepted: "the node dials the healthy peers; waiting for its blocks",
+    },
+    limits: |escalation| escalation.dial_peers.as_ref().map(|_| request::limits(WITHIN)),
+    trigger: Some(|situation| situation.find_due(|target| find_lack_of_peers(situation, target))),
+    action: |policy, _, _| {
+        let action = policy.escalation.dial_peers.as_ref().map(|_| request::action(WITHIN))?;
+        Some(Action { dial_peers: Some(action), ..Action::default() })
+    },
+    timing: |action| action.dial_peers.as_ref().map(request::timing),
+    write_settings: |escalation, remediation| {
+        if let Some(step) = &escalation.dial_peers {
+            remediation["dialPeers"] = json!(step);
+        }
+    },
+    explain: |escalation| {
+        let line = |step: &DialPeersStep| {
+            format!("dialPeers: without peers or blocks, dial the healthy pods of policy {}", step.from)
+        };
+        escalation.dial_peers.iter().map(line).collect()
+    },
+    ..request::BASE
+};
+
+pub(crate) fn compile(written: &DialPeers, family: Family, role: Role) -> Result<DialPeersStep, Problem> {
+    if family != Family::CometBFT || !matches!(role, Role::Validator | Role::Sentry | Role::FullNode) {
+        return Err(Problem::new(
+            "spec.remediation.dialPeers",
+            "only CometBFT nodes can be told to dial: leave it out",
+        ));
+    }
+    Ok(DialPeersStep { from: written.from.clone(), port: written.port.clone().unwrap_or(PortName::Number(26656)) })
+}
+
+fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+    let others =
+        situation.snapshot.peers.iter().flat_map(|peers| &peers.pods).filter(|pod| pod.uid != target.facts.uid);
+    let others = others.count() as u64;
+    let found = request::find_breaches(target).filter(|_| others > 0).find(|finding| {
+        let lasted = situation.now.mono.since(finding.breach_since);
+        match (finding.signal, target.peers) {
+            (Some(Signal::Peers), Some(0)) => lasted >= WITHOUT_PEERS_FOR,
+            (Some(Signal::Peers), Some(peers)) => finding.firing && peers < others,
+            (Some(Signal::Head), _) => lasted >= STALLED_FOR,
+            _ => false,
+        }
+    });
+    found.map(|finding| finding.evidence.clone())
+}

@@ -1,0 +1,208 @@
+//! `standby` moves a relayer's work to its other workload. The first stops before the second starts: two relayers with one
+//! wallet stall each other. They lose nothing by that, so a lost machine needs no proof that it is off.
+
+use mainstay_resources::{
+    Action, Duration, NodeRemediation, Phase, StandbyAction, WorkloadKind,
+    policy::{Role, Standby},
+};
+use serde_json::json;
+
+use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words};
+use crate::{
+    fleet::{PodView, TargetSnapshot},
+    health::HealthState,
+    plan::{
+        Blocked, Facts, Guard, escalation,
+        guards::{checks, start},
+    },
+    policy::{Policy, Problem},
+    signal::Server,
+};
+
+const MINUTE: u64 = 60_000;
+/// As for the restart of a relayer (milliseconds).
+const WITHIN: u64 = 10 * MINUTE;
+/// One is for the primary that fails again after a return, and one to spare.
+const ATTEMPTS: u32 = 3;
+/// A workload that others have scaled up again is accepted after this long in health (milliseconds).
+const ACCEPTED_AFTER: u64 = 10 * MINUTE;
+/// At most one return in this time (milliseconds).
+const RETURNS_EVERY: u64 = 24 * 60 * MINUTE;
+/// Kubernetes has whole seconds, and the time of a step is an estimate of its clock (milliseconds).
+const TOLERANCE: u64 = 2_000;
+const LEAVE_REPLICAS_OUT: &str = "leave `replicas` out of both manifests, as with an autoscaler. Argo CD also needs \
+    ignoreDifferences for /spec/replicas with RespectIgnoreDifferences=true, and Flux no `replicas` in what it applies";
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "standby",
+    words: Words {
+        noun: "failover to the other workload",
+        doing: "Failing over",
+        letter: "S",
+        accepted: "the workload is scaled to zero; the other starts when its pod has ended",
+    },
+    // The other workload may have another machine, release and RPC provider.
+    exempt: {
+        use Guard::*;
+        &[
+            Rollout, NodeUnfit, CrashLoop, Cause, Correlated, Dependency, Starting, HeavyBlock, Progress,
+            Rerouted, MinHealthy,
+        ]
+    },
+    checks: &[
+        (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),
+        (Guard::WarmUp, start::pod_warms_up),
+        (Guard::Standby, may_scale),
+    ],
+    limits: |escalation| {
+        let limits = StepLimits { attempts: ATTEMPTS, cooldown: WITHIN, ..StepLimits::within(WITHIN) };
+        escalation.standby.as_ref().map(|_| limits)
+    },
+    is_left: Some(|facts, record| escalation::has_attempt_left(facts, record, Step::Standby)),
+    gives_way: |guard, _| guard == Guard::Standby,
+    trigger: Some(find_return),
+    moves_the_work: true,
+    action: |policy, slot, _| {
+        let step = policy.escalation.standby.as_ref()?;
+        let (from, to) = find_direction(step, slot)?;
+        let (within, clear) = (Duration::from_millis(WITHIN), Duration::from_millis(policy.clear_for()));
+        let standby = StandbyAction { kind: step.kind, from: from.into(), to: to.into(), within, clear };
+        Some(Action { standby: Some(standby), ..Action::default() })
+    },
+    timing: |action| {
+        action.standby.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
+    },
+    stages: 2,
+    describe: |action| {
+        let StandbyAction { kind, from, to, .. } = action.standby.as_ref()?;
+        Some(format!("{kind:?} {from} is scaled to zero, and then {to} to one"))
+    },
+    write_settings: |escalation, remediation| {
+        if let Some(step) = &escalation.standby {
+            remediation["standby"] = json!(step);
+        }
+    },
+    explain: |escalation| {
+        let Some(Standby { kind, primary, secondary, return_after }) = &escalation.standby else {
+            return Vec::new();
+        };
+        vec![
+            format!(
+                "standby: move the work between {kind:?} {primary} and {secondary}, when a restart cannot help"
+            ),
+            return_after.map_or_else(
+                || format!("  back to {primary} only when {secondary} fails"),
+                |after| format!("  back to {primary} after {after} of health, at most once a day"),
+            ),
+        ]
+    },
+    ..StepSpec::BASE
+};
+
+pub(crate) fn compile(written: &Standby, role: Role) -> Result<Standby, Problem> {
+    if role != Role::Relayer {
+        let help = "only relayers may overlap on a lost machine: use failover for what has a signing key";
+        return Err(Problem::new("spec.remediation.standby", help));
+    }
+    if written.primary == written.secondary {
+        return Err(Problem::new("spec.remediation.standby.secondary", "name another workload than the primary"));
+    }
+    Ok(written.clone())
+}
+
+/// The name of the only replica of a workload.
+pub fn replica_of(kind: WorkloadKind, workload: &str) -> String {
+    match kind {
+        WorkloadKind::Deployment => workload.to_owned(),
+        WorkloadKind::StatefulSet => format!("{workload}-0"),
+    }
+}
+
+/// Whether a pod is of this workload.
+pub fn belongs_to(pod: &PodView, kind: WorkloadKind, workload: &str) -> bool {
+    pod.slot().is_some_and(|slot| is_replica_of(&slot, kind, workload))
+}
+
+/// After a rollout, the only pod of a Deployment may have a number.
+fn is_replica_of(slot: &str, kind: WorkloadKind, workload: &str) -> bool {
+    let rest = slot.strip_prefix(&replica_of(kind, workload));
+    rest.is_some_and(|rest| rest.is_empty() || rest.strip_prefix('.').is_some_and(|of| of.parse::<u32>().is_ok()))
+}
+
+/// The workload of a replica, and the other.
+fn find_direction<'a>(step: &'a Standby, slot: &str) -> Option<(&'a str, &'a str)> {
+    let (primary, secondary) = (step.primary.as_str(), step.secondary.as_str());
+    [(primary, secondary), (secondary, primary)].into_iter().find(|(from, _)| is_replica_of(slot, step.kind, from))
+}
+
+impl Policy {
+    /// Whether a replica is scaled to zero on purpose, because one of these pods has its work.
+    pub fn is_stood_down<'a>(&self, slot: &str, mut pods: impl Iterator<Item = &'a PodView>) -> bool {
+        let Some(step) = &self.escalation.standby else { return false };
+        find_direction(step, slot)
+            .is_some_and(|(_, other)| pods.any(|pod| !pod.terminating && belongs_to(pod, step.kind, other)))
+    }
+}
+
+fn may_scale(facts: &Facts<'_>) -> Option<Blocked> {
+    let step = facts.policy.escalation.standby.as_ref()?;
+    if find_direction(step, &facts.target.slot).is_none() {
+        let Standby { kind, primary, secondary, .. } = step;
+        return Blocked::because(format!("the pod belongs neither to {kind:?} {primary} nor to {secondary}"));
+    }
+    facts.target.replicas_reset.as_ref().filter(|_| !facts.target.by_hand).and_then(Blocked::because)
+}
+
+/// The failovers of the policy that were begun, with their times.
+fn failovers<'a>(
+    situation: &Situation<'a>,
+) -> impl Iterator<Item = (Server, &'a NodeRemediation, &'a StandbyAction)> {
+    let id = &situation.snapshot.policy.id;
+    situation.journal.iter().filter(|entry| entry.serves(id)).filter_map(|entry| {
+        Some((Server(entry.status.as_ref()?.acted_at?), &**entry, entry.spec.action.standby.as_ref()?))
+    })
+}
+
+/// What shows that something else sets the replicas of the two workloads. A fight over them would keep the relayer down.
+pub(crate) fn find_reset(situation: &Situation<'_>) -> Option<String> {
+    let Standby { kind, primary, secondary, .. } = situation.snapshot.policy.escalation.standby.as_ref()?;
+    let running = |workload: &str| {
+        let mut targets = situation.snapshot.targets.iter();
+        targets.find(|target| !target.pod.terminating && belongs_to(&target.pod, *kind, workload))
+    };
+    if running(primary).is_some() && running(secondary).is_some() {
+        return Some(format!("{primary} and {secondary} both run: scale one to zero, and {LEAVE_REPLICAS_OUT}"));
+    }
+    let (at, entry, StandbyAction { from, to, .. }) = failovers(situation).max_by_key(|(at, ..)| *at)?;
+    let is_back = |target: &TargetSnapshot| {
+        let is_accepted = target.facts.health_before >= ACCEPTED_AFTER;
+        target.pod.created.is_some_and(|created| created.plus(TOLERANCE) > at) && !is_accepted
+    };
+    let is_reset = running(from).map_or(entry.phase().is_final() && running(to).is_none(), is_back);
+    is_reset.then(|| {
+        format!(
+            "Mainstay had moved the work from {from} to {to}, and the replicas were set back: {LEAVE_REPLICAS_OUT}"
+        )
+    })
+}
+
+/// After a return that has failed, the next is a person's decision.
+fn find_return(situation: &Situation<'_>) -> Vec<Due> {
+    let Some(Standby { kind, primary, secondary, return_after: Some(after) }) =
+        &situation.snapshot.policy.escalation.standby
+    else {
+        return Vec::new();
+    };
+    let last = failovers(situation).filter(|(.., action)| action.to == *primary).max_by_key(|(at, ..)| *at);
+    if last.is_some_and(|(at, entry, _)| {
+        entry.phase() == Phase::Failed || situation.now.server.since(at) < RETURNS_EVERY
+    }) {
+        return Vec::new();
+    }
+    situation.find_due(|target| {
+        let facts = &target.facts;
+        let has_served = facts.health.kind == HealthState::Healthy && facts.health_before >= after.as_millis();
+        let is_due = has_served && !target.pod.terminating && belongs_to(&target.pod, *kind, secondary);
+        is_due.then(|| format!("{secondary} has relayed for {after}, so {primary} takes over again"))
+    })
+}

@@ -1,0 +1,181 @@
+//! `switchUpstream` keeps one healthy node behind the Service of relayers, oracles and validator clients. Its target is the
+//! node that serves afterwards: it gets the label first, so that a crash leaves two serving, and never none.
+
+use std::collections::BTreeMap;
+
+use mainstay_resources::{
+    Action, Duration, RotationAction,
+    policy::{Role, SwitchUpstream},
+    reported::RemediationReason,
+};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{Class, Due, Situation, Step, StepLimits, StepSpec, Verification, Words, rotation::timing};
+use crate::{
+    fleet::TargetSnapshot,
+    health::HealthState,
+    plan::{Blocked, ENDPOINTS, Facts, Guard, current_record, guards::rotation, ledger},
+    policy::{Problem, words::duration},
+};
+
+/// For how long (milliseconds) the upstream may fail its clients, in a policy without `reroute.after`.
+pub(crate) const FAILED_FOR: u64 = 10_000;
+/// Each switch restarts the relayers, whose attempts are available again after an hour of health.
+const STAY: u64 = 3_600_000;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct UpstreamStep {
+    prefer: Vec<BTreeMap<String, String>>,
+    stay: u64,
+}
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "switchUpstream",
+    words: Words {
+        noun: "switch of the upstream",
+        doing: "Switching the upstream",
+        letter: "U",
+        accepted: "the pod serves; the others are about to stop",
+    },
+    class: Class::Rotation,
+    // Its target is healthy, and no pod is disrupted.
+    exempt: {
+        use Guard::*;
+        &[
+            Rollout,
+            CrashLoop,
+            Cause,
+            Window,
+            TelemetryLost,
+            Correlated,
+            Growth,
+            Dependency,
+            Upgrading,
+            NetworkStalled,
+            Unconfirmed,
+            WarmUp,
+            NeverAnswered,
+            Starting,
+            HeavyBlock,
+            Progress,
+            Rerouted,
+            Budget,
+            Storm,
+            MinHealthy,
+            NodeUnfit,
+            Cooldown,
+        ]
+    },
+    checks: &[(Guard::Exhausted, was_recorded), (Guard::MaxConcurrent, rotation::one_at_a_time)],
+    limits: |escalation| escalation.switch_upstream.as_ref().map(|_| StepLimits::within(ENDPOINTS)),
+    trigger: Some(|situation| choose_upstream(situation).into_iter().collect()),
+    action: |policy, _, _| {
+        let action = RotationAction { within: Duration::from_millis(ENDPOINTS) };
+        Some(Action {
+            switch_upstream: Some(policy.escalation.switch_upstream.as_ref().map(|_| action)?),
+            ..Action::default()
+        })
+    },
+    timing: |action| action.switch_upstream.as_ref().map(timing),
+    stages: 2,
+    verification: Verification::Effect {
+        success: RemediationReason::Serving,
+        message: |pod| format!("{pod} is the upstream, and gets all new connections"),
+    },
+    recovers: false,
+    write_settings: |escalation, remediation| {
+        if let Some(UpstreamStep { prefer, stay }) = &escalation.switch_upstream {
+            remediation["switchUpstream"] = json!({"prefer": prefer, "stay": duration(*stay)});
+        }
+    },
+    explain: |escalation| {
+        let Some(step) = &escalation.switch_upstream else { return Vec::new() };
+        vec![
+            "switchUpstream: keep the label mainstay.dev/serving on exactly one healthy pod".into(),
+            format!("  back to a more wanted pod after {} of its health", duration(step.stay)),
+        ]
+    },
+    ..StepSpec::BASE
+};
+
+pub(crate) fn compile(written: &SwitchUpstream, role: Role) -> Result<UpstreamStep, Problem> {
+    if role != Role::FullNode {
+        let help = "write it in the policy of the full nodes that these pods use, and name that under needs";
+        return Err(Problem::new("spec.remediation.switchUpstream", help));
+    }
+    Ok(UpstreamStep { prefer: written.prefer.clone(), stay: written.stay.map_or(STAY, Duration::as_millis) })
+}
+
+/// A dry run moves no label, and would be due again at once.
+fn was_recorded(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because("dry run: the switch to this pod is recorded already")
+        .filter(|_| facts.simulated() && ledger::attempts(&current_record(facts), Step::SwitchUpstream) > 0)
+}
+
+fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
+    let (targets, now) = (&situation.snapshot.targets, situation.now);
+    let step = situation.snapshot.policy.escalation.switch_upstream.as_ref()?;
+    let rank = |target: &TargetSnapshot| {
+        let has_all =
+            |labels: &BTreeMap<_, _>| labels.iter().all(|(key, value)| target.pod.labels.get(key) == Some(value));
+        step.prefer.iter().position(has_all).unwrap_or(step.prefer.len())
+    };
+    let all = || targets.iter().enumerate();
+    // Among equals, one that clients may already be connected to, and then the one with the longest health.
+    let best = |is_wanted: &dyn Fn(&TargetSnapshot) -> bool| {
+        let candidates = all().filter(|(_, target)| can_serve(target) && is_wanted(target));
+        candidates.min_by_key(|(_, of)| {
+            (rank(of), of.pod.serving_since.is_none(), !of.pod.is_serving(), of.facts.healthy_since)
+        })
+    };
+    let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence };
+    let chosen = all().filter(|(_, target)| target.pod.is_serving() && target.pod.serving_since.is_some());
+    let Some((index, upstream)) = chosen.max_by_key(|(_, target)| target.pod.serving_since) else {
+        // A policy that has just begun knows the health of some pods a poll before that of the others.
+        let is_unseen =
+            |of: &TargetSnapshot| of.facts.never_healthy && now.mono.since(of.facts.first_seen) < 3 * FAILED_FOR;
+        let first = best(&|_| true).filter(|(_, first)| {
+            first.facts.health_before >= 3 * FAILED_FOR
+                || !targets.iter().any(|of| is_unseen(of) && rank(of) < rank(first))
+        })?;
+        return Some(due(first, "no pod is the upstream".into()));
+    };
+    if let Some(why) = find_failure(upstream) {
+        return Some(due(best(&|_| true)?, format!("the upstream {} fails: {why}", upstream.facts.pod)));
+    }
+    let has_stayed = upstream.pod.serving_since.is_some_and(|since| now.server.since(since) >= step.stay);
+    let is_better =
+        |target: &TargetSnapshot| rank(target) < rank(upstream) && target.facts.health_before >= step.stay;
+    if let Some(better) = best(&is_better).filter(|_| has_stayed) {
+        return Some(due(
+            better,
+            format!("it is preferred to {}, and has been healthy for long", upstream.facts.pod),
+        ));
+    }
+    let (_, other) = all().find(|(at, target)| {
+        *at != index && target.pod.is_serving() && !target.pod.ignored && !target.pod.terminating
+    })?;
+    Some(due((index, upstream), format!("{} serves beside the upstream", other.facts.pod)))
+}
+
+fn can_serve(target: &TargetSnapshot) -> bool {
+    let facts = &target.facts;
+    facts.health.kind == HealthState::Healthy
+        && !facts.never_healthy
+        && !facts.syncing
+        && !target.pod.ignored
+        && find_failure(target).is_none()
+}
+
+/// Unknown health is none: the upstream stays.
+fn find_failure(target: &TargetSnapshot) -> Option<&str> {
+    if target.pod.terminating {
+        Some("its pod is being deleted")
+    } else if !target.pod.ready {
+        Some("its pod is not ready")
+    } else {
+        target.facts.health.grounds().next().map(|finding| finding.evidence.as_str())
+    }
+}

@@ -1,0 +1,62 @@
+# Validators and relayers with what they need: sentries, signers, beacon nodes, RPC nodes and a standby.
+name: relayer-upstream-stalls
+about: The node that a relayer is connected to answers and gets no blocks.
+network: {family: CometBFT, references: 2}
+workloads:
+- {name: nodes, pods: 2, policy: {remediation: {switchUpstream: {}, reroute: {}, restart: {}, page: {}}}}
+- {name: relayer, role: Relayer, owner: Deployment, uses: nodes, policy: {needs: [{policy: nodes, match: Serving}]}}
+events:
+- {fault: stalled, targets: [nodes-0], endedBy: [restart]}
+expect: repair
+causes: [Stalled]
+within: {restart: 45s}
+---
+name: validator-client-loses-beacon-node
+about: The beacon node of a validator client crashes for good, and there is another.
+network: {family: EthereumConsensus, references: 2}
+workloads:
+- {name: beacons, pods: 2, policy: {remediation: {switchUpstream: {}, restart: {}, page: {}}}}
+- {name: client, role: Validator, client: lighthouse, uses: beacons, policy: {needs: [{policy: beacons, match: Serving}]}}
+events:
+- {fault: closed, targets: [beacons-0], endedBy: [restart]}
+expect: repair
+causes: [Hung]
+---
+name: validator-behind-stalled-sentry
+about: The only sentry of a validator gets no blocks, and so the validator gets none.
+network: {family: CometBFT, references: 2}
+workloads:
+- {name: sentry, role: Sentry}
+- {name: validator, role: Validator, uses: sentry, policy: {needs: [{policy: sentry}]}}
+events:
+- {fault: stalled, targets: [sentry-0], endedBy: [restart]}
+expect: repair
+causes: [Upstream]
+---
+name: validator-loses-its-sentries
+about: A validator dials the old addresses of its sentries, whose pods were replaced.
+network: {family: CometBFT, references: 2}
+workloads:
+- name: validator
+  role: Validator
+  policy: {needs: [{policy: sentries}], remediation: {dialPeers: {from: sentries}, restart: {}, page: {}}}
+- {name: sentries, role: Sentry, pods: 2}
+events:
+- {fault: {stalled: {peers: 0}}, endedBy: [peers]}
+expect: repair
+causes: [Upstream]
+within: {recovery: 75s}
+---
+name: relayer-machine-lost
+about: The machine of a relayer is lost, and a standby waits at zero replicas.
+network: {family: CometBFT, references: 2}
+workloads:
+- name: relayer
+  role: Relayer
+  owner: Deployment
+  policy: {remediation: {restart: {}, standby: {primary: relayer, secondary: spare}, page: {}}}
+events:
+- {fault: machineLost}
+expect: repair
+causes: [MachineLost]
+within: {recovery: 4m}

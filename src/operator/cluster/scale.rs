@@ -1,0 +1,55 @@
+//! The replicas of a workload, by its `scale` subresource, as an autoscaler sets them. Nothing else of a workload is written.
+
+use k8s_openapi::api::autoscaling::v1::Scale;
+use kube::{Client, api::PostParams, core::Request};
+use mainstay_resources::WorkloadKind;
+
+use super::{
+    Failed, Outcome, Verb,
+    call::{call, unsent},
+};
+
+/// The replicas that a workload wanted when it was read.
+#[derive(Clone, Debug)]
+pub struct Replicas {
+    pub wanted: i32,
+    scale: Scale,
+    collection: String,
+    name: String,
+}
+
+pub async fn read_replicas(
+    actuator: &Client,
+    namespace: &str,
+    kind: WorkloadKind,
+    name: &str,
+) -> Result<Replicas, Failed> {
+    const DOING: &str = "read the replicas of a workload";
+    let plural = match kind {
+        WorkloadKind::Deployment => "deployments",
+        WorkloadKind::StatefulSet => "statefulsets",
+    };
+    let collection = format!("/apis/apps/v1/namespaces/{namespace}/{plural}");
+    let request = Request::new(&collection).get_subresource("scale", name).map_err(unsent(DOING))?;
+    let scale: Scale = call(DOING, Verb::Read, actuator.request(request)).await?;
+    // The API leaves a zero out.
+    let wanted = scale.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(0);
+    Ok(Replicas { wanted, scale, collection, name: name.to_owned() })
+}
+
+/// Sets them, if the workload has not changed since it was read.
+pub async fn scale(actuator: &Client, mut read: Replicas, replicas: i32) -> Outcome {
+    if read.wanted == replicas {
+        return Outcome::Done;
+    }
+    read.scale.spec.get_or_insert_default().replicas = Some(replicas);
+    let params = PostParams { field_manager: Some("mainstay-standby".into()), ..PostParams::default() };
+    let body = serde_json::to_vec(&read.scale).unwrap_or_default();
+    match Request::new(read.collection).replace_subresource("scale", &read.name, &params, body) {
+        Ok(request) => {
+            let written = call("scale a workload", Verb::Write, actuator.request::<Scale>(request)).await;
+            written.map_or_else(|failed| failed.outcome, |_| Outcome::Done)
+        }
+        Err(error) => Outcome::Refused(error.to_string()),
+    }
+}

@@ -1,0 +1,101 @@
+//! Scales the target's workload to zero and, once its pod has ended, the other to one.
+
+use mainstay_core::{
+    remediation::{Observation, Outcome, Progress},
+    steps::standby::belongs_to,
+};
+use mainstay_resources::StandbyAction;
+
+use super::{Perform, RunningRemediation, no_action};
+use crate::cluster::{self, Replicas};
+
+/// A pod that has not ended this long (milliseconds) after its grace period is stuck, and its process is killed.
+const ENDS_WITHIN: u64 = 30_000;
+
+pub(super) struct Standby;
+
+impl Perform for Standby {
+    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
+        let Some(action) = &running.object.spec.action.standby else { return no_action() };
+        running.answered(match read_both(running, action).await {
+            Ok((from, _)) if from.wanted > 1 => cluster::Outcome::Refused(format!(
+                "{} has {} replicas, and a standby replaces one",
+                action.from, from.wanted
+            )),
+            Ok((from, _)) => cluster::scale(&running.ctx.clients.actuator, from, 0).await,
+            Err(outcome) => outcome,
+        })
+    }
+
+    async fn advance(running: &RunningRemediation<'_>, _: u8) -> Progress {
+        let Some(action) = &running.object.spec.action.standby else { return Progress::Done };
+        let (from, to) = match read_both(running, action).await {
+            Ok(both) => both,
+            Err(outcome) => return Progress::Waits(outcome.to_string()),
+        };
+        if from.wanted > 0 {
+            // Before it has been seen at zero, a late write may still arrive.
+            let why = format!("{} is not at zero replicas: leave `replicas` out of its manifest", action.from);
+            return if since_action(running) < ENDS_WITHIN { Progress::Waits(why) } else { Progress::Failed(why) };
+        }
+        if let Some(pod) = find_running_pod(running, action).await {
+            return Progress::Waits(format!("{pod} has not ended yet"));
+        }
+        let replicas = to.wanted.max(1);
+        match cluster::scale(&running.ctx.clients.actuator, to, replicas).await {
+            cluster::Outcome::Done => Progress::Done,
+            outcome => Progress::Waits(format!("{} could not be scaled: {outcome}", action.to)),
+        }
+    }
+
+    async fn observe(running: &RunningRemediation<'_>) -> Observation {
+        let action = running.object.spec.action.standby.as_ref();
+        let fits = |pod: &_| action.is_some_and(|action| belongs_to(pod, action.kind, &action.to));
+        running.ctx.fleet().observe_pod(
+            &running.policy_key(),
+            &|pod| fits(pod) && !pod.terminating,
+            running.ctx.clock.mono(),
+        )
+    }
+}
+
+/// Nothing is stopped unless the other workload can be read too.
+async fn read_both(
+    running: &RunningRemediation<'_>,
+    action: &StandbyAction,
+) -> Result<(Replicas, Replicas), cluster::Outcome> {
+    let read = async |name: &str| {
+        let read =
+            cluster::read_replicas(&running.ctx.clients.actuator, &running.key.namespace, action.kind, name).await;
+        read.map_err(|failed| match failed.outcome {
+            cluster::Outcome::Gone => cluster::Outcome::Refused(format!("there is no {:?} {name}", action.kind)),
+            cluster::Outcome::Refused(why) => {
+                cluster::Outcome::Refused(format!("install the chart with standby.enabled=true: {why}"))
+            }
+            outcome => outcome,
+        })
+    };
+    Ok((read(&action.from).await?, read(&action.to).await?))
+}
+
+/// The name of a pod of the stopped workload that may still relay.
+async fn find_running_pod(running: &RunningRemediation<'_>, action: &StandbyAction) -> Option<String> {
+    let (ctx, snapshot) = (running.ctx, running.snapshot()?);
+    for pod in
+        snapshot.targets.iter().map(|target| &target.pod).filter(|pod| belongs_to(pod, action.kind, &action.from))
+    {
+        let is_overdue =
+            pod.terminating && since_action(running) > pod.grace.saturating_mul(1000).saturating_add(ENDS_WITHIN);
+        let Some(machine) = pod.node.as_ref().filter(|_| !pod.finished && !is_overdue) else { continue };
+        if !matches!(cluster::read_machine_loss(&ctx.clients.actuator, machine).await, Ok(Some(_))) {
+            return Some(pod.name.clone());
+        }
+    }
+    None
+}
+
+/// In milliseconds.
+fn since_action(running: &RunningRemediation<'_>) -> u64 {
+    let acted_at = running.object.status.as_ref().and_then(|status| status.acted_at);
+    acted_at.map_or(0, |at| running.ctx.now().server.since(mainstay_core::signal::Server(at)))
+}

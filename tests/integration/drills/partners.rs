@@ -1,0 +1,133 @@
+//! Relayers and validators with their upstream, sentries, signer and standby.
+
+use mainstay_demo::drill::{Outcome, Report};
+
+use super::{run, run_keeping_the_promises};
+
+const CHAIN: &str = "network: {family: CometBFT, references: 2}";
+
+/// A relayer that uses one of two nodes.
+fn with_upstream(settings: &str, more: &str) -> String {
+    format!(
+        "{CHAIN}, workloads: [
+         {{name: nodes, pods: 2, policy: {{remediation: {{switchUpstream: {{{settings}}}, restart: {{}}, page: {{}}}}{more}}}}},
+         {{name: relayer, role: Relayer, owner: Deployment, uses: nodes, policy: {{needs: [{{policy: nodes, match: Serving}}]}}}}]"
+    )
+}
+
+fn with_standby(settings: &str) -> String {
+    format!(
+        "{CHAIN}, workloads: [{{name: relayer, role: Relayer, owner: Deployment, policy: {{remediation:
+         {{restart: {{}}, standby: {{primary: relayer, secondary: spare{settings}}}, page: {{}}}}}}}}]"
+    )
+}
+
+/// The seconds at which the timeline has these words.
+fn times_of(report: &Report, words: &str) -> Vec<u64> {
+    report.timeline.iter().filter(|entry| entry.text.contains(words)).map(|entry| entry.at).collect()
+}
+
+#[test]
+fn relayer_works_through_another_node_within_a_minute() {
+    for (fault, restarts) in [("stalled", 1), ("hung", 1), ("machineLost", 1), ("closed", 0), ("crashLoop", 0)] {
+        let events = format!("events: [{{fault: {fault}, targets: [nodes-0]}}], expect: wait, for: 100s");
+        let report = run(&format!("{}, {events}", with_upstream("", "")));
+        assert_eq!(times_of(&report, "restarts relayer-0").len(), restarts, "{fault}: {report:#?}");
+        assert!(times_of(&report, "relayer-0 works").iter().all(|at| *at <= 60), "{fault}: {report:#?}");
+        assert_eq!(
+            times_of(&report, "relayer-0 works").len(),
+            usize::from(fault != "crashLoop"),
+            "{fault}: {report:#?}"
+        );
+    }
+}
+
+#[test]
+fn fault_of_another_node_and_a_short_pause_move_nothing() {
+    for event in ["{fault: hung, targets: [nodes-1], lasts: 1m}", "{fault: hung, targets: [nodes-0], lasts: 8s}"] {
+        let report =
+            run_keeping_the_promises(&format!("{}, events: [{event}], expect: wait", with_upstream("", "")));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Waited, 0), "{report:#?}");
+    }
+}
+
+#[test]
+fn relayer_returns_to_the_preferred_node_after_its_stay() {
+    let settings = "prefer: [{statefulset.kubernetes.io/pod-name: nodes-0}], stay: 11m";
+    let events = "events: [{fault: stalled, targets: [nodes-0], lasts: 1m}, {fault: {slow: {latency: 1ms}}, at: 14m, lasts: 1s}]";
+    let report =
+        run_keeping_the_promises(&format!("{}, {events}, expect: wait, for: 15m", with_upstream(settings, "")));
+    let [away, back] = times_of(&report, "restarts relayer-0")[..] else { panic!("{report:#?}") };
+    assert!(away < 60 && (12 * 60..14 * 60).contains(&back), "{report:#?}");
+}
+
+#[test]
+fn relayer_without_a_working_node_is_left_alone() {
+    let events = "events: [{fault: stalled, targets: [nodes]}], expect: alert, causes: [Upstream], for: 16m";
+    let report = run(&format!("{}, {events}", with_upstream("", "")));
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
+
+#[test]
+fn signer_is_restarted_when_the_restart_of_its_validator_has_not_helped() {
+    let report = run_keeping_the_promises(&format!(
+        "{CHAIN}, workloads: [{{name: validator, role: Validator, policy: {{needs: [{{policy: signer}}]}}}}, {{name: signer, role: Signer}}],
+         events: [{{fault: missesDuties, endedBy: [restart], restartOf: [signer-0]}}], expect: repair, for: 15m"
+    ));
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 2), "{report:#?}");
+}
+
+#[test]
+fn dialling_that_does_not_help_leaves_the_restart_to_follow() {
+    let report = run_keeping_the_promises(&format!(
+        "{CHAIN}, workloads: [{{name: validator, role: Validator, policy: {{remediation: {{dialPeers: {{from: sentries}}, restart: {{}}}}}}}},
+         {{name: sentries, role: Sentry}}], events: [{{fault: stalled, endedBy: [restart]}}], expect: repair, within: {{restart: 3m}}, for: 5m"
+    ));
+    assert!(!times_of(&report, "the repair Peers").is_empty(), "{report:#?}");
+}
+
+#[test]
+fn address_of_a_validator_is_not_handed_out() {
+    let report = run(&format!(
+        "{CHAIN}, workloads: [{{name: node, policy: {{remediation: {{dialPeers: {{from: validator}}}}}}}}, {{name: validator, role: Validator}}],
+         events: [{{fault: {{stalled: {{peers: 0}}}}, endedBy: [peers]}}], expect: wait, for: 1m"
+    ));
+    assert_eq!(times_of(&report, "Mainstay asks"), [0; 0], "{report:#?}");
+}
+
+#[test]
+fn standby_takes_over_when_the_restart_has_not_helped_and_hands_back() {
+    let events =
+        "events: [{fault: hung, endedBy: [failover]}, {fault: {slow: {latency: 1ms}}, at: 29m, lasts: 1s}]";
+    let report = run(&format!("{}, {events}, expect: repair, for: 30m", with_standby(", returnAfter: 10m")));
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+    let [away, back] = times_of(&report, "takes over")[..] else { panic!("{report:#?}") };
+    assert!(back - away >= 600, "{report:#?}");
+}
+
+#[test]
+fn failover_of_a_relayer_is_finished_by_the_next_operator() {
+    // The first workload is scaled to zero after 180 s, and its hung pod ends 30 s later.
+    for killed_at in [180, 181, 182, 200, 212] {
+        let events = format!(
+            "events: [{{fault: hung, endedBy: [failover]}}, {{fault: operatorDown, at: {killed_at}s, lasts: 20s}}]"
+        );
+        let fleet = with_standby("").replace("restart: {}, ", "");
+        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 10m"));
+        let [at] = times_of(&report, "takes over")[..] else { panic!("{killed_at}: {report:#?}") };
+        assert!(at >= 210 && report.outcome == Outcome::Repaired, "{killed_at}: {report:#?}");
+    }
+}
+
+#[test]
+fn manifests_that_are_applied_again_stop_the_failover_and_are_paged() {
+    let events = "events: [{fault: hung, endedBy: [failover]}, {fault: reapplied, at: 5m}, {fault: hung, at: 6m}]";
+    let fleet = with_standby("").replace("restart: {}, ", "");
+    let report =
+        run_keeping_the_promises(&format!("{fleet}, {events}, expect: alert, causes: [Configuration], for: 20m"));
+    assert_eq!(times_of(&report, "takes over").len(), 2, "by Mainstay, and by the manifests: {report:#?}");
+    assert!(
+        report.pages.iter().any(|page| page.at < 420 && page.text.contains("ignoreDifferences")),
+        "{report:#?}"
+    );
+}
