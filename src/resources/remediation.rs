@@ -99,7 +99,7 @@ pub struct TargetIdentity {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, restart, job, failover, standby and page"))]
+#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, restart, job, failover, standby and page"))]
 pub struct Action {
     /// Make the pod the only one with the label `mainstay.dev/serving: "true"`.
     pub switch_upstream: Option<RotationAction>,
@@ -109,6 +109,8 @@ pub struct Action {
     pub rejoin: Option<RotationAction>,
     /// Give the node the addresses of healthy nodes.
     pub dial_peers: Option<RequestAction>,
+    /// Ask the relayer to relay the packets that it has missed.
+    pub clear_packets: Option<RequestAction>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<RestartAction>,
     /// Run a suspended `CronJob` once.

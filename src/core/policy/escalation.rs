@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::validate::{Problem, count};
 use crate::steps::{
     Step,
+    clear_packets::{self, ClearPacketsStep},
     dial_peers::{self, DialPeersStep},
     standby,
     switch_upstream::{self, UpstreamStep},
@@ -30,6 +31,8 @@ pub struct Escalation {
     pub reroute: Option<RerouteStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dial_peers: Option<DialPeersStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clear_packets: Option<ClearPacketsStep>,
     pub restart: Option<RestartStep>,
     #[serde(default)]
     pub job: Option<JobStep>,
@@ -159,6 +162,11 @@ pub(super) fn escalation(
             .map(|step| switch_upstream::compile(step, role))
             .transpose()?,
         dial_peers: written.dial_peers.as_ref().map(|step| dial_peers::compile(step, family, role)).transpose()?,
+        clear_packets: written
+            .clear_packets
+            .as_ref()
+            .map(|step| clear_packets::compile(step, family, role))
+            .transpose()?,
         standby: written.standby.as_ref().map(|step| standby::compile(step, role)).transpose()?,
         reroute: written.reroute.as_ref().map(|step| reroute(step, base.reroute)).transpose()?,
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,

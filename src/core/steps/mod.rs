@@ -1,5 +1,6 @@
 //! PURE. The steps, one per file. `ARCHITECTURE.md` says how to add one.
 
+pub mod clear_packets;
 pub mod dial_peers;
 mod failover;
 mod job;
@@ -39,6 +40,7 @@ steps! {
     Reroute => rotation::REROUTE,
     Rejoin => rotation::REJOIN,
     DialPeers => dial_peers::SPEC,
+    ClearPackets => clear_packets::SPEC,
     Restart => restart::SPEC,
     Job => job::SPEC,
     Failover => failover::SPEC,

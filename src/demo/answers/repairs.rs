@@ -15,6 +15,9 @@ pub(crate) fn find_repair(node: &Node, path: &str, body: &[u8]) -> Option<(Repai
                 (Repair::Peers, json!({"jsonrpc": "2.0", "id": call["id"], "result": {"log": "dialing"}}))
             })
         }
+        (Software::Hermes, "/clear_packets") => {
+            Some((Repair::Clear, json!({"status": "success", "result": null})))
+        }
         _ => None,
     }
 }

@@ -24,6 +24,8 @@ pub struct Remediation {
     pub reroute: Option<Reroute>,
     /// Give a `CometBFT` node that has no peers, or gets no blocks, the addresses of healthy nodes. It needs `rpc.unsafe`.
     pub dial_peers: Option<DialPeers>,
+    /// Ask Hermes to relay the packets that it has missed, before it is restarted for them. It needs Hermes' REST API.
+    pub clear_packets: Option<ClearPackets>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<Restart>,
     /// Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
@@ -150,6 +152,15 @@ pub struct DialPeers {
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub from: String,
     /// Their peer-to-peer port, by number or name. Default: 26656.
+    pub port: Option<PortName>,
+}
+
+/// Ask Hermes to relay the packets that it has missed.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ClearPackets {
+    /// The port of its REST API, by number or name. Default: 3000.
     pub port: Option<PortName>,
 }
 

@@ -131,3 +131,24 @@ fn manifests_that_are_applied_again_stop_the_failover_and_are_paged() {
         "{report:#?}"
     );
 }
+
+#[test]
+fn relayer_clears_its_packets_before_it_is_restarted() {
+    for (repair, restarts, goal) in [("clear", 0, "recovery: 90s"), ("restart", 1, "restart: 10m")] {
+        let report = run_keeping_the_promises(&format!(
+            "{CHAIN}, workloads: [{{name: relayer, role: Relayer, policy: {{remediation: {{clearPackets: {{}}, restart: {{}}}}}}}}],
+             events: [{{fault: backlog, endedBy: [{repair}]}}], expect: repair, within: {{{goal}}}, for: 12m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, restarts), "{report:#?}");
+        assert!((1..=3).contains(&times_of(&report, "the repair Clear").len()), "{report:#?}");
+    }
+}
+
+#[test]
+fn request_that_the_pod_refuses_does_not_delay_its_restart() {
+    let report = run_keeping_the_promises(&format!(
+        "{CHAIN}, workloads: [{{name: relayer, role: Relayer, policy: {{remediation: {{clearPackets: {{port: none}}, restart: {{}}}}}}}}],
+         events: [{{fault: backlog, endedBy: [restart]}}], expect: repair, within: {{restart: 9m}}, for: 10m"
+    ));
+    assert_eq!(times_of(&report, "the repair Clear"), [0; 0], "{report:#?}");
+}

@@ -1,5 +1,6 @@
 //! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::steps`.
 
+mod clear_packets;
 mod dial_peers;
 mod failover;
 mod job;
@@ -39,6 +40,7 @@ macro_rules! perform {
             Step::SwitchUpstream => switch_upstream::SwitchUpstream::$($call)*.await,
             Step::DialPeers => dial_peers::DialPeers::$($call)*.await,
             Step::Standby => standby::Standby::$($call)*.await,
+            Step::ClearPackets => clear_packets::ClearPackets::$($call)*.await,
             Step::Restart => restart::Restart::$($call)*.await,
             Step::Job => job::Job::$($call)*.await,
             Step::Failover => failover::Failover::$($call)*.await,
