@@ -3,7 +3,10 @@ name: relayer-upstream-stalls
 about: The node that a relayer is connected to answers and gets no blocks.
 network: {family: CometBFT, references: 2}
 workloads:
-- {name: nodes, pods: 2, policy: {remediation: {switchUpstream: {}, reroute: {}, restart: {}, page: {}}}}
+- name: nodes
+  pods: 2
+  policy:
+    remediation: {switchUpstream: {prefer: [{statefulset.kubernetes.io/pod-name: nodes-0}]}, reroute: {}, restart: {}, page: {}}
 - {name: relayer, role: Relayer, owner: Deployment, uses: nodes, policy: {needs: [{policy: nodes, match: Serving}]}}
 events:
 - {fault: stalled, targets: [nodes-0], endedBy: [restart]}
@@ -12,10 +15,13 @@ causes: [Stalled]
 within: {restart: 45s}
 ---
 name: validator-client-loses-beacon-node
-about: The beacon node of a validator client crashes for good, and there is another.
+about: The beacon node of a validator client refuses connections, and there is another.
 network: {family: EthereumConsensus, references: 2}
 workloads:
-- {name: beacons, pods: 2, policy: {remediation: {switchUpstream: {}, restart: {}, page: {}}}}
+- name: beacons
+  pods: 2
+  policy:
+    remediation: {switchUpstream: {prefer: [{statefulset.kubernetes.io/pod-name: beacons-0}]}, restart: {}, page: {}}
 - {name: client, role: Validator, client: lighthouse, uses: beacons, policy: {needs: [{policy: beacons, match: Serving}]}}
 events:
 - {fault: closed, targets: [beacons-0], endedBy: [restart]}

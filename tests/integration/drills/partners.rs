@@ -5,12 +5,13 @@ use mainstay_demo::drill::{Outcome, Report};
 use super::{run, run_keeping_the_promises};
 
 const CHAIN: &str = "network: {family: CometBFT, references: 2}";
+const FIRST: &str = "{statefulset.kubernetes.io/pod-name: nodes-0}";
 
-/// A relayer that uses one of two nodes.
-fn with_upstream(settings: &str, more: &str) -> String {
+/// A relayer that uses the first of two nodes.
+fn with_upstream(settings: &str) -> String {
     format!(
         "{CHAIN}, workloads: [
-         {{name: nodes, pods: 2, policy: {{remediation: {{switchUpstream: {{{settings}}}, restart: {{}}, page: {{}}}}{more}}}}},
+         {{name: nodes, pods: 2, policy: {{remediation: {{switchUpstream: {{prefer: [{FIRST}]{settings}}}, restart: {{}}, page: {{}}}}}}}},
          {{name: relayer, role: Relayer, owner: Deployment, uses: nodes, policy: {{needs: [{{policy: nodes, match: Serving}}]}}}}]"
     )
 }
@@ -31,7 +32,7 @@ fn times_of(report: &Report, words: &str) -> Vec<u64> {
 fn relayer_works_through_another_node_within_a_minute() {
     for (fault, restarts) in [("stalled", 1), ("hung", 1), ("machineLost", 1), ("closed", 0), ("crashLoop", 0)] {
         let events = format!("events: [{{fault: {fault}, targets: [nodes-0]}}], expect: wait, for: 100s");
-        let report = run(&format!("{}, {events}", with_upstream("", "")));
+        let report = run(&format!("{}, {events}", with_upstream("")));
         assert_eq!(times_of(&report, "restarts relayer-0").len(), restarts, "{fault}: {report:#?}");
         assert!(times_of(&report, "relayer-0 works").iter().all(|at| *at <= 60), "{fault}: {report:#?}");
         assert_eq!(
@@ -45,18 +46,16 @@ fn relayer_works_through_another_node_within_a_minute() {
 #[test]
 fn fault_of_another_node_and_a_short_pause_move_nothing() {
     for event in ["{fault: hung, targets: [nodes-1], lasts: 1m}", "{fault: hung, targets: [nodes-0], lasts: 8s}"] {
-        let report =
-            run_keeping_the_promises(&format!("{}, events: [{event}], expect: wait", with_upstream("", "")));
+        let report = run_keeping_the_promises(&format!("{}, events: [{event}], expect: wait", with_upstream("")));
         assert_eq!((report.outcome, report.restarts), (Outcome::Waited, 0), "{report:#?}");
     }
 }
 
 #[test]
 fn relayer_returns_to_the_preferred_node_after_its_stay() {
-    let settings = "prefer: [{statefulset.kubernetes.io/pod-name: nodes-0}], stay: 11m";
     let events = "events: [{fault: stalled, targets: [nodes-0], lasts: 1m}, {fault: {slow: {latency: 1ms}}, at: 14m, lasts: 1s}]";
     let report =
-        run_keeping_the_promises(&format!("{}, {events}, expect: wait, for: 15m", with_upstream(settings, "")));
+        run_keeping_the_promises(&format!("{}, {events}, expect: wait, for: 15m", with_upstream(", stay: 11m")));
     let [away, back] = times_of(&report, "restarts relayer-0")[..] else { panic!("{report:#?}") };
     assert!(away < 60 && (12 * 60..14 * 60).contains(&back), "{report:#?}");
 }
@@ -64,7 +63,7 @@ fn relayer_returns_to_the_preferred_node_after_its_stay() {
 #[test]
 fn relayer_without_a_working_node_is_left_alone() {
     let events = "events: [{fault: stalled, targets: [nodes]}], expect: alert, causes: [Upstream], for: 16m";
-    let report = run(&format!("{}, {events}", with_upstream("", "")));
+    let report = run(&format!("{}, {events}", with_upstream("")));
     assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
 }
 
