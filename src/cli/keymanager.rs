@@ -1,4 +1,4 @@
-//! `mainstay signer --keymanager`: the key of an Ethereum validator client.
+//! `mainstay signer --keymanager`: the keys of an Ethereum validator client.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,7 @@ const SETTLE: u64 = 30_000;
 #[derive(Debug, clap::Args)]
 #[group(id = "key-manager")]
 pub struct Args {
-    /// Eth2 Keymanager API of an Ethereum validator client, which gets the key only while this member is the active signer
+    /// Eth2 Keymanager API of an Ethereum validator client, which gets the keys only while this member is the active signer
     #[arg(
         long,
         value_name = "URL",
@@ -23,13 +23,17 @@ pub struct Args {
     /// For --keymanager: file with its bearer token
     #[arg(long, value_name = "FILE", requires = "keymanager")]
     token: Option<PathBuf>,
-    /// For --keymanager: the key, an EIP-2335 key store
+    /// For --keymanager with https: its certificate in PEM. No other one is trusted
     #[arg(long, value_name = "FILE", requires = "keymanager")]
-    keystore: Option<PathBuf>,
-    /// For --keymanager: file with the password of the key store
-    #[arg(long, value_name = "FILE", requires = "keymanager")]
-    keystore_password: Option<PathBuf>,
-    /// For --keymanager: name of the client's program, which is stopped after its key was removed. Without it, no signing
+    keymanager_certificate: Option<PathBuf>,
+    /// For --keymanager: an EIP-2335 key store, or a folder of them. May be repeated, for 1000 keys at most
+    #[arg(long, value_name = "PATH", requires = "keymanager")]
+    keystore: Vec<PathBuf>,
+    /// For --keymanager: file with the password, or a folder with `0xPUBKEY` or `NAME.txt` for each key store. Once for all,
+    /// or once for each --keystore
+    #[arg(long, value_name = "PATH", requires = "keymanager")]
+    keystore_password: Vec<PathBuf>,
+    /// For --keymanager: name of the client's program, which is stopped after its keys were removed. Without it, no signing
     /// term is sealed
     #[arg(long, value_name = "NAME", requires = "keymanager")]
     client: Option<String>,
@@ -45,8 +49,9 @@ impl Args {
             member,
             keymanager: self.keymanager.unwrap_or_default(),
             token: self.token.unwrap_or_default(),
-            keystore: self.keystore.unwrap_or_default(),
-            password: self.keystore_password.unwrap_or_default(),
+            certificate: self.keymanager_certificate,
+            keystores: self.keystore,
+            passwords: self.keystore_password,
             state,
             client: self.client,
             silence: self.silence * 1_000,

@@ -314,8 +314,13 @@ mod tests {
 
     /// Term 4, whose signer is pod u1.
     fn identity(phase: SigningPhase) -> SigningIdentity {
-        let spec =
-            SigningIdentitySpec { network: "n".into(), namespace: "ns".into(), group: "g".into(), window: 20 };
+        let spec = SigningIdentitySpec {
+            network: "n".into(),
+            namespace: "ns".into(),
+            group: "g".into(),
+            window: 20,
+            additional_keys: Vec::new(),
+        };
         let holder = SigningHolder { member: "a".into(), pod_uid: "u1".into(), node: "n".into(), boot_id: None };
         let mut identity = SigningIdentity::new("hub.k", spec);
         identity.status = Some(SigningIdentityStatus {

@@ -47,6 +47,12 @@ pub struct SigningIdentitySpec {
     #[serde(default = "default_window")]
     #[schemars(range(min = 4, max = 10_000))]
     pub window: i64,
+    /// For `handover.keymanager`: the other keys of the validator client, which move together with the key in the name. Each
+    /// has 96 hexadecimal digits in lower case, without `0x`. Add a key only when it runs nowhere else. A change takes effect
+    /// with the next signing term, and none begins while another identity has one of the keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 999), inner(length(max = 96), pattern("^[0-9a-f]{96}$")))]
+    pub additional_keys: Vec<String>,
 }
 
 const fn default_window() -> i64 {
@@ -94,6 +100,10 @@ pub struct SigningIdentityStatus {
     pub shut: Option<SigningShut>,
     /// Signing state that is handed over with the key (Solana's tower and vote history).
     pub carried: Option<SigningCarried>,
+    /// The keys of this term beside the one in the name: those of the spec when the term began.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 999), inner(length(max = 96), pattern("^[0-9a-f]{96}$")))]
+    pub additional_keys: Vec<String>,
 }
 
 /// The signing state at the end of a term. It is no secret: all of these signatures are on the chain.

@@ -33,6 +33,11 @@ pub trait SigningBackend {
     /// How long before the end of its time the key is removed, and how long its absence is observed (milliseconds).
     fn times(&self) -> (u64, u64);
 
+    /// Takes note of a record that was read. Returns whether it has all that it needs to sign in that term.
+    fn follow(&mut self, _record: &Record, _now: u64) -> bool {
+        true
+    }
+
     /// Prepares the client. Returns whether the key may be added now.
     fn prepare(&mut self, term: &mut TermState, now: u64) -> impl Future<Output = Result<bool, String>>;
 
@@ -105,23 +110,31 @@ pub async fn stand<R: Registry, T: SigningBackend>(
     stop: &CancellationToken,
 ) -> Result<(), StartError> {
     let term = TermState { launcher: Launcher::new(member.me(boot), T::KEPT), record: None, counts };
-    supervise(registry, member.every, term, &mut KeyedClient { backend, stage: Stage::Out }, stop).await
+    supervise(registry, member.every, term, &mut KeyedClient { backend, stage: Stage::Out, is_fit: true }, stop)
+        .await
 }
 
 struct KeyedClient<'a, T: SigningBackend> {
     backend: &'a mut T,
     stage: Stage<T::Removal>,
+    /// Whether the backend could sign in the term that was read last.
+    is_fit: bool,
 }
 
 impl<T: SigningBackend> Supervised for KeyedClient<'_, T> {
     const NAME: &'static str = T::NAME;
+
+    fn follow(&mut self, record: &Record) -> bool {
+        self.is_fit = self.backend.follow(record, boot_time());
+        self.is_fit
+    }
 
     async fn act(&mut self, term: &mut TermState) -> Result<(), String> {
         let now = boot_time();
         let may = term.launcher.may_run(now.saturating_add(self.backend.times().0));
         let done = step(self.backend, term, &mut self.stage, may, now).await;
         let has_key = matches!(self.stage, Stage::In);
-        term.show(has_key, may && self.backend.is_stuck(has_key));
+        term.show(has_key, !self.is_fit || may && self.backend.is_stuck(has_key));
         done
     }
 

@@ -28,6 +28,11 @@ pub(super) trait Supervised {
         std::future::pending::<()>().await;
     }
 
+    /// Takes note of a record that was read. Returns whether it has all that it needs to sign in that term.
+    fn follow(&mut self, _record: &Record) -> bool {
+        true
+    }
+
     /// Starts, extends or ends signing, as the signing term requires. An error is a message for the log.
     async fn act(&mut self, term: &mut TermState) -> Result<(), String>;
 
@@ -135,7 +140,9 @@ async fn exchange(
     // The decision takes effect before the write, whose outcome may stay unknown.
     let (launcher, change) = term.launcher.seen(record, sent);
     (term.launcher, term.record) = (launcher, Some(record.clone()));
-    let Some(change) = change else { return Some(Ok(false)) };
+    // A term that is not claimed alerts the operators, and can move to another member at once. A seal is never held back.
+    let is_fit = signer.follow(record);
+    let Some(change) = change.filter(|change| is_fit || change.sealed.is_some()) else { return Some(Ok(false)) };
     let change = if change.sealed.is_some() { signer.sealed(change) } else { change };
     Some(match unless_interrupted(signer, registry.write(&seen, &change)).await? {
         Ok(_) | Err(RegistryError::Conflict) => Ok(true),

@@ -1,9 +1,12 @@
 //! What Mainstay does about one failover group, given everything that it has observed. One decision leads to one write or
 //! one wait; then the group is observed again.
 
+use std::collections::BTreeSet;
+
 use super::{
     Activation, Event, HandOver, Height, Holder, Missing, Phase, Proof, Record, Share, Shut, Unreadable,
     candidates::{Candidate, Choice, require_signing_state},
+    key_set::pending_change,
     orders::queue::{self, Answer, Request},
     status::{self, State, Status, Surroundings},
     step,
@@ -28,11 +31,13 @@ pub struct Observed {
     pub members: Vec<Candidate>,
     /// How the next signing term will end.
     pub next_hand_over: HandOver,
+    /// Its keys beside that of the identity.
+    pub next_keys: BTreeSet<String>,
     /// Whether what a signer knows is handed over with its key.
     pub hands_over_memory: bool,
     /// Whether another member may take over without an operator.
     pub automatic: bool,
-    /// Which pod outside of the group uses its key.
+    /// Which pod outside of the group, or which other identity, has one of its keys.
     pub key_elsewhere: Option<String>,
     /// Whether the chain has punished the key.
     pub punished: bool,
@@ -144,6 +149,7 @@ impl Default for Observed {
             orders: Vec::new(),
             members: Vec::new(),
             next_hand_over: HandOver::Gate,
+            next_keys: BTreeSet::new(),
             hands_over_memory: false,
             automatic: false,
             key_elsewhere: None,
@@ -212,8 +218,14 @@ fn follow(seen: &Observed, record: &Record, holder: &Holder) -> Next {
     let how = match &seen.holder {
         HolderPod::Running { waiting } => {
             let around = Surroundings { head: seen.head, window: seen.window, waiting };
-            return activate(seen, record, holder)
-                .unwrap_or_else(|| Next::Wait(status::active(record, holder, around)));
+            return activate(seen, record, holder).unwrap_or_else(|| {
+                match status::active(record, holder, around) {
+                    Status { state: State::Held, .. } => {
+                        wait(State::Held, pending_change(record, &seen.next_keys))
+                    }
+                    status => Next::Wait(status),
+                }
+            });
         }
         // The same member continues, which takes nothing from another.
         HolderPod::Replaced => return Next::Write(step(record, Event::Wanted { epoch: record.term.epoch })),
@@ -338,5 +350,5 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     if next == *record {
         return wait(State::LastEpoch, "the counter of signing terms is at its maximum: no new term can begin");
     }
-    Next::Write(next)
+    Next::Write(Record { additional_keys: seen.next_keys.clone().into(), ..next })
 }

@@ -2,7 +2,10 @@
 
 use mainstay_resources::{FailoverGroupSpec, SigningIdentitySpec, Way};
 
-use super::split;
+use super::{
+    key_set::{MAX_KEYS, is_bls_key},
+    split,
+};
 
 /// Why the group `own` (namespace and name) may not use its identity; `chain` is the chain id of its network.
 pub fn mismatch(
@@ -55,6 +58,16 @@ pub fn mismatch(
             key.len()
         ));
     }
+    let more = &identity.additional_keys;
+    if !more.is_empty() && group.handover.keymanager.is_none() {
+        return Some(format!("SigningIdentity {name} has additionalKeys, which only handover.keymanager moves"));
+    }
+    if more.len() >= MAX_KEYS || !more.iter().all(|key| is_bls_key(key)) {
+        return Some(format!(
+            "additionalKeys of SigningIdentity {name}: write at most {} keys, each with 96 hexadecimal digits in lower case",
+            MAX_KEYS - 1
+        ));
+    }
     let twice = group.members.iter().enumerate().find(|(index, member)| {
         let before = &group.members[..*index];
         before.iter().any(|other| other.name == member.name || other.stateful_set == member.stateful_set)
@@ -85,6 +98,7 @@ mod tests {
             namespace: "cosmos".into(),
             group: "val".into(),
             window: 20,
+            additional_keys: Vec::new(),
         };
         (group, identity)
     }
@@ -101,7 +115,8 @@ mod tests {
 
     #[test]
     fn mismatch_is_reported_with_its_reason() {
-        let spoils: [(&str, Spoil); 8] = [
+        let spoils: [(&str, Spoil); 9] = [
+            ("only handover.keymanager moves", |_, identity| identity.additional_keys = vec!["ab".repeat(48)]),
             ("handover.keymanager is for keys of 96", |group, _| {
                 group.handover = serde_json::from_str(r#"{"keymanager": {}}"#).expect("a way");
             }),

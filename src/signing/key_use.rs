@@ -53,12 +53,22 @@ impl KeyUse {
         }
     }
 
-    /// Which pod outside of the group uses its key.
+    /// Which pod outside of the group, or which other identity, has its key.
     pub fn elsewhere(&self) -> Option<&str> {
         match self {
             Self::Wrong { reason: ConditionReason::Elsewhere, why, .. } => Some(why),
             Self::Wrong { .. } | Self::Unknown | Self::InGroup => None,
         }
+    }
+
+    /// The same if another identity has a key of the group, for this reason.
+    #[must_use]
+    pub fn shared(self, why: String) -> Self {
+        let (why, unfit) = match self {
+            Self::Wrong { why: also, unfit, .. } => (format!("{why}; {also}"), unfit),
+            Self::Unknown | Self::InGroup => (why, Vec::new()),
+        };
+        Self::Wrong { reason: ConditionReason::Elsewhere, why, unfit }
     }
 
     /// Excludes the members that use another key.

@@ -1,6 +1,6 @@
 //! The record of one signing identity: which signing term owns which heights. Every write of it is a compare-and-swap.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
@@ -151,6 +151,8 @@ pub struct Record {
     /// Why the key is disabled, if it is.
     pub shut: Option<Shut>,
     pub carried: Option<Arc<Carried>>,
+    /// The keys that the term signs with beside that of the identity; fixed when it begins.
+    pub additional_keys: Arc<BTreeSet<String>>,
 }
 
 /// How far a record has come. Every valid write increases it, so a record restored from a backup is recognised by a lower
@@ -171,7 +173,7 @@ pub struct Progress {
 
 impl Record {
     /// The first record after an operator's order. `floor` must be no lower than the last height that the key has signed.
-    pub const fn adopted(epoch: Epoch, activation: Activation, floor: Height) -> Self {
+    pub fn adopted(epoch: Epoch, activation: Activation, floor: Height) -> Self {
         Self {
             term: Term { epoch, activation },
             adopted: epoch,
@@ -184,6 +186,7 @@ impl Record {
             sealed: None,
             shut: None,
             carried: None,
+            additional_keys: Arc::default(),
         }
     }
 
@@ -255,6 +258,7 @@ impl Record {
             sealed,
             shut,
             carried: _,
+            additional_keys: _,
         } = self;
         let (rank, blocked) = match phase {
             Phase::Active(_) => (0, None),

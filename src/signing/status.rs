@@ -173,7 +173,12 @@ pub fn active(record: &Record, holder: &Holder, around: Surroundings<'_>) -> Sta
             HandOver::Launcher(..) => "the launcher of ",
             HandOver::Label | HandOver::Job => "",
         };
-        let message = format!("waiting for {whose}{member} to claim signing term {}", record.term.epoch.0);
+        let mut message = format!("waiting for {whose}{member} to claim signing term {}", record.term.epoch.0);
+        if !record.additional_keys.is_empty() {
+            message.push_str(
+                ": it needs the key stores of all keys of the term, and its log names those that it lacks",
+            );
+        }
         return Status::new(State::NotClaimed, message);
     }
     let launched = matches!(record.hand_over, HandOver::Launcher(..));

@@ -204,6 +204,7 @@ fn activate(record: &Record, term: Term, pod: Arc<Pod>, hand_over: HandOver) -> 
         sealed: None,
         shut: record.shut,
         carried: record.carried.clone(),
+        additional_keys: Arc::default(),
     }
 }
 

@@ -9,7 +9,7 @@ use mainstay_resources::{
 
 use super::{
     Activation, Boot, Carried, Epoch, HandOver, Height, Holder, LaunchedSigner, Phase, Pod, Proof, Record, Term,
-    Timing,
+    Timing, key_set::is_bls_key,
 };
 
 /// Why a status is not a valid record.
@@ -69,6 +69,7 @@ impl From<&Record> for SigningIdentityStatus {
             sealed: record.sealed.map(|height| written(height.0)),
             shut: record.shut,
             carried: record.carried.as_deref().map(carried_out),
+            additional_keys: record.additional_keys.iter().cloned().collect(),
         }
     }
 }
@@ -142,6 +143,9 @@ impl TryFrom<&SigningIdentityStatus> for Record {
         let Ok(claims) = u32::try_from(status.claims) else {
             return wrong("claims", "is not a count");
         };
+        if !status.additional_keys.iter().all(|key| is_bls_key(key)) {
+            return wrong("additionalKeys", "has an entry that is not 96 hexadecimal digits");
+        }
         Ok(Self {
             term,
             adopted,
@@ -154,6 +158,7 @@ impl TryFrom<&SigningIdentityStatus> for Record {
             sealed,
             shut: status.shut,
             carried: status.carried.as_ref().map(carried_in).transpose()?,
+            additional_keys: Arc::new(status.additional_keys.iter().cloned().collect()),
         })
     }
 }
@@ -253,6 +258,10 @@ mod tests {
         let files = vec![("tower.bin".to_owned(), vec![0, 1, 255])];
         let carried = Carried { epoch: Epoch(3), member: "a".into(), files };
         let mut all = vec![fenced.clone(), Record { carried: Some(Arc::new(carried)), ..fenced.clone() }];
+        all.push(Record {
+            additional_keys: Arc::new(["ab".repeat(48), "cd".repeat(48)].into()),
+            ..fenced.clone()
+        });
         for way in [HandOver::Gate, launcher, HandOver::Label, HandOver::Job] {
             let mut active = step(&fenced, offer(way));
             all.push(active.clone());
@@ -295,7 +304,7 @@ mod tests {
 
     #[test]
     fn invalid_status_is_rejected() {
-        let good = SigningIdentityStatus::from(&records()[3]);
+        let good = SigningIdentityStatus::from(&records()[4]);
         let bad: &[(&str, Spoil)] = &[
             ("floor", |status| status.floor = -1),
             ("ceiling", |status| status.ceiling = status.floor - 1),
@@ -310,6 +319,7 @@ mod tests {
             ("carried.epoch", |status| {
                 status.carried = Some(SigningCarried { epoch: -1, member: String::new(), files: Vec::new() });
             }),
+            ("additionalKeys", |status| status.additional_keys = vec!["../key".into()]),
             ("timing", |status| status.handover = SigningHandover::Launcher),
         ];
         for (field, spoil) in bad {

@@ -1,7 +1,10 @@
 //! A signing record in memory, with compare-and-swap. It needs neither a socket nor a runtime, so it also serves tests in
 //! virtual time and those that take a signer through single steps.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, MutexGuard},
+};
 
 use mainstay_resources::SigningIdentitySpec;
 use mainstay_signer::registry::{Registry, RegistryError, Seen};
@@ -43,9 +46,15 @@ impl Records {
     }
 
     pub fn offered_with_hold(signer: LaunchedSigner, uid: &str, hold: u64) -> Self {
+        let records = Self::adopted_for(signer, hold);
+        records.offer_to("a", uid);
+        records
+    }
+
+    /// For signing backends, none of which is active yet.
+    pub fn adopted_for(signer: LaunchedSigner, hold: u64) -> Self {
         let records = Self::adopted(10);
         records.state().hand_over = HandOver::Launcher(signer, Timing { hold, drift: 0, margin: 0 });
-        records.offer_to("a", uid);
         records
     }
 
@@ -55,10 +64,19 @@ impl Records {
     }
 
     pub fn offer_to(&self, member: &str, uid: &str) {
+        self.offer_with_keys(member, uid, BTreeSet::new());
+    }
+
+    /// Offers the next signing term with these keys beside that of the identity, in one write.
+    pub fn offer_with_keys(&self, member: &str, uid: &str, additional_keys: BTreeSet<String>) {
         let pod = Arc::new(Pod { member: member.into(), uid: uid.into(), node: "n1".into() });
-        let activation = Activation(u128::from(self.record().term.epoch.0) + 100);
-        let hand_over = self.state().hand_over;
-        self.step(Event::Offered { pod, activation, hand_over });
+        let mut state = self.state();
+        let activation = Activation(u128::from(state.record.term.epoch.0) + 100);
+        let offered = step(&state.record, Event::Offered { pod, activation, hand_over: state.hand_over });
+        if offered != state.record {
+            state.record = Record { additional_keys: additional_keys.into(), ..offered };
+        }
+        state.version += 1;
     }
 
     pub fn revoke(&self) {
@@ -102,8 +120,13 @@ impl State {
         if !self.reachable {
             return Err(RegistryError::Failed("no answer".into()));
         }
-        let spec =
-            SigningIdentitySpec { network: "n".into(), namespace: "ns".into(), group: "g".into(), window: 20 };
+        let spec = SigningIdentitySpec {
+            network: "n".into(),
+            namespace: "ns".into(),
+            group: "g".into(),
+            window: 20,
+            additional_keys: Vec::new(),
+        };
         Ok(Seen { version: self.version.to_string(), spec, record: Some(self.record.clone()) })
     }
 }

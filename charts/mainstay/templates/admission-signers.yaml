@@ -122,12 +122,17 @@ spec:
     expression: >-
       variables.keyHolders.map(one, one.args.join(' ')).map(line, line.startsWith('copy-key') ? line : line
         .findAll('--key(store)?[= ]/[^ ]+').join(' ')).join(' ').findAll('/[^ ]+')
+  # A folder of key stores may be the mount point itself.
+  - name: keyFolders
+    expression: >-
+      variables.gateWords.join(' ').findAll('--keystore[= ]/[^ ]+').map(word, word.substring(11))
+        .filter(path, !path.endsWith('.json')).map(path, path + '/')
   - name: volumes
     expression: 'has(variables.pod.volumes) ? variables.pod.volumes : []'
   - name: keyVolumes
     expression: >-
       variables.volumes.filter(volume, variables.keyHolders.exists(one, has(one.volumeMounts) &&
-        one.volumeMounts.exists(mount, mount.name == volume.name && variables.keyPaths.exists(path,
+        one.volumeMounts.exists(mount, mount.name == volume.name && (variables.keyPaths + variables.keyFolders).exists(path,
           path.startsWith(mount.mountPath.endsWith('/') ? mount.mountPath : mount.mountPath + '/')))))
   - name: keySecrets
     expression: >-

@@ -119,6 +119,8 @@ spec:
         variables.will.holder.member == variables.was.holder.member &&
         variables.will.holder.podUid == variables.was.holder.podUid &&
         variables.will.holder.node == variables.was.holder.node) &&
+      has(variables.will.additionalKeys) == has(variables.was.additionalKeys) &&
+      (!has(variables.will.additionalKeys) || variables.will.additionalKeys == variables.was.additionalKeys) &&
       has(variables.will.timing) == has(variables.was.timing) &&
       (!has(variables.will.timing) || variables.will.timing == variables.was.timing) &&
       has(variables.will.blocked) == has(variables.was.blocked) &&

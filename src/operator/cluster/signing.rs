@@ -2,14 +2,14 @@
 
 use kube::{
     Api, Client, Resource,
-    api::{DynamicObject, ObjectMeta, Patch, PatchParams},
+    api::{DynamicObject, ListParams, ObjectMeta, Patch, PatchParams},
     core::ApiResource,
 };
 use mainstay_resources::{
     SigningIdentity, SigningIdentitySpec, SigningIdentityStatus, SigningOrder, SigningOrderStatus,
 };
-use mainstay_signing::{Record, Unreadable};
-use serde_json::json;
+use mainstay_signing::{Record, Unreadable, key_set::IdentityKeys};
+use serde_json::{Value, json};
 
 use super::{
     Failed, Outcome, Verb,
@@ -41,6 +41,26 @@ pub async fn read_identity(actuator: &Client, name: &str) -> Result<Option<Ident
     // Spec and status are decoded separately, so that an unreadable part affects only the group that the identity names.
     let api: Api<DynamicObject> = Api::all_with(actuator.clone(), &ApiResource::erase::<SigningIdentity>(&()));
     Ok(find("read a signing identity", api.get(name)).await?.map(|object| found(name, object)))
+}
+
+/// Reads the keys of all identities from a quorum, also of those that this version cannot read completely.
+pub async fn read_identity_keys(actuator: &Client) -> Result<Vec<IdentityKeys>, Failed> {
+    let api: Api<DynamicObject> = Api::all_with(actuator.clone(), &ApiResource::erase::<SigningIdentity>(&()));
+    let all =
+        call("read the keys of all signing identities", Verb::Read, api.list(&ListParams::default())).await?;
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let keys = |part: &Value| part["additionalKeys"].as_array().into_iter().flatten().map(text).collect();
+    let keys_of = |object: DynamicObject| {
+        let (spec, status) = (&object.data["spec"], &object.data["status"]);
+        IdentityKeys {
+            identity: object.metadata.name.unwrap_or_default(),
+            group: format!("{}/{}", text(&spec["namespace"]), text(&spec["group"])),
+            listed: keys(spec),
+            of_term: keys(status),
+            term_is_over: status["phase"] == "Fenced",
+        }
+    };
+    Ok(all.items.into_iter().map(keys_of).collect())
 }
 
 /// Writes a record if the identity has not changed since `read`. Returns the stored identity.

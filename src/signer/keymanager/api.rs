@@ -1,6 +1,7 @@
 //! A client of the Eth2 Keymanager API, with the requests that a handover needs: list, import, delete.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -10,6 +11,8 @@ use reqwest::{Client, Method, Response, redirect, retry};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
+
+use super::certificate::{tls_failure, trust_only};
 
 /// Timeout from the first byte sent to the last one read.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(3);
@@ -62,6 +65,15 @@ pub enum ApiError {
     Odd(String),
     #[error("failed to reach the key manager: {0}")]
     Silent(String),
+    /// Unlike a silent client, this one runs, and may have keys.
+    #[error("TLS with the key manager failed: {0}")]
+    Tls(String),
+}
+
+impl From<reqwest::Error> for ApiError {
+    fn from(error: reqwest::Error) -> Self {
+        tls_failure(&error).map_or_else(|| Self::Silent(error.without_url().to_string()), Self::Tls)
+    }
 }
 
 #[derive(Deserialize)]
@@ -88,11 +100,19 @@ struct Status {
 }
 
 impl Keymanager {
-    /// The key manager at this URL. Without redirects, proxies and automatic retries.
-    pub fn new(url: &str, token: &Path) -> Result<Self, reqwest::Error> {
+    /// The key manager at this URL, with its certificate if that is `https`. Without redirects, proxies and automatic retries.
+    pub fn new(url: &str, token: &Path, certificate: Option<&Path>) -> Result<Self, String> {
         mainstay_net::tls::install();
         let builder = Client::builder().redirect(redirect::Policy::none()).retry(retry::never()).no_proxy();
-        let client = builder.tls_certs_only([]).timeout(TIMEOUT).build()?;
+        let builder = match (url.to_ascii_lowercase().starts_with("https:"), certificate) {
+            (true, Some(path)) => builder.tls_backend_preconfigured(trust_only(path)?),
+            (false, None) => builder.tls_certs_only([]),
+            (true, None) => {
+                return Err(format!("{url} needs its certificate: pass --keymanager-certificate FILE"));
+            }
+            (false, Some(_)) => return Err(format!("--keymanager-certificate needs a URL with https, not {url}")),
+        };
+        let client = builder.timeout(TIMEOUT).build().map_err(|error| error.to_string())?;
         Ok(Self {
             client,
             url: format!("{}/eth/v1/keystores", url.trim_end_matches('/')),
@@ -100,10 +120,10 @@ impl Keymanager {
         })
     }
 
-    /// Whether the client has this key (hexadecimal digits without `0x`).
-    pub async fn lists(&self, key: &str) -> Result<bool, ApiError> {
+    /// The keys that the client has (hexadecimal digits in lower case, without `0x`).
+    pub async fn list_keys(&self) -> Result<BTreeSet<String>, ApiError> {
         let listed: Listed = read(self.ask(Method::GET, None, TIMEOUT).await?).await?;
-        Ok(listed.data.iter().any(|one| is(&one.validating_pubkey, key)))
+        Ok(listed.data.iter().map(|one| plain_key(&one.validating_pubkey)).collect())
     }
 
     /// Adds a key to the client, with its slashing protection history.
@@ -150,7 +170,7 @@ impl Keymanager {
         if let Some(body) = body {
             request = request.json(&body);
         }
-        let answer = request.send().await.map_err(|error| ApiError::Silent(error.without_url().to_string()))?;
+        let answer = request.send().await?;
         match answer.status().as_u16() {
             200 => Ok(answer),
             code @ (401 | 403) => Err(ApiError::Unauthorized(code)),
@@ -162,8 +182,9 @@ impl Keymanager {
     }
 }
 
-fn is(listed: &str, key: &str) -> bool {
-    listed.strip_prefix("0x").unwrap_or(listed).eq_ignore_ascii_case(key)
+/// A public key as identities have it: in lower case, and without `0x`.
+pub(super) fn plain_key(written: &str) -> String {
+    written.to_ascii_lowercase().trim_start_matches("0x").to_owned()
 }
 
 fn one(mut all: Vec<Status>) -> Result<Status, ApiError> {
@@ -180,7 +201,7 @@ async fn read<T: DeserializeOwned>(answer: Response) -> Result<T, ApiError> {
 async fn text(mut answer: Response) -> Result<String, ApiError> {
     let mut bytes = Vec::new();
     loop {
-        let chunk = answer.chunk().await.map_err(|error| ApiError::Silent(error.without_url().to_string()))?;
+        let chunk = answer.chunk().await?;
         let Some(chunk) = chunk else { break };
         if bytes.len() + chunk.len() > MOST {
             return Err(ApiError::Odd(format!("more than {MOST} bytes")));

@@ -1,12 +1,14 @@
 //! Stores the slashing protection history of a key (EIP-3076), which the client returns when the key is deleted.
 
 use std::{
+    collections::BTreeSet,
     fs::{self, File, OpenOptions},
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
+use mainstay_signing::key_set::is_bls_key;
 use serde_json::Value;
 
 /// How many blocks and how many attestations of a history are imported.
@@ -42,6 +44,39 @@ fn shortened(history: &str) -> Option<String> {
         }
     }
     changed.then(|| all.to_string())
+}
+
+/// The stored histories of all keys: that of the identity's own key in the state folder, the others in `keys/KEY` below it.
+#[derive(Clone, Debug)]
+pub(super) struct Histories {
+    pub state: PathBuf,
+    /// The key in the name of the identity.
+    pub named_key: String,
+}
+
+impl Histories {
+    /// The history of a key. From this call on, the key is one of [`Self::keys`], also after a crash.
+    pub fn open(&self, key: &str) -> io::Result<Exports> {
+        if key == self.named_key {
+            return Ok(Exports::new(&self.state, key));
+        }
+        let all = self.state.join("keys");
+        let folder = all.join(key);
+        fs::create_dir_all(&folder)?;
+        File::open(&all)?.sync_all()?;
+        File::open(&self.state)?.sync_all()?;
+        Ok(Exports::new(&folder, key))
+    }
+
+    /// The additional keys that the client of this member may ever have had.
+    pub fn keys(&self) -> io::Result<BTreeSet<String>> {
+        let entries = match fs::read_dir(self.state.join("keys")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
+            entries => entries?.collect::<io::Result<Vec<_>>>()?,
+        };
+        let names = entries.into_iter().filter_map(|entry| entry.file_name().into_string().ok());
+        Ok(names.filter(|name| is_bls_key(name)).collect())
+    }
 }
 
 /// The stored history of one key.

@@ -1,6 +1,8 @@
-//! Removes the key from a client: deletes it, stores its history, ends the client's process and checks the next one.
+//! Removes the keys from a client: deletes them, stores their histories, ends the client's process and checks the next one.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
+
+use mainstay_signing::key_set::name_keys;
 
 use super::{
     api::{ApiError, Deleted, TIMEOUT},
@@ -14,11 +16,22 @@ const EXPORT: Duration = Duration::from_secs(30);
 /// How long the process after a killed one may take to open its API (milliseconds). No other member signs meanwhile: the
 /// signing term is not sealed.
 const START: u64 = 60_000;
+/// How much longer for each further key that it still has to decrypt (milliseconds).
+const START_PER_KEY: u64 = 2_000;
+
+/// Why a key was not deleted.
+pub(super) struct Failure {
+    pub why: String,
+    /// Whether the client did not answer.
+    is_silent: bool,
+}
 
 /// The progress of the removal.
 #[derive(Debug, Default)]
 pub struct Removal {
-    /// The client's processes at the time of the deletion; none before it. They may still have the key in memory.
+    /// The keys whose deletion is not confirmed yet, or whose history is not stored; none before the first attempt.
+    remaining: Option<BTreeSet<String>>,
+    /// The client's processes at the time of the last deletion; none before it. They may still have keys in memory.
     before: Option<Vec<Process>>,
     /// Whether the client was killed because the deletion failed.
     killed: bool,
@@ -26,34 +39,51 @@ pub struct Removal {
     restarted: Option<u64>,
     /// The processes after the restart.
     after: Vec<Process>,
-    /// Since when they do not list the key (milliseconds).
+    /// Since when they list none of the keys (milliseconds).
     without: Option<u64>,
-    /// Whether a new process had the key again. Then nothing is sealed.
+    /// Whether a new process had a key again. Then nothing is sealed.
     unexpected_identity: bool,
 }
 
 impl Supervisor<'_> {
-    /// Deletes the key, and immediately stores its slashing protection history.
-    pub(super) async fn take_out(&self) -> Result<(), String> {
-        self.store(self.manager.take_out(&self.key).await)
+    /// Deletes keys, and immediately stores the slashing protection history of each. Those that failed stay in `keys`. One
+    /// that the client refuses does not keep the others signing.
+    pub(super) async fn delete_keys(&self, keys: &mut BTreeSet<String>, within: Duration) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        for key in keys.clone() {
+            let answer = self.manager.take_out_within(&key, within).await;
+            let is_silent = matches!(answer, Err(ApiError::Silent(_)));
+            match self.store(&key, answer) {
+                Ok(()) => drop(keys.remove(&key)),
+                Err(why) => {
+                    let why = format!("failed to delete {} from the client: {why}", name_keys([&key]));
+                    outcome = outcome.and(Err(Failure { why, is_silent }));
+                }
+            }
+            // Every further key would wait for its timeout, too.
+            if is_silent {
+                break;
+            }
+        }
+        outcome
     }
 
-    fn store(&self, answer: Result<Deleted, ApiError>) -> Result<(), String> {
+    fn store(&self, key: &str, answer: Result<Deleted, ApiError>) -> Result<(), String> {
         match answer.map_err(|error| error.to_string())? {
-            Deleted::Known(history) => self
-                .exports
-                .keep(&history)
+            Deleted::Known(history) => (self.histories.open(key).and_then(|exports| exports.keep(&history)))
                 .map_err(|error| format!("failed to store the key's history, so nothing is sealed: {error}")),
             Deleted::NotFound => Ok(()),
         }
     }
 
-    /// Whether it is certain that the client no longer has the key.
+    /// Whether it is certain that the client no longer has any of the keys.
     pub(super) async fn leave(&self, leaving: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
         let running = self.options.client.as_deref().map(processes).transpose();
         let running = running.map_err(|error| format!("failed to list the client's processes: {error}"))?;
+        let remaining = leaving.remaining.get_or_insert_with(|| self.guarded.clone());
         let Some(running) = running else {
-            self.take_out().await?;
+            self.delete_keys(remaining, TIMEOUT).await.map_err(|failure| failure.why)?;
+            self.delete_returned_keys().await?;
             return Err(
                 "the key is deleted, but without a restart the client may still have it: name the client's \
                         program with --client, or delete the pod"
@@ -62,11 +92,12 @@ impl Supervisor<'_> {
         };
         let Some(before) = leaving.before.clone() else {
             leaving.restarted = (leaving.killed && !running.is_empty()).then(|| leaving.restarted.unwrap_or(now));
-            let answer =
-                self.manager.take_out_within(&self.key, if leaving.killed { EXPORT } else { TIMEOUT }).await;
-            let is_starting = matches!(answer, Err(ApiError::Silent(_)))
-                && leaving.restarted.is_some_and(|since| now.saturating_sub(since) < START);
-            if let Err(why) = self.store(answer) {
+            let further_keys = remaining.len().saturating_sub(1) as u64;
+            if let Err(failure) = self.delete_keys(remaining, if leaving.killed { EXPORT } else { TIMEOUT }).await
+            {
+                let start = START + START_PER_KEY * further_keys;
+                let is_starting =
+                    failure.is_silent && leaving.restarted.is_some_and(|since| now.saturating_sub(since) < start);
                 // The client does not answer, or with an error: end it anyway.
                 if late && !is_starting {
                     (leaving.killed, leaving.restarted) = (true, None);
@@ -74,16 +105,16 @@ impl Supervisor<'_> {
                         let _ = end(one, true);
                     }
                 }
-                return Err(why);
+                return Err(failure.why);
             }
-            // All of these processes may have the key in memory.
+            // All of these processes may have keys in memory.
             leaving.before = Some(processes_or(self.options.client.as_deref(), running));
             return Ok(false);
         };
         if leaving.unexpected_identity {
-            self.take_out().await?;
+            self.delete_returned_keys().await?;
             return Err(
-                "the client had the key again after a restart: remove the key from the client's own folders. The \
+                "the client had a key again after a restart: remove the key from the client's own folders. The \
                         signing term is not sealed: delete the pod, so that its end can be proven"
                     .into(),
             );
@@ -107,12 +138,12 @@ impl Supervisor<'_> {
             (leaving.after, leaving.without) = (running, None);
             return Ok(false);
         }
-        match self.manager.lists(&self.key).await {
-            Ok(true) => {
+        match self.manager.list_keys().await {
+            Ok(listed) if !listed.is_disjoint(&self.guarded) => {
                 leaving.unexpected_identity = true;
                 Ok(false)
             }
-            Ok(false) => {
+            Ok(_) => {
                 let without = *leaving.without.get_or_insert(now);
                 Ok(now.saturating_sub(without) >= self.options.settle)
             }
@@ -122,6 +153,11 @@ impl Supervisor<'_> {
             }
             Err(error) => Err(error.to_string()),
         }
+    }
+
+    async fn delete_returned_keys(&self) -> Result<(), String> {
+        let listed = self.manager.list_keys().await.map_err(|error| error.to_string())?;
+        self.delete_keys(&mut (&listed & &self.guarded), TIMEOUT).await.map_err(|failure| failure.why)
     }
 }
 

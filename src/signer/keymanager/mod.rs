@@ -1,15 +1,21 @@
-//! `mainstay signer --keymanager URL`: for Ethereum validator clients. The client always runs, and has its key only while
+//! `mainstay signer --keymanager URL`: for Ethereum validator clients. The client always runs, and has its keys only while
 //! this member is the active signer. The rules are those of a launcher (`mainstay_signing::signing::Launcher`).
 //!
-//! [`api`] is the client of the Eth2 Keymanager API, [`export`] stores the slashing protection history, [`leave`] removes
-//! the key, and [`supervisor`] decides.
+//! [`api`] is the client of the Eth2 Keymanager API, and [`certificate`] its TLS. [`keystores`] finds the keys, [`imports`]
+//! says which one is imported when, [`export`] stores their slashing protection histories, [`leave`] removes them, and
+//! [`supervisor`] decides.
+//!
+//! Every request is about one key: the history of each grows by 12 MB a year, and a request must end within seconds.
 //!
 //! A deleted key can come back: at its next start the client may find it in its own folders, which has already led to a
 //! slashing. So the client is restarted after the deletion, and only a new process that does not list the key is proof.
 //! Without that, the pod has to end.
 
 pub mod api;
+mod certificate;
 pub mod export;
+mod imports;
+pub mod keystores;
 mod leave;
 mod options;
 pub mod supervisor;

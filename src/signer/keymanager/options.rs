@@ -1,14 +1,8 @@
-//! The configuration of the signer for a key manager, and the files of its key.
+//! The configuration of the signer for a key manager, and why it may not start.
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::{io, path::PathBuf};
 
-use mainstay_signing::split;
-use zeroize::Zeroizing;
-
-use super::api::Keystore;
+use super::keystores::KeystoreError;
 use crate::member::{Member, StartError};
 
 #[derive(Clone, Debug)]
@@ -17,9 +11,12 @@ pub struct Options {
     /// URL of the client's key manager.
     pub keymanager: String,
     pub token: PathBuf,
-    /// The key store (EIP-2335).
-    pub keystore: PathBuf,
-    pub password: PathBuf,
+    /// The certificate of the key manager, if its URL is `https`.
+    pub certificate: Option<PathBuf>,
+    /// Key stores (EIP-2335), or folders of them.
+    pub keystores: Vec<PathBuf>,
+    /// Their passwords, or folders of them: one for all, or one for each of `keystores`.
+    pub passwords: Vec<PathBuf>,
     /// The folder of the state that must survive a restart.
     pub state: PathBuf,
     /// Name of the client's program. Without it the end of a signing term cannot be proven.
@@ -34,44 +31,16 @@ pub struct Options {
 
 #[derive(Debug, thiserror::Error)]
 pub enum KeymanagerError {
-    #[error("failed to read {}: {error}", path.display())]
-    File { path: PathBuf, error: io::Error },
-    #[error("{} has the public key {public}, but the identity is {identity}: this is another key", path.display())]
-    OtherKey {
-        path: PathBuf,
-        /// Empty if the key store has none.
-        public: String,
-        identity: String,
-    },
+    #[error(transparent)]
+    Keystore(#[from] KeystoreError),
+    #[error(
+        "--keystore has {found}, but not the key of the identity {identity}: mount its key store, or correct --identity"
+    )]
+    OtherKey { found: String, identity: String },
+    #[error("failed to read the signing state in {}: {error}", path.display())]
+    State { path: PathBuf, error: io::Error },
     #[error("failed to create the HTTP client: {0}")]
-    Client(#[from] reqwest::Error),
+    Client(String),
     #[error(transparent)]
     Start(#[from] StartError),
-}
-
-fn text(path: &Path) -> Result<Zeroizing<String>, KeymanagerError> {
-    let read = fs::read_to_string(path).map(Zeroizing::new);
-    read.map_err(|error| KeymanagerError::File { path: path.to_owned(), error })
-}
-
-pub(super) fn keystore(options: &Options) -> Result<Keystore, KeymanagerError> {
-    let password = text(&options.password)?;
-    let password = Zeroizing::new(password.trim_end_matches(['\r', '\n']).to_owned());
-    Ok(Keystore { json: text(&options.keystore)?, password })
-}
-
-/// The public key in the key store. It must be that of the identity.
-pub(super) fn key_of(options: &Options) -> Result<String, KeymanagerError> {
-    let json = text(&options.keystore)?;
-    let store: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
-    let public = store["pubkey"].as_str().unwrap_or_default().to_ascii_lowercase();
-    let public = public.strip_prefix("0x").unwrap_or(&public).to_owned();
-    match split(&options.member.identity) {
-        Some((_, key)) if key == public => Ok(public),
-        _ => Err(KeymanagerError::OtherKey {
-            path: options.keystore.clone(),
-            public,
-            identity: options.member.identity.clone(),
-        }),
-    }
 }

@@ -1,17 +1,28 @@
-//! The supervisor for a key manager: adds the key to the client while this member is the active signer, and removes it
-//! afterwards.
+//! The supervisor for a key manager: adds the keys of a signing term to the client while this member is the active signer,
+//! and removes them afterwards.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use tracing::{info, warn};
 
 pub use super::options::{KeymanagerError, Options};
 use super::{
-    api::{ApiError, Imported, Keymanager},
-    export::{Exports, recent},
+    api::{ApiError, Imported, Keymanager, TIMEOUT},
+    export::{Histories, recent},
+    imports::Imports,
+    keystores::{KeyFiles, find_keystores},
     leave::Removal,
-    options::{key_of, keystore},
 };
-use crate::backend::{self, SigningBackend, TermState};
-use mainstay_signing::LaunchedSigner;
+use crate::{
+    backend::{self, SigningBackend, TermState},
+    boot_clock::boot_time,
+};
+use mainstay_signing::{LaunchedSigner, Record, Term, key_set::name_keys, split};
+
+/// For how long keys are imported before the signing record is read again (milliseconds).
+const IMPORT_FOR: u64 = 1_000;
+/// How often missing key stores are looked for (milliseconds): a mounted Secret changes without a restart.
+const SEARCH_EVERY: u64 = 2_000;
 
 /// Runs the signer for a client until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), KeymanagerError> {
@@ -19,16 +30,24 @@ pub async fn run(options: Options) -> Result<(), KeymanagerError> {
     Ok(backend::run(&options.member, supervisor).await?)
 }
 
+/// Keys are hexadecimal digits in lower case, without `0x`.
 pub struct Supervisor<'a> {
     pub(super) options: &'a Options,
     pub(super) manager: Keymanager,
-    /// Hexadecimal digits without `0x`.
-    pub(super) key: String,
-    pub(super) exports: Exports,
+    pub(super) histories: Histories,
+    keystores: BTreeMap<String, KeyFiles>,
+    /// For which term the key stores were looked for last, and when (milliseconds).
+    searched: Option<(Term, u64)>,
+    /// What was logged last about them.
+    warning: String,
+    /// The keys of the term that was read last.
+    term_keys: BTreeSet<String>,
+    /// The keys that the client may have only in a term of this member: those with a key store, of any term that was read,
+    /// and of the state folder. A key that has left the group stays here, because it may sign elsewhere now.
+    pub(super) guarded: BTreeSet<String>,
     /// When this process became the active signer (milliseconds).
     held: Option<u64>,
-    /// Since when the client has lost a key that was added (milliseconds).
-    missing: Option<u64>,
+    imports: Imports,
 }
 
 impl SigningBackend for Supervisor<'_> {
@@ -40,44 +59,52 @@ impl SigningBackend for Supervisor<'_> {
         (self.options.grace, self.options.settle)
     }
 
+    fn follow(&mut self, record: &Record, now: u64) -> bool {
+        self.term_keys = record.additional_keys.iter().chain([&self.histories.named_key]).cloned().collect();
+        self.guarded.extend(self.term_keys.iter().cloned());
+        let is_complete = |this: &Self| this.term_keys.iter().all(|key| this.keystores.contains_key(key));
+        let is_due = self.searched.is_none_or(|(term, at)| {
+            term != record.term || !is_complete(self) && now.saturating_sub(at) >= SEARCH_EVERY
+        });
+        if is_due {
+            self.searched = Some((record.term, now));
+            let warning = self.search_keystores().err().unwrap_or_else(|| self.difference(record));
+            if !warning.is_empty() && warning != self.warning {
+                warn!("{warning}");
+            }
+            self.warning = warning;
+        }
+        is_complete(self)
+    }
+
     async fn prepare(&mut self, _term: &mut TermState, now: u64) -> Result<bool, String> {
         Ok(now.saturating_sub(*self.held.get_or_insert(now)) >= self.options.silence)
     }
 
     async fn add(&mut self) -> Result<(), String> {
-        let history = self.exports.read().map_err(|error| {
-            format!("the key is not added to the client: failed to read the history on the state volume: {error}")
-        })?;
-        let key = keystore(self.options).map_err(|error| error.to_string())?;
-        match self.manager.import(&key, history.map(recent).as_deref()).await.map_err(|error| error.to_string())? {
-            Imported::Imported => info!("the key is in the client"),
-            Imported::Duplicate => warn!("the client had the key before it was added"),
-        }
-        Ok(())
+        self.imports = Imports::of(&self.term_keys);
+        self.import_due_keys().await
     }
 
     async fn check(&mut self, now: u64) -> Result<(), String> {
-        if self.manager.lists(&self.key).await.map_err(|error| error.to_string())? {
-            self.missing = None;
-            return Ok(());
+        let listed = self.manager.list_keys().await.map_err(|error| error.to_string())?;
+        self.imports.compare(&self.term_keys, &listed, now, self.options.silence);
+        let foreign =
+            self.delete_unpermitted(&(&listed - &self.term_keys), "it is no key of this signing term").await;
+        self.import_due_keys().await.and(foreign)?;
+        match self.imports.lost() {
+            lost if lost.len() == 0 => Ok(()),
+            lost => Err(format!(
+                "the client has lost {}: a key is added again after the pause without signatures",
+                name_keys(lost)
+            )),
         }
-        // The client may have lost its slashing protection history together with the key.
-        if now.saturating_sub(*self.missing.get_or_insert(now)) < self.options.silence {
-            return Err("the client has lost its key: it is added again after the pause without signatures".into());
-        }
-        self.add().await
     }
 
-    /// The client may have found the key in its own folders.
     async fn keep_out(&mut self) -> Result<(), String> {
-        match self.manager.lists(&self.key).await {
-            Ok(false) | Err(ApiError::Silent(_)) => Ok(()),
-            Ok(true) => {
-                self.take_out().await?;
-                Err("the client had the key although this member is not the active signer: the key was deleted. Remove \
-                     it from the client's own folders, too: two clients with one key are slashed"
-                    .into())
-            }
+        match self.manager.list_keys().await {
+            Ok(listed) => self.delete_unpermitted(&listed, "this member is not the active signer").await,
+            Err(ApiError::Silent(_)) => Ok(()),
             Err(error) => Err(error.to_string()),
         }
     }
@@ -85,19 +112,112 @@ impl SigningBackend for Supervisor<'_> {
     async fn remove(&mut self, removal: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
         self.leave(removal, late, now).await
     }
+
+    /// While other keys sign, nothing else shows that one does not.
+    fn is_stuck(&self, has_key: bool) -> bool {
+        has_key && self.term_keys.len() > 1 && self.imports.lost().len() > 0
+    }
 }
 
 impl<'a> Supervisor<'a> {
-    /// Starts with the assumption that the client does not have the key.
+    /// Starts with the assumption that the client has none of the keys.
     pub fn new(options: &'a Options) -> Result<Self, KeymanagerError> {
-        let key = key_of(options)?;
+        let (identity, state) = (&options.member.identity, &options.state);
+        let keystores = find_keystores(&options.keystores, &options.passwords)?;
+        let Some((_, key)) = split(identity).filter(|(_, key)| keystores.contains_key(*key)) else {
+            let found = if keystores.is_empty() { "no key store".into() } else { name_keys(keystores.keys()) };
+            return Err(KeymanagerError::OtherKey { found, identity: identity.clone() });
+        };
+        let histories = Histories { state: state.clone(), named_key: key.to_owned() };
+        let mut guarded =
+            histories.keys().map_err(|error| KeymanagerError::State { path: state.clone(), error })?;
+        guarded.extend(keystores.keys().cloned());
+        let manager = Keymanager::new(&options.keymanager, &options.token, options.certificate.as_deref());
         Ok(Self {
             options,
-            manager: Keymanager::new(&options.keymanager, &options.token)?,
-            exports: Exports::new(&options.state, &key),
-            key,
+            manager: manager.map_err(KeymanagerError::Client)?,
+            histories,
+            keystores,
+            searched: None,
+            warning: String::new(),
+            term_keys: BTreeSet::new(),
+            guarded,
             held: None,
-            missing: None,
+            imports: Imports::default(),
         })
+    }
+
+    /// After an error, the key stores from before still count.
+    fn search_keystores(&mut self) -> Result<(), String> {
+        let found = find_keystores(&self.options.keystores, &self.options.passwords);
+        self.keystores = found.map_err(|error| error.to_string())?;
+        self.guarded.extend(self.keystores.keys().cloned());
+        Ok(())
+    }
+
+    /// How the key stores differ from the keys of a term; empty if they do not.
+    fn difference(&self, record: &Record) -> String {
+        let own: BTreeSet<_> = self.keystores.keys().cloned().collect();
+        let (missing, unused) = (&self.term_keys - &own, &own - &self.term_keys);
+        if !missing.is_empty() {
+            let missing = name_keys(&missing);
+            format!(
+                "this member cannot take over: --keystore lacks {missing} of the signing term. Mount every key store"
+            )
+        } else if !unused.is_empty() && record.holder().is_some() {
+            format!(
+                "the signing term does not have {} of --keystore: a key signs only in a term that began while it was in \
+                 spec.additionalKeys of the SigningIdentity",
+                name_keys(&unused)
+            )
+        } else {
+            String::new()
+        }
+    }
+
+    /// Stops at the first failure: if the client is down, the remaining keys stay due, and need no pause.
+    async fn import_due_keys(&mut self) -> Result<(), String> {
+        let began = boot_time();
+        while let Some(key) = self.imports.take_next() {
+            let imported = self.import(&key).await;
+            imported.map_err(|why| format!("failed to add {} to the client: {why}", name_keys([&key])))?;
+            self.imports.confirm(&key);
+            if boot_time().saturating_sub(began) >= IMPORT_FOR {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn import(&mut self, key: &str) -> Result<(), String> {
+        let history = self.histories.open(key).and_then(|exports| exports.read());
+        let history =
+            history.map_err(|error| format!("failed to read its history on the state volume: {error}"))?;
+        let read = |this: &Self| {
+            let files = this.keystores.get(key).ok_or("--keystore does not have it")?;
+            files.read(key).map_err(|error| error.to_string())
+        };
+        // The files may have been renamed since they were found.
+        let keystore = read(self).or_else(|_| self.search_keystores().and_then(|()| read(self)))?;
+        let answer = self.manager.import(&keystore, history.map(recent).as_deref()).await;
+        match answer.map_err(|error| error.to_string())? {
+            Imported::Imported => info!(key, "the key is in the client"),
+            Imported::Duplicate => warn!(key, "the client had the key before it was added"),
+        }
+        Ok(())
+    }
+
+    /// Deletes the guarded keys among `listed`, which the client may have found in its own folders. An error if there was one.
+    async fn delete_unpermitted(&self, listed: &BTreeSet<String>, although: &str) -> Result<(), String> {
+        let found = listed & &self.guarded;
+        if found.is_empty() {
+            return Ok(());
+        }
+        self.delete_keys(&mut found.clone(), TIMEOUT).await.map_err(|failure| failure.why)?;
+        Err(format!(
+            "deleted {} from the client, which had it although {although}. Remove it from the client's own folders, too: \
+             two clients with one key are slashed",
+            name_keys(&found)
+        ))
     }
 }

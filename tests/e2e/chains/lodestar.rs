@@ -1,6 +1,8 @@
 //! Lodestar 1.5.1: a beacon node without peers on loopback, and its validator clients.
 
 mod handover;
+mod key_sets;
+mod pod;
 
 use std::{path::Path, time::Duration};
 
@@ -26,7 +28,7 @@ fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
     Process::start(Path::new("env"), &all, dir)
 }
 
-/// A chain of eight validators.
+/// A chain of eight validators, unless its arguments say otherwise.
 struct Beacon {
     port: u16,
     _node: Process,

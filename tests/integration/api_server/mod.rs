@@ -18,6 +18,7 @@ mod fixtures;
 mod foreign_objects;
 mod handovers;
 mod invalid_orders;
+mod key_sets;
 mod load;
 mod readiness_gate;
 #[cfg(target_os = "linux")]

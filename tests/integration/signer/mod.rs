@@ -12,6 +12,8 @@ mod first_signature;
 mod key_files;
 mod key_wiping;
 mod keymanager;
+mod keymanager_key_sets;
+mod keymanager_tls;
 mod launcher;
 mod measurements;
 mod metrics;

@@ -49,6 +49,17 @@ spec:
               One consensus key of one chain. Its name is `CHAIN_ID.PUBLIC_KEY`, with the key in hexadecimal digits, so that there is
               only one object per key. Only administrators create and delete it.
             properties:
+              additionalKeys:
+                description: |-
+                  For `handover.keymanager`: the other keys of the validator client, which move together with the key in the name. Each
+                  has 96 hexadecimal digits in lower case, without `0x`. Add a key only when it runs nowhere else. A change takes effect
+                  with the next signing term, and none begins while another identity has one of the keys.
+                items:
+                  maxLength: 96
+                  pattern: ^[0-9a-f]{96}$
+                  type: string
+                maxItems: 999
+                type: array
               group:
                 description: The `FailoverGroup` that may use the key.
                 maxLength: 63
@@ -89,6 +100,14 @@ spec:
               activation:
                 description: 'Random id of the term, 32 hexadecimal digits: distinguishes two terms of the same number.'
                 type: string
+              additionalKeys:
+                description: 'The keys of this term beside the one in the name: those of the spec when the term began.'
+                items:
+                  maxLength: 96
+                  pattern: ^[0-9a-f]{96}$
+                  type: string
+                maxItems: 999
+                type: array
               adopted:
                 description: The last term that a user started, with `init` or `adopt`.
                 format: int64

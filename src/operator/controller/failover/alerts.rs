@@ -125,7 +125,7 @@ fn firing(
     let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
     let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), timestamp(now.wall));
     let key = memory.key.problem().map(|why| {
-        let title = "its key is used by another pod, or a member uses another key";
+        let title = "another pod or identity has its key, or a member uses another key";
         FailoverAlert { kind: FailoverAlertKind::DuplicateKey, title, text: why.to_owned() }
     });
     let matters = matter(group, record, status, silent, memory.finalizer_removed).into_iter().chain(key);

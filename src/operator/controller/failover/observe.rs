@@ -7,7 +7,9 @@ use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     Activation, HandOver, Height, Holder, HolderPod, Observed, Phase, Pod, Record, SEAL_WITHIN,
     candidates::Candidate,
-    handover, mismatch,
+    handover,
+    key_set::additional_keys,
+    mismatch,
     orders::queue::{ignored_pods, wanted},
     status::{State, Status},
 };
@@ -33,11 +35,13 @@ use crate::{
 mod external;
 mod nodes;
 mod orders;
+mod shared_keys;
 mod stopped;
 
 use external::Current;
 pub use nodes::{allowed_misses, head};
 pub use orders::{is_open, open_order, request};
+use shared_keys::find_shared_keys;
 pub use stopped::proof;
 use stopped::{Machines, proof_of};
 
@@ -105,13 +109,22 @@ pub async fn observe(
     }
     seen.facts.record = identity.as_ref().map_or(Ok(None), |identity| identity.record.clone());
     seen.facts.window = window(identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0);
+    let spec = identity.as_ref().and_then(|identity| identity.spec.as_ref().ok());
+    seen.facts.next_keys = spec.map(|spec| additional_keys(&group.spec.identity, spec)).unwrap_or_default();
     seen.identity = identity;
     if let Some(record) = seen.record() {
         memory.note(record, now);
     }
     let holder = seen.record().and_then(Record::holder).cloned();
     let active = holder.as_ref().map(|holder| holder.pod.uid.as_str());
-    memory.key = key_use::of(ctx, &of.keys, group, active, &ignored_pods(&seen.facts.orders));
+    let may_begin =
+        holder.is_none() && seen.record().is_some() && seen.facts.members.iter().any(|one| one.rank.is_ok());
+    let shared = find_shared_keys(ctx, &group.spec.identity, &seen.facts.next_keys, may_begin).await?;
+    let used = key_use::of(ctx, &of.keys, group, active, &ignored_pods(&seen.facts.orders));
+    memory.key = match shared {
+        Some(why) => used.shared(why),
+        None => used,
+    };
     seen.facts.key_elsewhere = memory.key.elsewhere().map(str::to_owned);
     memory.key.exclude_unfit(&mut seen.facts.members);
     let uids: Vec<_> = seen.pods.iter().map(|(_, pod)| pod.uid.clone()).collect();

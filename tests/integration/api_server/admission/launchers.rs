@@ -163,6 +163,27 @@ async fn client_manifests_are_checked(example: &Example) {
             assert!(error.contains(&format!("write terminationGracePeriodSeconds: {least} or more")), "{error}");
         }
     }
+    // A folder of key stores is a key, too.
+    for option in ["--keystore=/keys", "--keystore=/keys/"] {
+        let with_keys = |in_client: bool| {
+            client("--keymanager", |set| {
+                let (pod, mount) =
+                    (&mut set["spec"]["template"]["spec"], json!({"name": "keys", "mountPath": "/keys"}));
+                let push = |list: &mut Value, entry: Value| list.as_array_mut().unwrap().push(entry);
+                push(&mut pod["volumes"], json!({"name": "keys", "secret": {"secretName": "keystores"}}));
+                if in_client {
+                    push(&mut pod["containers"][0]["volumeMounts"], mount.clone());
+                }
+                let first = pod["initContainers"].as_array_mut().unwrap();
+                let signer = first.iter_mut().find(|one| one["name"] == "signer").unwrap();
+                push(&mut signer["volumeMounts"], mount);
+                push(&mut signer["args"], json!(option));
+            })
+        };
+        dry_run(admin, &with_keys(false)).await.unwrap();
+        let error = dry_run(admin, &with_keys(true)).await.expect_err(option);
+        assert!(error.contains("mount the key only into the remote signer"), "{error}");
+    }
     // A signer with its own key needs only the label.
     let gate = client("--log-json", |set| {
         let template = &mut set["spec"]["template"];
@@ -260,6 +281,7 @@ async fn launcher_claims_once_and_seals(example: &Example) {
         ("a raise", json!({"ceiling": 110})),
         ("a lower ceiling", json!({"lowered": true})),
         ("another timing", json!({"timing": {"hold": 1}})),
+        ("further keys with a seal", json!({"sealed": 100, "additionalKeys": ["ab".repeat(48)]})),
     ] {
         let error = try_write(&mine, patch).await.expect_err(title);
         assert!(

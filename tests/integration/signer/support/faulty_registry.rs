@@ -101,8 +101,13 @@ impl State {
     }
 
     fn seen(&self) -> Seen {
-        let spec =
-            SigningIdentitySpec { network: "n".into(), namespace: "ns".into(), group: "g".into(), window: 8 };
+        let spec = SigningIdentitySpec {
+            network: "n".into(),
+            namespace: "ns".into(),
+            group: "g".into(),
+            window: 8,
+            additional_keys: Vec::new(),
+        };
         Seen { version: self.version.to_string(), spec, record: Some(self.record()) }
     }
 }

@@ -1,6 +1,7 @@
 //! Fakes of what surrounds a signer, and ways to run one.
 
 pub mod api_server;
+pub mod client_pod;
 pub mod container;
 pub mod faulty_registry;
 pub mod guards;

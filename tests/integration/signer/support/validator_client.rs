@@ -2,7 +2,7 @@
 //! restarted by a fake kubelet.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard},
     thread,
     time::Duration,
@@ -15,6 +15,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
+use mainstay_signer::client::{Process, lives, processes};
 use serde_json::{Value, json};
 
 use crate::signer::support::container::Container;
@@ -22,6 +23,7 @@ use crate::signer::support::container::Container;
 pub const TOKEN: &str = "api-token-0x02c21feda59e";
 pub const PASSWORD: &str = "correct horse";
 
+/// The key in the name of the identity.
 pub fn key() -> String {
     "ab".repeat(48)
 }
@@ -29,21 +31,30 @@ pub fn key() -> String {
 /// The state of the client.
 #[derive(Default)]
 pub struct Client {
-    /// Whether it has the key in memory.
-    pub active: bool,
-    /// Whether it loads the key when it starts.
-    pub on_disk: bool,
-    /// Whether it loads the key from a folder that the API does not touch.
-    pub reloads_key: bool,
-    /// Signed slots. Kept after a deletion of the key, as specified.
-    pub history: Vec<u64>,
-    /// The history in the last import.
-    pub imported_with: Option<String>,
+    /// The name of its process. While none runs, it carries out no request.
+    program: String,
+    process: Option<Process>,
+    /// The keys in its memory.
+    pub active: BTreeSet<String>,
+    /// The keys that it loads when it starts.
+    pub on_disk: BTreeSet<String>,
+    /// The keys that it loads from a folder that the API does not touch.
+    pub reloads: BTreeSet<String>,
+    /// The keys whose deletion fails.
+    pub undeletable: BTreeSet<String>,
+    /// Signed slots of each key. Kept after its deletion, as specified.
+    pub history: BTreeMap<String, Vec<u64>>,
+    /// The history in the last import of each key.
+    pub imported_with: BTreeMap<String, Option<String>>,
     /// Status and body to answer with instead, by request.
     pub instead: BTreeMap<&'static str, (u16, Value)>,
     /// How long a deletion takes.
     pub export_time: Duration,
     pub calls: Vec<&'static str>,
+    /// It carries out this request for the so manyth time, and then hangs.
+    pub hangs_at: Option<(&'static str, usize)>,
+    /// While it hangs, requests wait. Their answers are lost.
+    pub hangs: bool,
 }
 
 pub type Shared = Arc<Mutex<Client>>;
@@ -53,20 +64,39 @@ pub fn locked(client: &Shared) -> MutexGuard<'_, Client> {
 }
 
 impl Client {
-    pub fn interchange(&self) -> String {
-        let blocks: Vec<_> = self.history.iter().map(|slot| json!({"slot": slot.to_string()})).collect();
-        let data = if blocks.is_empty() {
-            json!([])
-        } else {
-            json!([{"pubkey": format!("0x{}", key()), "signed_blocks": blocks, "signed_attestations": []}])
+    /// Whether it has the key of the identity.
+    pub fn has_key(&self) -> bool {
+        self.active.contains(&key())
+    }
+
+    /// Signs a slot with every key whose history allows it, and returns these keys.
+    pub fn sign(&mut self, slot: u64) -> Vec<String> {
+        let is_new = |key: &&String| self.history.get(*key).and_then(|slots| slots.iter().max()) < Some(&slot);
+        let keys: Vec<_> = self.active.iter().filter(is_new).cloned().collect();
+        for key in &keys {
+            self.history.entry(key.clone()).or_default().push(slot);
+        }
+        keys
+    }
+
+    pub fn interchange(&self, key: &str) -> String {
+        let entry = |slots: &Vec<u64>| {
+            let blocks: Vec<_> = slots.iter().map(|slot| json!({"slot": slot.to_string()})).collect();
+            json!({"pubkey": format!("0x{key}"), "signed_blocks": blocks, "signed_attestations": []})
         };
+        let data: Vec<_> = self.history.get(key).map(entry).into_iter().collect();
         let root = format!("0x{}", "0".repeat(64));
         json!({"metadata": {"interchange_format_version": "5", "genesis_validators_root": root}, "data": data})
             .to_string()
     }
 
-    /// The answer to a request with a wrong token, or the answer in `instead`.
+    /// The answer without a process, that to a request with a wrong token, or the answer in `instead`.
     fn refuses(&mut self, call: &'static str, headers: &HeaderMap) -> Option<Response> {
+        self.process =
+            self.process.filter(|known| lives(*known)).or_else(|| processes(&self.program).unwrap().pop());
+        if self.process.is_none() {
+            return Some(StatusCode::SERVICE_UNAVAILABLE.into_response());
+        }
         self.calls.push(call);
         let bearer = headers.get("authorization").and_then(|value| value.to_str().ok());
         if bearer != Some(&format!("Bearer {TOKEN}")) {
@@ -77,51 +107,80 @@ impl Client {
     }
 }
 
-async fn list(State(client): State<Shared>, headers: HeaderMap) -> Response {
-    let mut client = locked(&client);
-    if let Some(refusal) = client.refuses("list", &headers) {
-        return refusal;
+/// Answers a request with `carry_out`, unless the client refuses it or hangs.
+async fn answer(
+    client: &Shared,
+    call: &'static str,
+    headers: &HeaderMap,
+    carry_out: impl FnOnce(&mut Client) -> Value,
+) -> Response {
+    {
+        let mut client = locked(client);
+        if !client.hangs {
+            let answer =
+                client.refuses(call, headers).unwrap_or_else(|| Json(carry_out(&mut client)).into_response());
+            let count = client.calls.iter().filter(|made| **made == call).count();
+            client.hangs = client.hangs_at == Some((call, count));
+            if !client.hangs {
+                return answer;
+            }
+        }
     }
-    let keys = client
-        .active
-        .then(|| json!({"validating_pubkey": format!("0x{}", key().to_uppercase()), "readonly": false}));
-    Json(json!({"data": keys.into_iter().collect::<Vec<_>>()})).into_response()
+    while locked(client).hangs {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    StatusCode::SERVICE_UNAVAILABLE.into_response()
+}
+
+async fn list(State(client): State<Shared>, headers: HeaderMap) -> Response {
+    let entry =
+        |key: &String| json!({"validating_pubkey": format!("0x{}", key.to_uppercase()), "readonly": false});
+    answer(
+        &client,
+        "list",
+        &headers,
+        |client| json!({"data": client.active.iter().map(entry).collect::<Vec<_>>()}),
+    )
+    .await
 }
 
 async fn import(State(client): State<Shared>, headers: HeaderMap, Json(body): Json<Value>) -> Response {
-    let mut client = locked(&client);
-    if let Some(refusal) = client.refuses("import", &headers) {
-        return refusal;
-    }
     let store: Value = serde_json::from_str(body["keystores"][0].as_str().unwrap()).unwrap();
-    assert_eq!(store["pubkey"], key());
-    client.imported_with = body["slashing_protection"].as_str().map(Into::into);
-    let status = if body["passwords"] != json!([PASSWORD]) {
-        json!({"status": "error", "message": "it does not unlock"})
-    } else if client.active {
-        json!({"status": "duplicate"})
-    } else {
-        (client.active, client.on_disk) = (true, true);
-        json!({"status": "imported"})
-    };
-    Json(json!({"data": [status]})).into_response()
+    let key = store["pubkey"].as_str().unwrap().to_owned();
+    answer(&client, "import", &headers, |client| {
+        client.imported_with.insert(key.clone(), body["slashing_protection"].as_str().map(Into::into));
+        let status = if body["passwords"] != json!([PASSWORD]) {
+            json!({"status": "error", "message": "it does not unlock"})
+        } else if client.active.insert(key.clone()) {
+            client.on_disk.insert(key);
+            json!({"status": "imported"})
+        } else {
+            json!({"status": "duplicate"})
+        };
+        json!({"data": [status]})
+    })
+    .await
 }
 
 async fn delete(State(client): State<Shared>, headers: HeaderMap, Json(body): Json<Value>) -> Response {
     let export_time = locked(&client).export_time;
     tokio::time::sleep(export_time).await;
-    let mut client = locked(&client);
-    if let Some(refusal) = client.refuses("delete", &headers) {
-        return refusal;
-    }
-    assert_eq!(body, json!({"pubkeys": [format!("0x{}", key())]}));
-    let status = match (client.active, client.history.is_empty()) {
-        (true, _) => "deleted",
-        (false, false) => "not_active",
-        (false, true) => "not_found",
-    };
-    (client.active, client.on_disk) = (false, false);
-    Json(json!({"data": [{"status": status}], "slashing_protection": client.interchange()})).into_response()
+    let key = body["pubkeys"][0].as_str().unwrap().strip_prefix("0x").unwrap();
+    assert_eq!(body, json!({"pubkeys": [format!("0x{key}")]}));
+    answer(&client, "delete", &headers, |client| {
+        let status = if client.undeletable.contains(key) {
+            "error"
+        } else {
+            client.on_disk.remove(key);
+            match (client.active.remove(key), client.history.contains_key(key)) {
+                (true, _) => "deleted",
+                (false, true) => "not_active",
+                (false, false) => "not_found",
+            }
+        };
+        json!({"data": [{"status": status}], "slashing_protection": client.interchange(key)})
+    })
+    .await
 }
 
 /// Serves the API on loopback, and returns its URL.
@@ -141,12 +200,14 @@ pub fn serve(client: &Shared) -> String {
     url
 }
 
-/// Runs the client: it loads its key at the start, and loses its memory at the end.
+/// Runs the client: it loads its keys at the start, and loses its memory at the end.
 pub fn start_client(client: &Shared) -> Container {
     let (started, ended) = (Arc::clone(client), Arc::clone(client));
     let start = move || {
         let mut client = locked(&started);
-        client.active = client.on_disk || client.reloads_key;
+        client.active = &client.on_disk | &client.reloads;
     };
-    Container::start(start, move || locked(&ended).active = false)
+    let container = Container::start(start, move || locked(&ended).active.clear());
+    locked(client).program.clone_from(&container.name);
+    container
 }

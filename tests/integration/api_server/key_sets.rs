@@ -1,0 +1,178 @@
+//! Identities with the many keys of an Ethereum validator client: which keys a signing term gets, and a key in two groups.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use mainstay_operator::cluster::signing::read_identity;
+use mainstay_signer::registry::Identity;
+use mainstay_signing::{
+    Boot, LaunchedSigner, Phase, Record,
+    signing::{Launcher, Me},
+};
+use mainstay_test_support::{
+    requests::{create, dry_run, patch, wait_for_condition},
+    wait::eventually,
+};
+use serde_json::{Value, json};
+
+use crate::api_server::fixtures::{
+    example::{Example, GROUP, NAMESPACE, failover_values},
+    installation::allow_unknown_fields,
+    operator::Operator,
+    orders::INIT,
+    signers::sync_launcher,
+};
+
+const IDENTITIES: &str = "/apis/mainstay.dev/v1alpha1/signingidentities";
+
+fn keys(numbers: impl IntoIterator<Item = usize>) -> BTreeSet<String> {
+    numbers.into_iter().map(|number| format!("{number:0>96}")).collect()
+}
+
+fn name(key: usize) -> String {
+    format!("demo-1.{key:0>96}")
+}
+
+fn identity(key: usize, group: &str, additional: &BTreeSet<String>) -> Value {
+    json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "SigningIdentity", "metadata": {"name": name(key)},
+        "spec": {"network": "demo", "namespace": NAMESPACE, "group": group, "additionalKeys": additional}})
+}
+
+/// The example's group with the keys 0 to 99, and its operator.
+struct Group {
+    _operator: Operator,
+    example: Example,
+}
+
+impl Group {
+    /// `others`: identities that exist before.
+    async fn start(others: &[Value]) -> Self {
+        Self::start_beside(Example::install_for_operator(&failover_values()).await, others).await
+    }
+
+    async fn start_beside(example: Example, others: &[Value]) -> Self {
+        for object in others.iter().chain([&identity(0, "val", &keys(1..100))]) {
+            create(&example.server.client, object).await;
+        }
+        let spec = json!({"identity": name(0), "automatic": true, "handover": {"gate": null, "keymanager": {}}});
+        example.patch(GROUP, &json!({"spec": spec})).await;
+        for member in ["a", "b"] {
+            example.create_pod(member).await;
+            example.set_pod_phase(member, "Running").await;
+        }
+        let this = Self { _operator: example.server.start_failover_operator(), example };
+        this.example.order(&INIT).await;
+        this
+    }
+
+    async fn record(&self) -> Record {
+        let read = read_identity(&self.example.server.client, &name(0)).await.unwrap();
+        read.unwrap().record.unwrap().unwrap()
+    }
+
+    /// Waits for a signing term, and returns its record.
+    async fn wait_for_term(&self, epoch: u64) -> Record {
+        let begun = |record: &Record| record.term.epoch.0 == epoch;
+        eventually("the term begins", async || Some(self.record().await).filter(begun).ok_or("not yet")).await
+    }
+
+    /// Claims the term as its signer does. The result seals it when it reads the record again.
+    async fn claim(&self) -> (Launcher, Identity) {
+        let pod = Arc::clone(&self.record().await.holder().unwrap().pod);
+        let registry = Identity::new(self.example.server.operator_client(), name(0));
+        let mut launcher = Launcher::new(Me { pod, boot: Boot(1) }, LaunchedSigner::Key);
+        sync_launcher(&mut launcher, &registry).await.unwrap().expect("a claim");
+        (launcher.retired(), registry)
+    }
+
+    async fn set_keys(&self, of: usize, additional: &BTreeSet<String>) {
+        let path = format!("{IDENTITIES}/{}", name(of));
+        patch(&self.example.server.client, &path, &json!({"spec": {"additionalKeys": additional}})).await;
+    }
+}
+
+#[tokio::test]
+async fn changed_keys_take_effect_with_the_next_signing_term() {
+    let group = Group::start(&[]).await;
+    assert_eq!(*group.wait_for_term(1).await.additional_keys, keys(1..100));
+    group.example.wait_for_message("Ready", "False NotClaimed", "key stores of all keys").await;
+    let (mut launcher, registry) = group.claim().await;
+
+    group.set_keys(0, &keys(2..=101)).await;
+    let why = group.example.wait_for_message("Ready", "True Held", "the next signing term adds 2 keys").await;
+    assert!(why.contains("removes the key"), "{why}");
+    assert_eq!(*group.record().await.additional_keys, keys(1..100));
+
+    sync_launcher(&mut launcher, &registry).await.unwrap().expect("a seal");
+    assert_eq!(*group.wait_for_term(2).await.additional_keys, keys(2..=101));
+}
+
+#[tokio::test]
+async fn no_term_begins_while_another_identity_has_one_of_the_keys() {
+    let group = Group::start(&[identity(200, "twin", &keys([57, 201]))]).await;
+    let why = group.example.wait_for_condition("Ready", "False DuplicateKey").await;
+    assert!(why.contains(&format!("{} of the group validator/twin also has the key", name(200))), "{why}");
+    group.example.wait_for_condition("DuplicateKey", "True Elsewhere").await;
+    assert!(matches!(group.record().await.phase, Phase::Fenced(_)));
+
+    group.set_keys(200, &keys([201])).await;
+    group.wait_for_term(1).await;
+    group.claim().await;
+
+    // An identity of one key counts as well. The active signer goes on, and signing does not move.
+    create(&group.example.server.client, &identity(58, "single", &keys([]))).await;
+    group.example.wait_for_message("DuplicateKey", "True Elsewhere", "validator/single").await;
+    group.example.assert_refused(&["failover"], "DuplicateKey").await;
+    assert!(matches!(group.record().await.phase, Phase::Active(_)));
+}
+
+/// The cache of the operator has only the identities that it can read.
+#[tokio::test]
+async fn key_of_an_unreadable_identity_is_found_before_a_term_begins() {
+    let example = Example::install_for_operator(&failover_values()).await;
+    allow_unknown_fields(&example.server.client, "signingidentities", &["spec"]).await;
+    let mut twin = identity(200, "twin", &keys([57]));
+    twin["spec"]["window"] = json!("many");
+    let group = Group::start_beside(example, &[twin]).await;
+    group.example.wait_for_message("Ready", "False DuplicateKey", "validator/twin also has the key").await;
+    assert!(matches!(group.record().await.phase, Phase::Fenced(_)));
+}
+
+#[tokio::test]
+async fn removed_key_is_free_for_another_group_only_after_the_term_that_has_it() {
+    let group = Group::start(&[]).await;
+    group.wait_for_term(1).await;
+    let (mut launcher, registry) = group.claim().await;
+    group.set_keys(0, &keys(2..100)).await;
+
+    let admin = &group.example.server.client;
+    create(admin, &identity(200, "twin", &keys([1]))).await;
+    let spec = json!({"network": "demo", "identity": name(200), "handover": {"keymanager": {}},
+        "members": [{"name": "c", "statefulSet": "twin-c"}]});
+    let metadata = json!({"name": "twin", "namespace": NAMESPACE});
+    create(admin, &json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "FailoverGroup", "metadata": metadata, "spec": spec})).await;
+    let twin = GROUP.replace("groups/val", "groups/twin");
+    wait_for_condition(admin, &twin, "DuplicateKey", "True Elsewhere", "validator/val still signs with the key")
+        .await;
+
+    sync_launcher(&mut launcher, &registry).await.unwrap().expect("a seal");
+    assert_eq!(*group.wait_for_term(2).await.additional_keys, keys(2..100));
+    wait_for_condition(admin, &twin, "DuplicateKey", "Unknown NotTold", "").await;
+}
+
+#[tokio::test]
+async fn identity_has_at_most_a_thousand_well_formed_keys() {
+    let group = Group::start(&[]).await;
+    let admin = &group.example.server.client;
+    let odd = [format!("0x{}", "a".repeat(94)), "A".repeat(96), "a".repeat(64)].map(|key| BTreeSet::from([key]));
+    for additional in odd.iter().chain([&keys(1..=1_000)]) {
+        let why = dry_run(admin, &identity(2_000, "twin", additional)).await.unwrap_err();
+        assert!(why.contains("additionalKeys"), "{why}");
+    }
+    group.wait_for_term(1).await;
+    let (mut launcher, registry) = group.claim().await;
+    group.set_keys(0, &keys(1..1_000)).await;
+    sync_launcher(&mut launcher, &registry).await.unwrap().expect("a seal");
+    assert_eq!(group.wait_for_term(2).await.additional_keys.len(), 999);
+    let size = group.example.get(&format!("{IDENTITIES}/{}", name(0))).await.to_string().len();
+    assert!(size < 210_000, "{size} bytes");
+}
