@@ -25,6 +25,7 @@ mod record;
 pub mod signing;
 pub mod status;
 mod transitions;
+pub mod who_signs;
 mod wire;
 
 pub use decide::{Decision, External, HolderPod, Next, Observed, Part, Run, decide};

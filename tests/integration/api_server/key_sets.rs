@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use mainstay_operator::cluster::signing::read_identity;
+use mainstay_operator::cluster::signing::{read_identity, write_record};
 use mainstay_signer::registry::Identity;
 use mainstay_signing::{
-    Boot, LaunchedSigner, Phase, Record,
+    Activation, Boot, Epoch, Height, LaunchedSigner, Phase, Record,
     signing::{Launcher, Me},
 };
 use mainstay_test_support::{
-    requests::{create, dry_run, patch, wait_for_condition},
+    requests::{create, dry_run, patch, wait_for_condition, wait_for_object},
     wait::eventually,
 };
 use serde_json::{Value, json};
@@ -17,9 +17,10 @@ use serde_json::{Value, json};
 use crate::api_server::fixtures::{
     example::{Example, GROUP, NAMESPACE, failover_values},
     installation::allow_unknown_fields,
-    operator::Operator,
+    operator::{Flags, Operator},
     orders::INIT,
     signers::sync_launcher,
+    webhook::Webhook,
 };
 
 const IDENTITIES: &str = "/apis/mainstay.dev/v1alpha1/signingidentities";
@@ -46,10 +47,10 @@ struct Group {
 impl Group {
     /// `others`: identities that exist before.
     async fn start(others: &[Value]) -> Self {
-        Self::start_beside(Example::install_for_operator(&failover_values()).await, others).await
+        Self::start_beside(Example::install_for_operator(&failover_values()).await, others, None).await
     }
 
-    async fn start_beside(example: Example, others: &[Value]) -> Self {
+    async fn start_beside(example: Example, others: &[Value], config: Option<&Value>) -> Self {
         for object in others.iter().chain([&identity(0, "val", &keys(1..100))]) {
             create(&example.server.client, object).await;
         }
@@ -59,7 +60,8 @@ impl Group {
             example.create_pod(member).await;
             example.set_pod_phase(member, "Running").await;
         }
-        let this = Self { _operator: example.server.start_failover_operator(), example };
+        let flags = Flags { failover: true, config, ..Flags::default() };
+        let this = Self { _operator: example.server.start_operator_with(flags), example };
         this.example.order(&INIT).await;
         this
     }
@@ -132,9 +134,46 @@ async fn key_of_an_unreadable_identity_is_found_before_a_term_begins() {
     allow_unknown_fields(&example.server.client, "signingidentities", &["spec"]).await;
     let mut twin = identity(200, "twin", &keys([57]));
     twin["spec"]["window"] = json!("many");
-    let group = Group::start_beside(example, &[twin]).await;
+    let group = Group::start_beside(example, &[twin], None).await;
     group.example.wait_for_message("Ready", "False DuplicateKey", "validator/twin also has the key").await;
     assert!(matches!(group.record().await.phase, Phase::Fenced(_)));
+}
+
+#[tokio::test]
+async fn alert_its_end_the_event_and_the_conditions_say_first_who_signs() {
+    let example = Example::install_for_operator(&failover_values()).await;
+    let webhook = Webhook::start(&example.server).await;
+    let config = json!({"sinks": {"oncall": {"webhook": {"url": webhook.url}}}});
+    example.patch(GROUP, &json!({"spec": {"notify": ["oncall"]}})).await;
+    let group = Group::start_beside(example, &[], Some(&config)).await;
+    group.wait_for_term(1).await;
+    group.claim().await;
+    group.example.wait_for_condition("Ready", "True Held").await;
+    let title = async |state: &str| {
+        let is_it = |body: &Value| body["state"] == state && body.to_string().contains("/1/DuplicateKey");
+        let body =
+            eventually(state, async || webhook.bodies().into_iter().find(is_it).ok_or("no such alert")).await;
+        body["title"].as_str().unwrap().to_owned()
+    };
+
+    create(&group.example.server.client, &identity(200, "twin", &keys([57]))).await;
+    let who = "Member a is the active signer. ";
+    let fired = title("firing").await;
+    assert!(fired.starts_with(&format!("{who}validator/val, signing term 1: ")), "{fired}");
+    for (kind, state) in [("Ready", "False DuplicateKey"), ("DuplicateKey", "True Elsewhere")] {
+        group.example.wait_for_message(kind, state, &format!(": {who}the SigningIdentity")).await;
+    }
+    let events = format!("/apis/events.k8s.io/v1/namespaces/{NAMESPACE}/events");
+    let says_it = |event: &Value| event["note"].as_str().unwrap().starts_with(who);
+    let has_event = |events: &Value| events["items"].as_array().unwrap().iter().any(says_it);
+    wait_for_object(&group.example.server.client, "the Event", &events, has_event).await;
+
+    // One write ends both the alert of this term and the signatures of `a`.
+    let own = group.example.server.operator_client();
+    let read = read_identity(&own, &name(0)).await.unwrap().unwrap();
+    write_record(&own, &read, &Record::adopted(Epoch(2), Activation(1), Height(0))).await.unwrap();
+    let ended = title("resolved").await;
+    assert!(ended.starts_with("No member signs. "), "{ended}");
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
 use mainstay_signing::{
     Phase, Record,
     status::{State, Status, needed},
+    who_signs::after,
 };
 
 use super::{memory::Watched, names::own_name, state::Controller};
@@ -56,7 +57,7 @@ fn matter(
     }
     if silent >= SILENT {
         let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
-        let title = if is_served { "no member signs" } else { "failover is not possible" };
+        let title = if is_served { "signing is interrupted" } else { "failover is not possible" };
         let text = match status {
             Ok(status) => format!("{}: {}", status.state.name(), status.message),
             Err(error) => error.to_string(),
@@ -84,10 +85,29 @@ pub fn update(
     let now = of.ctx.now();
     let Some(notices) = firing(group, record, status, memory, now) else { return };
     let notices = if is_foreign(of.ctx.as_ref(), key, group) { Vec::new() } else { notices };
-    memory.alerting = !notices.is_empty();
-    let alerts = notices.into_iter().map(|notice| Alert { sinks: group.spec.notify.clone(), notice });
+    let ended = std::mem::replace(&mut memory.alerts, notices.clone());
+    let ended: Vec<_> =
+        ended.into_iter().filter(|old| notices.iter().all(|new| new.dedupe_key != old.dedupe_key)).collect();
+    let who = memory.who_signs(group, record, status);
+    let sync = |notices: &[Notice]| {
+        let alert = |notice: &Notice| Alert {
+            sinks: group.spec.notify.clone(),
+            notice: Notice { title: after(&who, &notice.title), ..notice.clone() },
+        };
+        of.ctx.notifier.sync(
+            &owner(key),
+            notices.iter().map(alert).collect(),
+            Vec::new(),
+            |_, _| false,
+            timestamp(now.wall),
+        );
+    };
     if of.ctx.leads() {
-        of.ctx.notifier.sync(&owner(key), alerts.collect(), Vec::new(), |_, _| false, timestamp(now.wall));
+        // The end of an alert is sent with its last title, which must not name the signer from before.
+        if !ended.is_empty() {
+            sync(&[ended, notices.clone()].concat());
+        }
+        sync(&notices);
     }
 }
 
@@ -119,7 +139,7 @@ fn firing(
 ) -> Option<Vec<Notice>> {
     let is_calm = status.as_ref().is_ok_and(|status| status.state.is_calm());
     memory.silent_since = if is_calm { None } else { memory.silent_since.or(Some(now.mono)) };
-    if status.is_err() && memory.alerting {
+    if status.is_err() && !memory.alerts.is_empty() {
         return None;
     }
     let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
@@ -207,9 +227,11 @@ mod tests {
         let mut look = |record: Option<&Record>, status: Result<Status, Failed>, at: u64| {
             let wall = i64::try_from(at).unwrap();
             let now = Now { mono: Mono(at), wall: Wall(wall), server: Server(wall) };
-            let found = keys(firing(&group, record, &status, &mut memory, now));
-            memory.alerting = found.as_ref().map_or(memory.alerting, |keys| !keys.is_empty());
-            found
+            let found = firing(&group, record, &status, &mut memory, now);
+            if let Some(found) = &found {
+                memory.alerts.clone_from(found);
+            }
+            keys(found)
         };
         let key = vec!["failover/hub-1.k/2/ChainNeedsUs".to_owned()];
         let waits = || Ok(Status::new(State::Blocked(Missing::ChainNeedsUs), ""));

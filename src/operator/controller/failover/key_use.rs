@@ -14,6 +14,7 @@ use mainstay_resources::reported::{ConditionType, EventAction, EventReason};
 use mainstay_signing::{
     finalizer::LABEL,
     key_use::{KeyUse, User},
+    who_signs::after,
 };
 use mainstay_telemetry::cometbft::{SigningKey, signing_key};
 
@@ -61,11 +62,11 @@ pub async fn ask(ctx: &Arc<Context>, keys: &Reported, group: &FailoverGroup, mem
 }
 
 /// Emits an Event when the key of a group is found to be used wrongly, unless a process before this one has.
-pub async fn warn(ctx: &Context, group: &FailoverGroup, before: &KeyUse, now: &KeyUse) {
+pub async fn warn(ctx: &Context, group: &FailoverGroup, before: &KeyUse, now: &KeyUse, who_signs: &str) {
     let is_shown =
         group.status.iter().any(|known| ConditionType::DuplicateKey.find_true(&known.conditions).is_some());
     if let (None, Some(why), false) = (before.problem(), now.problem(), is_shown) {
-        let note = why.to_owned();
+        let note = after(who_signs, why);
         let reported = event::Note {
             warning: true,
             reason: EventReason::DuplicateKey,

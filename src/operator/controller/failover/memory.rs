@@ -4,7 +4,11 @@ use std::sync::Arc;
 
 use mainstay_core::signal::Mono;
 use mainstay_resources::FailoverGroup;
-use mainstay_signing::{Epoch, Phase, Record, Term, key_use::KeyUse, node_off};
+use mainstay_signing::{
+    Epoch, Phase, Record, Term, key_use::KeyUse, node_off, status::Status, who_signs::who_signs,
+};
+
+use crate::{cluster::Failed, notify::Notice};
 
 /// The longest pause of a kubelet before it starts a container again (five minutes), and a minute in which it runs
 /// (milliseconds).
@@ -31,8 +35,8 @@ pub struct Watched {
     pub(super) silent_since: Option<Mono>,
     /// When a punishment by the chain was reported first, as long as it is reported.
     punished: Option<Mono>,
-    /// Whether an alert about the group fires.
-    pub(super) alerting: bool,
+    /// The alerts about the group that fire, without the sentence about who signs.
+    pub(super) alerts: Vec<Notice>,
     /// Where the key is used, and when every signer was asked.
     pub(super) key: KeyUse,
     pub(super) keys_asked: Option<Mono>,
@@ -92,6 +96,21 @@ impl Watched {
     pub(super) fn is_punished(&mut self, reported: Option<Mono>) -> bool {
         self.punished = reported.map(|reported| self.punished.unwrap_or(reported));
         self.punished < reported
+    }
+
+    /// The sentence that every message about the group begins with.
+    pub(super) fn who_signs(
+        &self,
+        group: &FailoverGroup,
+        record: Option<&Record>,
+        status: &Result<Status, Failed>,
+    ) -> String {
+        who_signs(record, status.as_ref().ok().map(|status| status.state), self.last_signer(group))
+    }
+
+    /// Who signed last, by this process or by the status that an earlier one wrote.
+    pub(super) fn last_signer<'a>(&'a self, group: &'a FailoverGroup) -> Option<&'a str> {
+        self.former.as_deref().or(group.status.as_ref().and_then(|status| status.holder.as_deref()))
     }
 
     pub(super) fn epoch(&self) -> Option<Epoch> {

@@ -61,12 +61,12 @@ impl Controller {
         let known = memory.key.clone();
         let mut seen = None;
         let status = self.advance(&group, &mut memory, &mut seen).await;
-        key_use::warn(ctx, &group, &known, &memory.key).await;
+        let record = seen.as_ref().and_then(Observation::record);
+        key_use::warn(ctx, &group, &known, &memory.key, &memory.who_signs(&group, record, &status)).await;
         // Only while no failover is in progress: nodes may take their time to answer.
         if group.spec.handover.gate.is_some() && status.as_ref().is_ok_and(|status| status.state == State::Held) {
             observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
         }
-        let record = seen.as_ref().and_then(Observation::record);
         alerts::update(&self, &key, &group, record, &status, &mut memory);
         self.remember(&key, memory.clone());
         status::show(&self, &group, seen.as_ref(), &memory, &status).await;

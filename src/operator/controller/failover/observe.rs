@@ -129,8 +129,7 @@ pub async fn observe(
     memory.key.exclude_unfit(&mut seen.facts.members);
     let uids: Vec<_> = seen.pods.iter().map(|(_, pod)| pod.uid.clone()).collect();
     seen.facts.punished = memory.is_punished(ctx.fleet().punished_at(&group.spec.network, &uids, now));
-    let shown = group.status.as_ref().and_then(|status| status.holder.clone());
-    seen.facts.last_signer = memory.former.clone().or(shown);
+    seen.facts.last_signer = memory.last_signer(group).map(str::to_owned);
     seen.facts.lost_record = last_signer(group);
     seen.facts.next_hand_over = handover::of(&group.spec).unwrap_or(HandOver::Gate);
     seen.facts.hands_over_memory = group.spec.handover.solana_identity.is_some();

@@ -9,6 +9,7 @@ use mainstay_signing::{
     finalizer::LABEL,
     key_use::KeyUse,
     status::{State, Status, needed},
+    who_signs::after,
 };
 
 use super::{
@@ -56,7 +57,8 @@ pub async fn show(
         message: if memory.finalizer_removed { NO_FINALIZER.to_owned() } else { String::new() },
     }));
     reported.extend(unlabelled(group, &without_label(&of.ctx, group)));
-    let reported = reported.into_iter();
+    let who = memory.who_signs(group, record, status);
+    let reported = reported.into_iter().map(|one| NewCondition { message: after(&who, &one.message), ..one });
     let mut conditions: Vec<Condition> = reported
         .map(|reported| condition(&known.conditions, reported, group.metadata.generation, now.wall))
         .collect();
@@ -76,7 +78,7 @@ pub async fn show(
         observed_generation: group.metadata.generation,
         conditions,
         // Also between two signing terms: a later operator finds here who signs next by default.
-        holder: memory.former.clone().or_else(|| known.holder.clone()),
+        holder: memory.last_signer(group).map(str::to_owned),
         identity: if record.is_some() { Some(group.spec.identity.clone()) } else { known.identity.clone() },
         phase: record.map(|record| phase(record).name().to_owned()).or(known.phase.filter(|_| unknown)),
         epoch: record.map(|record| number(record.term.epoch.0)).or(known.epoch.filter(|_| unknown)),
