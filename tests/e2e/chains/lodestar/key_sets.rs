@@ -284,8 +284,9 @@ async fn one_deletion_that_lodestar_fails_among_a_hundred_seals_nothing() {
     group.offer(&pod);
     let steps = async {
         wait_for("every key", async || pod.keys().await.as_ref() == Some(&group.keys)).await;
-        // Lodestar fails to remove a folder with an unknown file.
-        fs::write(folder.join("obstacle"), "").unwrap();
+        // Lodestar fails to unlink a folder, also as root.
+        fs::remove_file(folder.join("voting-keystore.json")).unwrap();
+        fs::create_dir(folder.join("voting-keystore.json")).unwrap();
         group.records.revoke();
         wait_for_keys_on_disk(&pod, |count| count == 1).await;
         sleep(2 * EPOCH).await;
