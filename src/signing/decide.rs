@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::{
     Activation, Event, HandOver, Height, Holder, Missing, Phase, Proof, Record, Share, Shut, Unreadable,
     candidates::{Candidate, Choice, require_signing_state},
+    finalizer::{MemberPod, releasable},
     key_set::pending_change,
     orders::queue::{self, Answer, Request},
     status::{self, State, Status, Surroundings},
@@ -29,6 +30,8 @@ pub struct Observed {
     pub orders: Vec<Request>,
     /// The members that have a pod, in the order of preference.
     pub members: Vec<Candidate>,
+    /// The pods of members whose finalizer matters.
+    pub member_pods: Vec<MemberPod>,
     /// How the next signing term will end.
     pub next_hand_over: HandOver,
     /// Its keys beside that of the identity.
@@ -117,10 +120,12 @@ pub enum Part {
     Activate,
 }
 
-/// The answers to orders, and then one thing to do.
+/// The pods to release and the answers to orders, and then one thing to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// Given before anything else.
+    /// The pods that lose their finalizer, by the record as it was read.
+    pub release: Vec<MemberPod>,
+    /// Given before the next step.
     pub answers: Vec<Answer>,
     pub next: Next,
 }
@@ -148,6 +153,7 @@ impl Default for Observed {
             lost_record: None,
             orders: Vec::new(),
             members: Vec::new(),
+            member_pods: Vec::new(),
             next_hand_over: HandOver::Gate,
             next_keys: BTreeSet::new(),
             hands_over_memory: false,
@@ -169,11 +175,30 @@ impl Default for Observed {
     }
 }
 
+impl Observed {
+    /// Whether only the height of the chain is missing for a decision. Nodes may take their time to report it, and neither an
+    /// order nor a punishment may wait for them.
+    pub fn needs_head(&self) -> bool {
+        let (Ok(Some(record)), HolderPod::Running { waiting }) = (&self.record, &self.holder) else {
+            return false;
+        };
+        let Phase::Active(holder) = &record.phase else { return false };
+        let around = Surroundings { head: self.head, window: self.window, waiting };
+        let is_quiet = self.orders.is_empty() && !self.punished && record.shut.is_none();
+        is_quiet && status::active(record, holder, around).state == State::HeadUnknown
+    }
+}
+
 #[must_use]
 pub fn decide(seen: &Observed) -> Decision {
     let mut answers = Vec::new();
     let next = next(seen, &mut answers);
-    Decision { answers, next }
+    let release = match (&seen.invalid, &seen.record) {
+        (None, Ok(record)) => releasable(record.as_ref(), &seen.member_pods),
+        // A record that is not known may name any of them.
+        _ => Vec::new(),
+    };
+    Decision { release, answers, next }
 }
 
 fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{Pod, Proof, Record};
+use super::{HandOver, Pod, Proof, Record};
 
 pub const FINALIZER: &str = "mainstay.dev/signer";
 /// The label of signing pods has the same name.
@@ -94,10 +94,36 @@ pub fn may_go(record: Option<&Record>, uid: &str) -> bool {
     holder.is_none_or(|holder| holder.pod.uid != uid)
 }
 
+/// The pod of a member that has the finalizer, or needs it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MemberPod {
+    pub name: String,
+    pub pod: SignerPod,
+    /// Whether the record of another identity may name it: two groups may name one `StatefulSet` by mistake.
+    pub is_named_elsewhere: bool,
+}
+
+/// The pods that are being deleted and prove nothing any more.
+pub fn releasable(record: Option<&Record>, pods: &[MemberPod]) -> Vec<MemberPod> {
+    let is_free = |one: &&MemberPod| one.pod.is_held() && may_go(record, &one.pod.uid) && !one.is_named_elsewhere;
+    pods.iter().filter(is_free).cloned().collect()
+}
+
+/// Whether the pod of a launcher's signing term has lost its finalizer.
+pub fn is_missing(record: Option<&Record>, pods: &[MemberPod]) -> bool {
+    let lacks_it =
+        |one: &MemberPod| !may_go(record, &one.pod.uid) && one.pod.finalizers.iter().all(|name| name != FINALIZER);
+    record.is_some_and(|record| matches!(record.hand_over, HandOver::Launcher(..))) && pods.iter().any(lacks_it)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Activation, Epoch, Event, HandOver, Height, LaunchedSigner, Timing, step};
+    use crate::{
+        Activation, Epoch, Event, Height, LaunchedSigner, Observed, Timing, Unreadable, decide,
+        status::{State, Status},
+        step,
+    };
 
     type Spoil = fn(&mut SignerPod, &mut Option<i64>);
 
@@ -175,5 +201,43 @@ mod tests {
         let released = Event::Released { epoch: Epoch(1), uid: "u1".into() };
         assert!(may_go(Some(&step(&revoking, released)), "u1"));
         assert!(may_go(None, "u1"));
+    }
+
+    #[test]
+    fn decision_releases_only_deleted_pods_that_no_record_names() {
+        let hand_over = HandOver::Launcher(LaunchedSigner::Key, Timing { hold: 1, drift: 0, margin: 0 });
+        let offer = Event::Offered { pod: holder(), activation: Activation(2), hand_over };
+        let record = step(&Record::adopted(Epoch(1), Activation(1), Height(0)), offer);
+        let member = |uid: &str, deleted, is_named_elsewhere| {
+            let (finalizers, node) = (vec![FINALIZER.into()], "n1".into());
+            let (version, containers) = (String::new(), Vec::new());
+            let pod = SignerPod {
+                uid: uid.into(),
+                node,
+                created: 0,
+                deleted,
+                terminal: false,
+                version,
+                finalizers,
+                containers,
+            };
+            MemberPod { name: uid.into(), pod, is_named_elsewhere }
+        };
+        let mut pods = vec![
+            member("u1", true, false),
+            member("free", true, false),
+            member("runs", false, false),
+            member("twin", true, true),
+        ];
+        let seen = Observed { record: Ok(Some(record.clone())), member_pods: pods.clone(), ..Observed::default() };
+        assert_eq!(decide(&seen).release, [pods[1].clone()]);
+        let unreadable = Err(Unreadable { field: "phase".into(), why: "".into(), later: false });
+        assert_eq!(decide(&Observed { record: unreadable, ..seen.clone() }).release, []);
+        assert_eq!(decide(&Observed { invalid: Some(Status::new(State::Invalid, "")), ..seen }).release, []);
+
+        pods[1].pod.finalizers.clear();
+        assert!(!is_missing(Some(&record), &pods));
+        pods[0].pod.finalizers.clear();
+        assert!(is_missing(Some(&record), &pods));
     }
 }

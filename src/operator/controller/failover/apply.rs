@@ -2,22 +2,17 @@
 
 use mainstay_resources::{FailoverGroup, SigningOrder, SigningOrderStatus};
 use mainstay_signing::{
-    Decision, HandOver, Next, Record,
-    finalizer::{FINALIZER, may_go},
-    status::Status,
+    Decision, Next,
+    finalizer::MemberPod,
+    status::{State, Status},
 };
 
-use super::{
-    memory::Watched,
-    names::{own_name, pod_of},
-    observe::Observation,
-    state::Controller,
-};
+use super::{names::own_name, observe::Observation, state::Controller};
 use crate::{
     cluster::{
         self, Failed, Outcome,
-        signer_pod::{read_signer_pod, remove_finalizer},
-        signing::{Identity, answer_order, read_identity, write_record},
+        signer_pod::remove_finalizer,
+        signing::{Identity, answer_order, write_record},
         signing_label::{LabelledPod, set_signing_label},
     },
     controller::context::Context,
@@ -29,7 +24,7 @@ pub enum Applied {
     Again(Option<Box<Identity>>),
 }
 
-/// Answers the orders and takes one step.
+/// Releases the pods, answers the orders and takes one step.
 pub async fn apply(
     of: &Controller,
     group: &FailoverGroup,
@@ -37,6 +32,10 @@ pub async fn apply(
     decision: Decision,
 ) -> Result<Applied, Failed> {
     let actuator = &of.ctx.clients.actuator;
+    for pod in &decision.release {
+        release(of, group, pod).await;
+    }
+    let has_answered = !decision.answers.is_empty();
     for given in decision.answers {
         let order = seen.orders.iter().find(|order| order.metadata.uid.as_ref() == Some(&given.order));
         if let Some(order) = order {
@@ -44,6 +43,8 @@ pub async fn apply(
         }
     }
     match (decision.next, &seen.identity, &seen.job) {
+        // The nodes were not asked for the height while these orders were open.
+        (Next::Wait(Status { state: State::HeadUnknown, .. }), ..) if has_answered => {}
         (Next::Wait(status), ..) => return Ok(Applied::Rest(status)),
         (Next::Write(record), Some(identity), _) => {
             let written = write_record(actuator, identity, &record).await?;
@@ -95,64 +96,12 @@ async fn label(of: &Controller, namespace: &str, pod: &LabelledPod, signs: bool)
     }
 }
 
-/// Removes the finalizer from pods that are no longer needed as proof of termination, by the record that was just read.
-pub async fn release_pods(
-    of: &Controller,
-    group: &FailoverGroup,
-    seen: &Observation,
-    memory: &mut Watched,
-) -> Result<(), Failed> {
-    let Some(Ok(record)) = seen.identity.as_ref().map(|identity| &identity.record) else { return Ok(()) };
-    let (record, namespace) = (record.as_ref(), own_name(group).0);
-    memory.finalizer_removed = false;
-    let actuator = &of.ctx.clients.actuator;
-    for name in group.spec.members.iter().map(pod_of) {
-        // A pod that was created before the group changed its `handover` has the finalizer, too.
-        let is_going = || of.ctx.stores.pods.get(&namespace, &name).is_some_and(|pod| pod.terminating);
-        if !group.spec.handover.needs_latch() && !is_going() {
-            continue;
-        }
-        let Some(signer_pod) = read_signer_pod(actuator, &namespace, &name).await? else { continue };
-        let launched = record.is_some_and(|record| matches!(record.hand_over, HandOver::Launcher(..)));
-        if launched
-            && !may_go(record, &signer_pod.uid)
-            && !signer_pod.finalizers.iter().any(|one| one == FINALIZER)
-        {
-            memory.finalizer_removed = true;
-        }
-        if !signer_pod.is_held()
-            || !may_go(record, &signer_pod.uid)
-            || is_proof_for_another(of, group, &namespace, &signer_pod.uid).await?
-        {
-            continue;
-        }
-        let outcome = remove_finalizer(actuator, &namespace, &name, &signer_pod).await;
-        if matches!(outcome, Outcome::Done | Outcome::Gone | Outcome::Moved(_)) {
-            tracing::info!(pod = name, uid = signer_pod.uid, %outcome, "finalizer removed from a pod that has ended");
-        } else {
-            tracing::warn!(pod = name, uid = signer_pod.uid, %outcome, "failed to remove the finalizer of an ended pod");
-        }
+/// Removes the finalizer of a pod. After a failure the next decision names it again.
+async fn release(of: &Controller, group: &FailoverGroup, MemberPod { name, pod, .. }: &MemberPod) {
+    let outcome = remove_finalizer(&of.ctx.clients.actuator, &own_name(group).0, name, pod).await;
+    if matches!(outcome, Outcome::Done | Outcome::Gone | Outcome::Moved(_)) {
+        tracing::info!(pod = name, uid = pod.uid, %outcome, "finalizer removed from a pod that has ended");
+    } else {
+        tracing::warn!(pod = name, uid = pod.uid, %outcome, "failed to remove the finalizer of an ended pod");
     }
-    Ok(())
-}
-
-/// Whether a pod may prove something about another identity of this namespace: two groups may name one `StatefulSet` by
-/// mistake.
-async fn is_proof_for_another(
-    of: &Controller,
-    group: &FailoverGroup,
-    namespace: &str,
-    uid: &str,
-) -> Result<bool, Failed> {
-    let identities = of.ctx.stores.failover.iter().flat_map(|stores| stores.identities.list());
-    let others = identities.filter(|one| one.spec.namespace == namespace);
-    for name in others.filter_map(|one| one.metadata.name.clone()).filter(|name| *name != group.spec.identity) {
-        let Some(other) = read_identity(&of.ctx.clients.actuator, &name).await? else { continue };
-        let names_it = |record: &Record| !may_go(Some(record), uid);
-        // A record that cannot be read may name it.
-        if other.record.is_err() || other.readable().is_some_and(names_it) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }

@@ -33,8 +33,8 @@ pub struct Watched {
     pub(super) before: Option<String>,
     /// Since when no member can be seen to sign.
     pub(super) silent_since: Option<Mono>,
-    /// When a punishment by the chain was reported first, as long as it is reported.
-    punished: Option<Mono>,
+    /// When a punishment by the chain was reported first and last, as long as it is reported.
+    punished: Option<(Mono, Mono)>,
     /// The alerts about the group that fire, without the sentence about who signs.
     pub(super) alerts: Vec<Notice>,
     /// Where the key is used, and when every signer was asked.
@@ -93,9 +93,13 @@ impl Watched {
 
     /// Whether a punishment was reported twice: one report may be a mistake, and a disabled key stays disabled until an
     /// operator acts.
-    pub(super) fn is_punished(&mut self, reported: Option<Mono>) -> bool {
-        self.punished = reported.map(|reported| self.punished.unwrap_or(reported));
-        self.punished < reported
+    pub(super) fn is_punished(&self) -> bool {
+        self.punished.is_some_and(|(first, last)| first < last)
+    }
+
+    /// Remembers when a punishment was reported last, if it is reported.
+    pub(super) fn saw_punishment(&mut self, reported: Option<Mono>) {
+        self.punished = reported.map(|last| (self.punished.map_or(last, |(first, _)| first), last));
     }
 
     /// The sentence that every message about the group begins with.
@@ -126,7 +130,10 @@ mod tests {
     #[test]
     fn punishment_counts_after_two_reports() {
         let mut memory = Watched::default();
-        let mut reported = |at: Option<u64>| memory.is_punished(at.map(Mono));
+        let mut reported = |at: Option<u64>| {
+            memory.saw_punishment(at.map(Mono));
+            memory.is_punished()
+        };
         assert!(
             !reported(Some(5))
                 && !reported(Some(5))

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use mainstay_resources::FailoverGroup;
 use mainstay_signing::{
-    Next, decide,
+    decide,
     status::{RETRY, State, Status, TICK},
 };
 
@@ -97,15 +97,10 @@ impl Controller {
     ) -> Result<Status, Failed> {
         let mut written = None;
         for _ in 0..STEPS {
-            let observed = seen.insert(observe::observe(self, group, memory, written.take()).await?);
-            let mut decision = decide(&observed.facts);
-            // Nodes may take their time to answer, so they are asked only where nothing else decides.
-            if matches!(&decision.next, Next::Wait(status) if status.state == State::HeadUnknown) {
-                observed.facts.head = observe::head(&self.ctx, &observed.pods).await;
-                decision = decide(&observed.facts);
-            }
-            apply::release_pods(self, group, observed, memory).await?;
-            match apply::apply(self, group, observed, decision).await? {
+            let reads = observe::read_group(self, group, written.take()).await?;
+            observe::update_memory(self, group, &reads, memory);
+            let observed = seen.insert(observe::observe(self, group, memory, reads).await?);
+            match apply::apply(self, group, observed, decide(&observed.facts)).await? {
                 Applied::Rest(status) => return Ok(status),
                 Applied::Again(identity) => written = identity,
             }

@@ -1,33 +1,20 @@
-//! Reads everything that the decision about one group rests on: live, and only what the phase of its record makes relevant.
+//! Collects everything that the decision about one group rests on: what [`reads`] has in every phase, what this process
+//! remembers, and what only the phase of the record makes relevant.
 
 use std::sync::atomic::Ordering;
 
-use mainstay_core::{fleet::PodView, plan::Stop, signal::Mono};
+use mainstay_core::{fleet::PodView, plan::Stop};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
-    Activation, HandOver, Height, Holder, HolderPod, Observed, Phase, Pod, Record, SEAL_WITHIN,
-    candidates::Candidate,
-    handover,
-    key_set::additional_keys,
-    mismatch,
-    orders::queue::{ignored_pods, wanted},
-    status::{State, Status},
+    Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, Record, SEAL_WITHIN, Share, handover,
+    orders::queue::wanted,
 };
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::{
-    key_use,
-    memory::Watched,
-    names::{own_name, pod_of},
-    state::Controller,
-};
+use super::{memory::Watched, names::own_name, state::Controller};
 use crate::{
     cluster::{
-        self, Failed, JobOrder, Outcome,
-        namespace::is_leaving,
-        read_pod,
-        signing::{Identity, read_identity},
-        signing_label::LabelledPod,
+        self, Failed, JobOrder, Outcome, namespace::is_leaving, signing::Identity, signing_label::LabelledPod,
     },
     controller::context::Context,
 };
@@ -35,15 +22,17 @@ use crate::{
 mod external;
 mod nodes;
 mod orders;
+mod reads;
 mod shared_keys;
 mod stopped;
 
-use external::Current;
-pub use nodes::{allowed_misses, head};
+use external::{Current, ExternalReads};
+pub use nodes::allowed_misses;
 pub use orders::{is_open, open_order, request};
-use shared_keys::find_shared_keys;
+use reads::{Reads, holder_pod};
+pub use reads::{read_group, update_memory};
 pub use stopped::proof;
-use stopped::{Machines, proof_of};
+use stopped::proof_of;
 
 /// What was read, and what can be written because of it.
 pub struct Observation {
@@ -65,131 +54,117 @@ impl Observation {
     pub fn record(&self) -> Option<&Record> {
         self.facts.record.as_ref().ok()?.as_ref()
     }
-
-    fn pod(&self, member: &str) -> Option<&PodView> {
-        self.pods.iter().find(|(name, _)| name == member).map(|(_, pod)| pod)
-    }
 }
 
-/// Reads what there is to know about a group now. `written`: its identity, if this process has just written it.
+/// The facts of [`Observed`] that only matter in one phase of the record. Those of other phases permit nothing.
+#[derive(Default)]
+struct PhaseFacts {
+    holder: HolderPod,
+    head: Option<Height>,
+    automatic: bool,
+    waited: u64,
+    share: Option<Share>,
+    proof: Option<Proof>,
+    no_proof: String,
+    external: ExternalReads,
+    namespace_ends: bool,
+    activation: Activation,
+}
+
+/// Completes what was read of a group. `memory` has been updated with it.
 pub async fn observe(
     of: &Controller,
     group: &FailoverGroup,
-    memory: &mut Watched,
-    written: Option<Box<Identity>>,
+    memory: &Watched,
+    reads: Reads,
 ) -> Result<Observation, Failed> {
-    let (ctx, actuator) = (&of.ctx, &of.ctx.clients.actuator);
+    let phase = match reads.record() {
+        Some(record) => read_phase(of, group, memory, &reads, record).await?,
+        None => PhaseFacts::default(),
+    };
+    let Reads { invalid, identity, orders, requests, pods, mut members, member_pods, next_keys, .. } = reads;
+    if invalid.is_none() {
+        memory.key.exclude_unfit(&mut members);
+    }
     let (namespace, name) = own_name(group);
-    let mut identity = match written {
-        Some(identity) => Some(*identity),
-        None => read_identity(actuator, &group.spec.identity).await?,
-    };
-    let invalid = invalid(ctx, group, identity.as_ref());
-    // The group that the identity names answers the orders about it.
-    let answers = invalid.is_none() || !orders::are_for_another(ctx, group);
-    let orders = if answers { orders::open(ctx, &namespace, &group.spec.identity).await? } else { Vec::new() };
-    let facts = Observed {
-        schema_current: ctx.known.schema_current.load(Ordering::Acquire),
-        namespace: namespace.clone(),
+    let mut facts = Observed {
+        schema_current: of.ctx.known.schema_current.load(Ordering::Acquire),
+        namespace,
         group: name,
-        orders: orders.iter().map(|order| request(ctx, order)).collect(),
-        ..Observed::default()
+        invalid,
+        record: identity.as_ref().map_or(Ok(None), |identity| identity.record.clone()),
+        lost_record: last_signer(group),
+        orders: requests,
+        members,
+        member_pods,
+        next_hand_over: handover::of(&group.spec).unwrap_or(HandOver::Gate),
+        next_keys,
+        hands_over_memory: group.spec.handover.solana_identity.is_some(),
+        automatic: phase.automatic,
+        key_elsewhere: memory.key.elsewhere().map(str::to_owned),
+        punished: memory.is_punished(),
+        last_signer: memory.last_signer(group).map(str::to_owned),
+        holder: phase.holder,
+        head: phase.head,
+        window: window(identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0),
+        proof: phase.proof,
+        no_proof: phase.no_proof,
+        share: phase.share.unwrap_or(Share::Unknown),
+        waited: phase.waited,
+        external: phase.external.facts,
+        namespace_ends: phase.namespace_ends,
+        activation: phase.activation,
     };
-    let mut seen =
-        Observation { facts, identity: None, pods: Vec::new(), orders, labelled: Vec::new(), job: None };
-    let now = ctx.clock.mono();
-    seen.pods = pods(ctx, &namespace, group).await?;
-    seen.facts.members = candidates(ctx, group, &seen.pods, now);
-    if invalid.is_some() {
-        seen.facts.invalid = invalid;
-        return Ok(seen);
+    if facts.needs_head() {
+        facts.head = nodes::head(&of.ctx, &pods).await;
     }
-    if let Some(Err(why)) = identity.as_mut().map(|identity| &mut identity.record) {
-        why.later |= ctx.known.schema_later.load(Ordering::Relaxed);
-    }
-    seen.facts.record = identity.as_ref().map_or(Ok(None), |identity| identity.record.clone());
-    seen.facts.window = window(identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0);
-    let spec = identity.as_ref().and_then(|identity| identity.spec.as_ref().ok());
-    seen.facts.next_keys = spec.map(|spec| additional_keys(&group.spec.identity, spec)).unwrap_or_default();
-    seen.identity = identity;
-    if let Some(record) = seen.record() {
-        memory.note(record, now);
-    }
-    let holder = seen.record().and_then(Record::holder).cloned();
-    let active = holder.as_ref().map(|holder| holder.pod.uid.as_str());
-    let may_begin =
-        holder.is_none() && seen.record().is_some() && seen.facts.members.iter().any(|one| one.rank.is_ok());
-    let shared = find_shared_keys(ctx, &group.spec.identity, &seen.facts.next_keys, may_begin).await?;
-    let used = key_use::of(ctx, &of.keys, group, active, &ignored_pods(&seen.facts.orders));
-    memory.key = match shared {
-        Some(why) => used.shared(why),
-        None => used,
-    };
-    seen.facts.key_elsewhere = memory.key.elsewhere().map(str::to_owned);
-    memory.key.exclude_unfit(&mut seen.facts.members);
-    let uids: Vec<_> = seen.pods.iter().map(|(_, pod)| pod.uid.clone()).collect();
-    seen.facts.punished = memory.is_punished(ctx.fleet().punished_at(&group.spec.network, &uids, now));
-    seen.facts.last_signer = memory.last_signer(group).map(str::to_owned);
-    seen.facts.lost_record = last_signer(group);
-    seen.facts.next_hand_over = handover::of(&group.spec).unwrap_or(HandOver::Gate);
-    seen.facts.hands_over_memory = group.spec.handover.solana_identity.is_some();
-    if let Some(record) = seen.record().cloned() {
-        let machine = of.watch_machine(&record, memory).await?;
-        by_phase(of, group, memory, &record, machine, &mut seen).await?;
-    }
-    Ok(seen)
+    Ok(Observation { facts, identity, pods, orders, labelled: phase.external.labelled, job: phase.external.job })
 }
 
-/// What only matters in one phase of the record.
-async fn by_phase(
+async fn read_phase(
     of: &Controller,
     group: &FailoverGroup,
-    memory: &mut Watched,
+    memory: &Watched,
+    reads: &Reads,
     record: &Record,
-    machine: Machines,
-    seen: &mut Observation,
-) -> Result<(), Failed> {
-    let (ctx, now) = (&of.ctx, of.ctx.clock.mono());
-    let namespace = seen.facts.namespace.clone();
+) -> Result<PhaseFacts, Failed> {
+    let (ctx, now, mut facts) = (&of.ctx, of.ctx.clock.mono(), PhaseFacts::default());
+    let current = |holder| Current { of, group, memory, record, holder, orders: &reads.requests };
     match &record.phase {
         Phase::Active(holder) => {
-            let member = &holder.pod.member;
-            seen.facts.holder = holder_pod(group, record, holder, seen.pod(member));
-            if let HolderPod::Running { waiting } = &mut seen.facts.holder {
-                if holder.boot.is_some() {
-                    memory.saw_waiting(waiting, now);
-                }
+            let pod = reads.pod(&holder.pod.member);
+            facts.holder = holder_pod(group, record, holder, pod);
+            if let HolderPod::Running { waiting } = &mut facts.holder {
                 memory.waits(now).clone_into(waiting);
                 let network = ctx.fleet().network(&group.spec.network, now);
-                seen.facts.head = network.and_then(|network| network.head).map(|head| Height(head.height));
-                external::activate(Current { of, group, memory, record, holder }, seen).await?;
-            } else if seen.pod(member).is_none() {
-                seen.facts.automatic = is_automatic(ctx, group).await?;
+                facts.head = network.and_then(|network| network.head).map(|head| Height(head.height));
+                facts.external = external::activate(current(holder)).await?;
+            } else if pod.is_none() {
+                facts.automatic = is_automatic(ctx, group).await?;
             }
         }
         Phase::Revoking { holder, .. } => {
-            let waited = memory.revoking_for(now);
-            seen.facts.waited = waited;
+            facts.waited = memory.revoking_for(now);
             // The voting power matters only if the signer has not said what it signed last.
-            if record.hand_over == HandOver::Gate && !record.is_tight() && waited >= SEAL_WITHIN {
-                seen.facts.share = nodes::share(ctx, &group.spec.identity, &seen.pods).await;
+            if record.hand_over == HandOver::Gate && !record.is_tight() && facts.waited >= SEAL_WITHIN {
+                facts.share = Some(nodes::share(ctx, &group.spec.identity, &reads.pods).await);
             }
             if record.hand_over.is_claimed() {
-                (seen.facts.proof, seen.facts.no_proof) =
-                    proof_of(of, group, memory, record, holder, &machine).await?;
+                (facts.proof, facts.no_proof) =
+                    proof_of(of, group, memory, record, holder, &reads.machine).await?;
             } else {
-                external::revoke(Current { of, group, memory, record, holder }, seen).await?;
+                facts.external = external::revoke(current(holder), facts.waited).await?;
             }
         }
         Phase::Fenced(_) => {
-            seen.facts.namespace_ends = is_leaving(&ctx.clients.actuator, &namespace).await?;
+            facts.namespace_ends = is_leaving(&ctx.clients.actuator, &own_name(group).0).await?;
             // An order decides even during an emergency stop.
-            let is_ordered = wanted(&seen.facts.orders, record.term.epoch).is_some();
-            seen.facts.automatic = !is_ordered && is_automatic(ctx, group).await?;
-            seen.facts.activation = draw()?;
+            let is_ordered = wanted(&reads.requests, record.term.epoch).is_some();
+            facts.automatic = !is_ordered && is_automatic(ctx, group).await?;
+            facts.activation = draw()?;
         }
     }
-    Ok(())
+    Ok(facts)
 }
 
 /// How many heights a remote signer reserves, as administrators wrote it.
@@ -197,72 +172,10 @@ pub fn window(identity: Option<&Identity>) -> Option<i64> {
     Some(identity?.spec.as_ref().ok()?.window)
 }
 
-/// Why a group cannot be served, if it contradicts its identity or its network.
-fn invalid(ctx: &Context, group: &FailoverGroup, identity: Option<&Identity>) -> Option<Status> {
-    let name = &group.spec.identity;
-    let invalid = |why: String| Some(Status::new(State::Invalid, why));
-    let Some(identity) = identity else {
-        return invalid(format!("there is no SigningIdentity {name}: an administrator has to create it"));
-    };
-    let own = own_name(group);
-    let network = ctx.stores.networks.get("", &group.spec.network);
-    if let Some(network) = &network
-        && !network.spec.allowed_namespaces.contains(&own.0)
-    {
-        return invalid(format!("the network {} does not admit the namespace {}", group.spec.network, own.0));
-    }
-    let spec = match &identity.spec {
-        Ok(spec) => spec,
-        Err(why) => {
-            let why = format!("SigningIdentity {name} cannot be read: {why}: an administrator has to correct it");
-            return Some(Status::new(State::IdentityUnreadable, why));
-        }
-    };
-    let chain = network.as_ref().map(|network| network.spec.chain_id.as_str());
-    let why = mismatch((&own.0, &own.1), &group.spec, spec, chain);
-    why.or_else(|| handover::of(&group.spec).err()).and_then(invalid)
-}
-
 /// Who signed last with this identity by the status of the group, if it had a record.
 fn last_signer(group: &FailoverGroup) -> Option<String> {
     let status = group.status.as_ref().filter(|status| status.identity.as_ref() == Some(&group.spec.identity))?;
     Some(status.holder.clone().unwrap_or_else(|| "no member".into()))
-}
-
-async fn pods(ctx: &Context, namespace: &str, group: &FailoverGroup) -> Result<Vec<(String, PodView)>, Failed> {
-    let mut pods = Vec::new();
-    for member in &group.spec.members {
-        let read = read_pod(&ctx.clients.actuator, namespace, &pod_of(member)).await?;
-        pods.extend(read.map(|pod| (member.name.clone(), pod)));
-    }
-    Ok(pods)
-}
-
-fn candidates(ctx: &Context, group: &FailoverGroup, pods: &[(String, PodView)], now: Mono) -> Vec<Candidate> {
-    let fleet = ctx.fleet();
-    let candidate = |(member, pod): &(String, PodView)| {
-        let node = pod.node.clone().unwrap_or_default();
-        let of = Pod { member: member.clone(), uid: pod.uid.clone(), node };
-        Candidate { pod: of.into(), rank: fleet.standby(pod, &group.spec.standby, now) }
-    };
-    pods.iter().map(candidate).collect()
-}
-
-fn holder_pod(group: &FailoverGroup, record: &Record, holder: &Holder, pod: Option<&PodView>) -> HolderPod {
-    match pod {
-        // A launcher's signing term is over although its pod is there, once it is sealed or the pod is being deleted. The
-        // finalizer keeps such a pod until its end is proven, and its successor is not created before.
-        Some(pod) if pod.uid == holder.pod.uid => {
-            let launched = matches!(record.hand_over, HandOver::Launcher(..));
-            if launched && (record.sealed.is_some() || pod.terminating) {
-                return HolderPod::Replaced;
-            }
-            HolderPod::Running { waiting: pod.waiting_reason.clone() }
-        }
-        Some(_) => HolderPod::Replaced,
-        None if group.spec.members.iter().any(|member| member.name == holder.pod.member) => HolderPod::Gone,
-        None => HolderPod::NoMember,
-    }
 }
 
 /// Whether another member may take over without an operator: not during an emergency stop.

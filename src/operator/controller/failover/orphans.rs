@@ -112,7 +112,8 @@ async fn advance(
         return release_pods(of, namespace).await?.map_or_else(done, Ok);
     };
     memory.note(record, now);
-    let machine = of.watch_machine(record, memory).await?;
+    let machine = of.read_signer_machine(record).await?;
+    of.note_machine(record, &machine, memory);
     if let Some(broken) = release_pods(of, namespace).await? {
         return Ok(broken);
     }

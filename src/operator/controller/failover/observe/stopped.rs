@@ -22,20 +22,29 @@ use crate::cluster::{
 pub type Machines = Option<Machine>;
 
 impl Controller {
-    /// Observes the Kubernetes node of the active signer, also while no failover is in progress: a taint counts only if it
-    /// was seen to appear.
-    pub async fn watch_machine(&self, record: &Record, memory: &mut Watched) -> Result<Machines, Failed> {
-        let launched = matches!(record.hand_over, HandOver::Launcher(..));
-        let Some(holder) = record.holder().filter(|_| launched && self.node_off) else {
+    /// Reads the Kubernetes node of the active signer, also while no failover is in progress: a taint counts only if it was
+    /// seen to appear.
+    pub async fn read_signer_machine(&self, record: &Record) -> Result<Machines, Failed> {
+        match self.watched_node(record) {
+            Some(node) => read_machine(&self.ctx.clients.actuator, node).await,
+            None => Ok(None),
+        }
+    }
+
+    /// Remembers what was just read of that node.
+    pub fn note_machine(&self, record: &Record, machine: &Machines, memory: &mut Watched) {
+        let Some(node) = self.watched_node(record) else {
             memory.machine = Default::default();
-            return Ok(None);
+            return;
         };
-        let node = &holder.pod.node;
-        let machine = read_machine(&self.ctx.clients.actuator, node).await?;
         let (of, watch) = &memory.machine;
         let before = if of == node { watch.clone() } else { Watch::default() };
-        memory.machine = (node.clone(), before.saw(machine.as_ref(), self.ctx.clock.mono().0));
-        Ok(machine)
+        memory.machine = (node.to_owned(), before.saw(machine.as_ref(), self.ctx.clock.mono().0));
+    }
+
+    fn watched_node<'a>(&self, record: &'a Record) -> Option<&'a str> {
+        let launched = matches!(record.hand_over, HandOver::Launcher(..));
+        record.holder().filter(|_| launched && self.node_off).map(|holder| holder.pod.node.as_str())
     }
 }
 
