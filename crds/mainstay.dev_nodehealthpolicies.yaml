@@ -392,6 +392,20 @@ spec:
                   The escalation: the steps that Mainstay may take, least disruptive first. An omitted step is skipped. Default: the
                   preset's.
                 properties:
+                  clearPackets:
+                    description: Ask Hermes to relay the packets that it has missed, before it is restarted for them. It needs Hermes' REST API.
+                    properties:
+                      port:
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        description: 'The port of its REST API, by number or name. Default: 3000.'
+                        maxLength: 15
+                        maximum: 65535
+                        minimum: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-int-or-string: true
+                    type: object
                   dialPeers:
                     description: Give a `CometBFT` node that has no peers, or gets no blocks, the addresses of healthy nodes. It needs `rpc.unsafe`.
                     properties:

@@ -44,6 +44,19 @@ spec:
               action:
                 description: The action to take.
                 properties:
+                  clearPackets:
+                    description: Ask the relayer to relay the packets that it has missed.
+                    properties:
+                      within:
+                        description: Time from the request to its effect.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - within
+                    type: object
                   dialPeers:
                     description: Give the node the addresses of healthy nodes.
                     properties:
@@ -249,8 +262,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, restart, job, failover, standby and page
-                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
+                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, restart, job, failover, standby and page
+                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
               attempt:
                 description: 'Number of this attempt on the replica; it only rises. For a user''s request it has no meaning: write 1.'
                 format: int32
