@@ -27,8 +27,8 @@ use crate::signer::support::{
 };
 
 const KEYS: usize = 100;
-/// Less than half of the pause without signatures, as an epoch is.
-const SLOT: Duration = Duration::from_millis(140);
+/// Milliseconds. Longer than a restart of the client, so that a key that returned without a pause would sign a slot twice.
+const SLOT: u64 = 1_000;
 
 fn numbered(number: usize) -> String {
     format!("{number:c>96}")
@@ -88,7 +88,7 @@ impl Failover {
         loop {
             for pod in [&self.a, &self.b] {
                 let (mut client, member) = (locked(&pod.client), &pod.options.member.name);
-                let slot = u64::try_from(genesis.elapsed().as_millis() / SLOT.as_millis()).unwrap();
+                let slot = u64::try_from(genesis.elapsed().as_millis()).unwrap() / SLOT;
                 for key in client.sign(slot) {
                     let before = signed.insert((key.clone(), slot), member);
                     assert_eq!(before, None, "{member} signs slot {slot} with {key} once more");
@@ -184,7 +184,11 @@ impl Failover {
 
 async fn move_keys(stage: Stage, victim: Victim) {
     let keys = additional(KEYS);
-    let (a, b) = (ClientPod::with_keys("a", &keys), ClientPod::with_keys("b", &keys));
+    let [a, b] = ["a", "b"].map(|member| {
+        let mut pod = ClientPod::with_keys(member, &keys);
+        pod.options.silence = 2 * SLOT;
+        pod
+    });
     let failover = Failover { a, b, records: offered_to_a(&keys), moved: Cell::new(0) };
     let steps = async {
         match victim {
