@@ -40,8 +40,8 @@ pub struct Cluster<'a> {
     pub nodes: usize,
     /// Whether it is known that no Service follows the rotation of the pods.
     pub lacks_service: bool,
-    /// The names in `needs` that no evaluated policy has.
-    pub missing_needs: &'a [String],
+    /// As `Fleet::explain_needs` explains them.
+    pub needs: &'a [String],
     pub now: Mono,
 }
 
@@ -70,11 +70,8 @@ pub fn limitations(
     }
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
-        for name in cluster.missing_needs {
-            let message = format!(
-                "no policy {name} of this namespace is evaluated by this operator, so its failures lead to restarts here"
-            );
-            add(ConditionReason::NoPartner, "spec.needs", &message);
+        for message in cluster.needs {
+            add(ConditionReason::NoPartner, "spec.needs", message);
         }
     }
     if let Some(network) = network.filter(|network| network.references.is_empty()) {
@@ -279,7 +276,7 @@ mod tests {
             &DecisionContext::new(&snapshot, "a/b", NetworkLedgerSpec::default(), Hours::default(), own, now);
         let nodes = fleet.count_nodes("net");
         let mut cluster = Cluster {
-            missing_needs: &[],
+            needs: &[],
             decisions,
             has_sink: true,
             any_answered: true,

@@ -9,7 +9,9 @@ use crate::{policy::Policy, signal::Signal};
 const MARGIN: i128 = 1_000;
 
 pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'static str> {
-    if policy.sources.is_empty() {
+    if target.need_fails && !policy.needs.is_empty() && !policy.votes() {
+        Some("a pod that it needs fails")
+    } else if policy.sources.is_empty() {
         (!target.pod.ready).then_some("its pod is not ready")
     } else if policy.role == Role::Relayer {
         missing_relaying(policy, target)

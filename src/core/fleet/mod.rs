@@ -140,6 +140,8 @@ struct SlotHistory {
     changes: BTreeMap<String, HealthChanges>,
 }
 
+// The flags are independent of each other.
+#[expect(clippy::struct_excessive_bools)]
 #[derive(Debug)]
 struct TargetEntry {
     pod: Arc<PodView>,
@@ -153,6 +155,8 @@ struct TargetEntry {
     only_suspected: bool,
     /// Whether the chain has risen since the problem began that calls for a step.
     chain_has_risen: bool,
+    /// For a target without a head: whether a pod that it needs fails.
+    need_fails: bool,
     /// Its vote on the network's head and blocks.
     voter: Voter,
     /// The other policies that act on it.
@@ -276,6 +280,7 @@ impl Fleet {
                 touched.networks.insert(name.clone());
             }
         }
+        self.note_failing_needs(now);
         for (key, PolicyEntry { policy, targets, history, .. }) in &mut self.policies {
             let mut any_flaps = false;
             for target in targets.values_mut().filter(|target| target.due <= now) {

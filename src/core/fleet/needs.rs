@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use mainstay_resources::{
     Family, NodeRemediation, Phase,
-    policy::{Matching, Role},
+    policy::{Matching, Need, Role},
     reported::Cause,
 };
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, seen::sync, slot_of};
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, missing_work, seen::sync, slot_of};
 use crate::{
     health::{Finding, HealthState},
     plan::Dependency,
     policy::{Policy, two_epochs},
-    signal::{Mono, Now, Server, Signal, Value},
+    signal::{Fault, Mono, Now, Server, Signal, Value, Wall},
 };
 
 #[cfg(test)]
@@ -77,11 +77,41 @@ impl Fleet {
         entry.into_iter().flat_map(|entry| self.links(entry)).map(|link| Key::of(&link.other.policy)).collect()
     }
 
-    /// The names in `needs` that no evaluated policy has.
-    pub fn missing_needs(&self, policy: &Policy) -> Vec<String> {
-        let key = |name: &String| Key { namespace: policy.id.namespace.clone(), name: name.clone() };
-        let names = policy.needs.iter().map(|need| &need.policy);
-        names.filter(|name| !self.policies.contains_key(&key(name))).cloned().collect()
+    /// Why needs of a policy have not their full effect.
+    pub fn explain_needs(&self, policy: &Policy) -> Vec<String> {
+        let explain = |Need { policy: name, matching }: &Need| {
+            let key = Key { namespace: policy.id.namespace.clone(), name: name.clone() };
+            let Some(PolicyEntry { policy: other, .. }) = self.policies.get(&key) else {
+                return Some(format!(
+                    "no policy {name} of this namespace is evaluated, so its failures lead to restarts here"
+                ));
+            };
+            let switches = other.mode.acts() && other.escalation.switch_upstream.is_some();
+            (*matching == Matching::Serving && !switches).then(|| {
+                format!("policy {name} does not act or has no step switchUpstream, so no other node takes over")
+            })
+        };
+        policy.needs.iter().filter_map(explain).collect()
+    }
+
+    /// A relayer, an oracle or a validator client has no head, and would show only after minutes that it gets no blocks.
+    pub(super) fn note_failing_needs(&mut self, now: Mono) {
+        let at = Now { mono: now, wall: Wall(0), server: Server(0) };
+        let mut changed = Vec::new();
+        for (key, entry) in
+            self.policies.iter().filter(|(_, of)| !of.policy.needs.is_empty() && of.voting.is_none())
+        {
+            let partners = self.partners(entry, &[], at);
+            let fails = |target| partners.find_dependency(target).is_some_and(|of| of.until.is_none());
+            let differing = entry.targets.iter().filter(|(_, target)| fails(target) != target.need_fails);
+            changed.extend(differing.map(|(uid, _)| (key.clone(), uid.clone())));
+        }
+        for (key, uid) in changed {
+            let Some(entry) = self.policies.get_mut(&key) else { continue };
+            let Some(target) = entry.targets.get_mut(&uid) else { continue };
+            (target.need_fails, target.due) = (!target.need_fails, now);
+            target.state.missing_work = missing_work(&entry.policy, target);
+        }
     }
 
     fn links<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Link<'a>> {
@@ -108,10 +138,18 @@ impl<'a> Partners<'a> {
     pub fn find_dependency(&self, target: &'a TargetEntry) -> Option<Dependency> {
         let own = Member { entry: self.entry, target };
         self.links.iter().find_map(|link| {
-            let partners = link.partners_of(target);
+            let mut partners = link.partners_of(target);
+            // While several serve, the target may be connected to any of them.
+            let fails = |of: &&Member<'_>| of.target.pod.ready && of.is_failing();
+            if let Some(failing) = partners.iter().find(fails).filter(|_| link.matching == Matching::Serving) {
+                partners = vec![*failing];
+            }
             let is_blamed = if link.is_reverse {
                 link.other.policy.drives(&own.entry.policy)
                     && partners.iter().all(|consensus| self.only_follows(own, *consensus, link.matching))
+            } else if link.other.policy.role == Role::Sentry {
+                // A node without peers still answers.
+                target.state.latest_values.fault != Some(Fault::Hung)
             } else {
                 !own.entry.policy.drives(&link.other.policy)
                     || partners.is_empty()

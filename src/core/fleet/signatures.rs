@@ -355,6 +355,46 @@ mod tests {
         assert_eq!(reading_after_a_miss(["A", "A"]), Reading::Unknown(Unknown::Unsupported));
     }
 
+    /// A group of `a` and `b`, whose key has signed the commits up to `signed_until`, and none of the next up to `last`. `a` is
+    /// the signer, and from `handover` on `b`. Returns the pods for which a failover is due.
+    fn due_for_failover(has_ready_standby: bool, signed_until: u64, handover: u64, last: u64) -> Vec<String> {
+        let (mut fleet, key) = (Fleet::default(), Key { namespace: "n".into(), name: "p".into() });
+        let spec = json!({"role": "Validator", "remediation": {"failover": {"group": "g", "first": true}}});
+        let (policies, pods) =
+            (vec![policy("p", Family::CometBFT, &spec)], ["a", "b"].map(|uid| pod("n", uid, "x")));
+        fleet.sync(vec![network("net", "CometBFT", &["n"])], policies, &pods, Mono(0), Mono(0));
+        for height in 1..=last {
+            let (now, (signer, epoch)) =
+                (Mono(6_000 * height), if height < handover { ("a", 1) } else { ("b", 2) });
+            fleet.note_group(&key, Some(GroupView { signer: Some(signer.into()), epoch, has_ready_standby }));
+            for pod in &pods {
+                let reported = Reported { address: Some("A".into()), ..Reported::default() };
+                let values = vec![(Signal::Signing, Ok(Value::Whole(1)))];
+                let poll = Poll { asked_at: now, observed_at: now, values, reported, timeout: None };
+                fleet.file(&TargetKey { policy: key.clone(), uid: pod.uid.clone() }, "rpc", &poll, now);
+            }
+            let mut voted = vec!["other".to_owned(); 50];
+            voted.extend((height <= signed_until).then(|| "A".to_owned()));
+            let (time, absent) = (now.0.cast_signed(), 51 - voted.len());
+            fleet.file_commit(&key, &Votes { height, time, voted, absent }, now);
+        }
+        let targets = fleet.snapshot(&key, Mono(6_000 * last), crate::signal::Server(0)).unwrap().targets;
+        targets.into_iter().filter(|of| !of.facts.triggers.is_empty()).map(|of| of.facts.pod).collect()
+    }
+
+    #[test]
+    fn failover_is_due_after_four_misses_of_the_active_signer_if_a_standby_is_ready() {
+        assert_eq!(due_for_failover(true, 10, u64::MAX, 14), ["a"]);
+        assert_eq!(due_for_failover(true, 10, u64::MAX, 13), [""; 0]);
+        assert_eq!(due_for_failover(false, 10, u64::MAX, 14), [""; 0]);
+    }
+
+    #[test]
+    fn new_signer_has_thirty_blocks_for_its_first_signature() {
+        assert_eq!(due_for_failover(true, 10, 10, 39), [""; 0]);
+        assert_eq!(due_for_failover(true, 10, 10, 45), ["b"]);
+    }
+
     /// Each block: whether the key voted, how many of 100 validators are absent, and the seconds since the last.
     fn unsigned_for(blocks: &[(bool, usize, u64)]) -> u64 {
         let mut key = KeyRecord { address: "A".into(), ..KeyRecord::default() };

@@ -100,9 +100,13 @@ impl TargetSnapshot {
 
 impl PolicySnapshot {
     fn note_triggers(&mut self, journal: &[Arc<NodeRemediation>], now: Now) {
-        self.replicas_reset = standby::find_reset(&Situation { snapshot: self, journal, now });
-        for target in &mut self.targets {
-            target.facts.replicas_reset.clone_from(&self.replicas_reset);
+        if self.policy.escalation.standby.is_some() {
+            let situation = Situation { snapshot: self, journal, now };
+            let (reset, has_failed) = (standby::find_reset(&situation), standby::has_failed(&situation));
+            for target in &mut self.targets {
+                (target.facts.replicas_reset, target.facts.follows_failed_standby) = (reset.clone(), has_failed);
+            }
+            self.replicas_reset = reset;
         }
         for step in Arc::clone(&self.policy).escalation.steps() {
             let Some(trigger) = step.spec().trigger else { continue };
@@ -341,6 +345,7 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         by_hand: false,
         stopped: None,
+        follows_failed_standby: false,
         replicas_reset: None,
         dependency: None,
         withdrawn: Vec::new(),

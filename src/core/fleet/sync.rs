@@ -132,6 +132,7 @@ impl Fleet {
                         answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
                         only_suspected: false,
                         chain_has_risen: false,
+                        need_fails: false,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,

@@ -30,10 +30,16 @@ pub(crate) fn dry_run_wait(facts: &Facts<'_>) -> Option<Blocked> {
 pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
     let only_if_helped = facts.policy.escalation.restart.is_some_and(|restart| restart.only_if_helped);
     let in_vain = current_record(facts).restarts > 0 && facts.target.never_healthy && !facts.target.by_hand;
-    exhausted(facts, Step::Restart).or_else(|| {
+    exhausted(facts, Step::Restart).or_else(|| failover_was_in_vain(facts)).or_else(|| {
         Blocked::because("the last restart changed nothing, and another would only discard what the node has done")
             .filter(|_| only_if_helped && in_vain)
     })
+}
+
+/// If the standby of a relayer fails like its primary, neither the way back nor another restart helps.
+pub(crate) fn failover_was_in_vain(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because("the failover to this workload changed nothing: check what both share")
+        .filter(|_| facts.target.follows_failed_standby && facts.target.never_healthy && !facts.target.by_hand)
 }
 
 /// Whether no attempt of a step is left in this incident.
@@ -55,7 +61,8 @@ pub(super) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
         return Some(held);
     }
     held_until(facts, tries.rests_until()?, |left| {
-        format!("cooldown after {} {} of {}: {left} s left", step.name(), tries.done, tries.attempts)
+        let most = if step.disrupts() { format!(" of {}", tries.attempts) } else { String::new() };
+        format!("cooldown after {} {}{most}: {left} s left", step.name(), tries.done)
     })
 }
 

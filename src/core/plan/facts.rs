@@ -93,6 +93,9 @@ pub struct TargetFacts {
     /// What shows that something else sets the replicas of a relayer and its standby.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas_reset: Option<String>,
+    /// Whether the last failover of a relayer has failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_failed_standby: bool,
     /// The steps whose last attempt was withdrawn a short time ago.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withdrawn: Vec<(Step, Blocked)>,

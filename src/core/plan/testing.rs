@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             by_hand: false,
             stopped: None,
+            follows_failed_standby: false,
             replicas_reset: None,
             dependency: None,
             withdrawn: Vec::new(),

@@ -12,7 +12,7 @@ use crate::{
     fleet::{PodView, TargetSnapshot},
     health::HealthState,
     plan::{
-        Blocked, Facts, Guard, escalation,
+        Blocked, Facts, Guard, PodFacts, escalation,
         guards::{checks, start},
     },
     policy::{Policy, Problem},
@@ -44,14 +44,12 @@ pub(super) const SPEC: StepSpec = StepSpec {
     // The other workload may have another machine, release and RPC provider.
     exempt: {
         use Guard::*;
-        &[
-            Rollout, NodeUnfit, CrashLoop, Cause, Correlated, Dependency, Starting, HeavyBlock, Progress,
-            Rerouted, MinHealthy,
-        ]
+        &[Rollout, NodeUnfit, CrashLoop, Cause, Correlated, HeavyBlock, Progress, Rerouted, MinHealthy]
     },
     checks: &[
         (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),
         (Guard::WarmUp, start::pod_warms_up),
+        (Guard::Starting, starts_in_time),
         (Guard::Standby, may_scale),
     ],
     limits: |escalation| {
@@ -150,7 +148,22 @@ fn may_scale(facts: &Facts<'_>) -> Option<Blocked> {
         let Standby { kind, primary, secondary, .. } = step;
         return Blocked::because(format!("the pod belongs neither to {kind:?} {primary} nor to {secondary}"));
     }
-    facts.target.replicas_reset.as_ref().filter(|_| !facts.target.by_hand).and_then(Blocked::because)
+    let reset = facts.target.replicas_reset.as_ref().filter(|_| !facts.target.by_hand);
+    reset.and_then(Blocked::because).or_else(|| escalation::failover_was_in_vain(facts))
+}
+
+/// A pod that cannot be scheduled, or never finishes its start, is a reason to fail over. One that has had less time than the
+/// other workload would get is not.
+fn starts_in_time(facts: &Facts<'_>) -> Option<Blocked> {
+    let PodFacts::Present(pod) = &facts.live.pod else { return None };
+    let age = facts.target.running_for.unwrap_or(pod.age);
+    start::node_starts(facts).filter(|_| !pod.crash_loop && age < WITHIN)
+}
+
+/// Whether the last failover was taken for a fault, and has failed. A return has no rules.
+pub(crate) fn has_failed(situation: &Situation<'_>) -> bool {
+    let last = failovers(situation).max_by_key(|(at, ..)| *at);
+    last.is_some_and(|(_, entry, _)| entry.phase() == Phase::Failed && !entry.spec.rules.is_empty())
 }
 
 /// The failovers of the policy that were begun, with their times.

@@ -21,6 +21,8 @@ use crate::{
 
 /// For how long (milliseconds) the upstream may fail its clients, in a policy without `reroute.after`.
 pub(crate) const FAILED_FOR: u64 = 10_000;
+/// The presets' interval between two polls (milliseconds).
+const POLL: u64 = 5_000;
 /// Each switch restarts the relayers, whose attempts are available again after an hour of health.
 const STAY: u64 = 3_600_000;
 
@@ -143,7 +145,12 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
         return Some(due(first, "no pod is the upstream".into()));
     };
     if let Some(why) = find_failure(upstream) {
-        return Some(due(best(&|_| true)?, format!("the upstream {} fails: {why}", upstream.facts.pod)));
+        // After an outage of all, or of Mainstay's own network, one is seen to work a poll before the others.
+        let failed_at = upstream.facts.health.grounds().map(|finding| finding.observed_at).max();
+        let was_better = |other: &TargetSnapshot| {
+            !upstream.pod.ready || failed_at.is_none_or(|at| other.facts.healthy_since.plus(POLL) <= at)
+        };
+        return Some(due(best(&was_better)?, format!("the upstream {} fails: {why}", upstream.facts.pod)));
     }
     let has_stayed = upstream.pod.serving_since.is_some_and(|since| now.server.since(since) >= step.stay);
     let is_better =
@@ -176,6 +183,6 @@ fn find_failure(target: &TargetSnapshot) -> Option<&str> {
     } else if !target.pod.ready {
         Some("its pod is not ready")
     } else {
-        target.facts.health.grounds().next().map(|finding| finding.evidence.as_str())
+        target.facts.health.grounds().find(|finding| !finding.clearing).map(|finding| finding.evidence.as_str())
     }
 }

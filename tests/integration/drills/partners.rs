@@ -35,11 +35,7 @@ fn relayer_works_through_another_node_within_a_minute() {
         let report = run(&format!("{}, {events}", with_upstream("")));
         assert_eq!(times_of(&report, "restarts relayer-0").len(), restarts, "{fault}: {report:#?}");
         assert!(times_of(&report, "relayer-0 works").iter().all(|at| *at <= 60), "{fault}: {report:#?}");
-        assert_eq!(
-            times_of(&report, "relayer-0 works").len(),
-            usize::from(fault != "crashLoop"),
-            "{fault}: {report:#?}"
-        );
+        assert_eq!(times_of(&report, "relayer-0 works").len(), 1, "{fault}: {report:#?}");
     }
 }
 
@@ -150,4 +146,63 @@ fn request_that_the_pod_refuses_does_not_delay_its_restart() {
          events: [{{fault: backlog, endedBy: [restart]}}], expect: repair, within: {{restart: 9m}}, for: 10m"
     ));
     assert_eq!(times_of(&report, "the repair Clear"), [0; 0], "{report:#?}");
+}
+
+#[test]
+fn relayer_is_not_moved_when_only_mainstay_was_cut_off() {
+    for seconds in 60..66 {
+        let events = format!("events: [{{fault: operatorCutOff, lasts: {seconds}s}}], expect: wait, for: 2m");
+        let report = run(&format!("{}, {events}", with_upstream("")));
+        assert_eq!(report.restarts, 0, "{seconds} s: {report:#?}");
+    }
+}
+
+#[test]
+fn relayer_that_crashes_without_its_node_waits_for_the_repair_of_that_node() {
+    let relayer = "policy: {needs: [{policy: node}], remediation:";
+    let fleet = with_standby("")
+        .replace("policy: {remediation:", relayer)
+        .replace("workloads: [", "workloads: [{name: node}, ");
+    let events =
+        "events: [{fault: hung, endedBy: [restart]}, {fault: crashLoop, targets: [relayer-0], lasts: 200s}]";
+    let report = run(&format!("{fleet}, {events}, expect: repair, for: 8m"));
+    assert_eq!(times_of(&report, "takes over"), [0; 0], "{report:#?}");
+    assert!(times_of(&report, "restarts node-0").first().is_some_and(|at| *at < 200), "{report:#?}");
+}
+
+#[test]
+fn standby_that_fails_like_its_primary_is_paged_and_stays() {
+    let report = run(&format!(
+        "{}, events: [{{fault: crashLoop}}], expect: alert, causes: [Unknown], for: 25m",
+        with_standby("")
+    ));
+    assert_eq!((times_of(&report, "takes over").len(), report.restarts), (1, 0), "{report:#?}");
+    assert!(report.times.page.is_some_and(|at| at < 14 * 60), "{report:#?}");
+}
+
+#[test]
+fn relayer_that_starts_is_not_failed_over() {
+    for fault in ["starting", "initializing"] {
+        let report =
+            run(&format!("{}, events: [{{fault: {fault}, lasts: 5m}}], expect: wait, for: 7m", with_standby("")));
+        assert_eq!(times_of(&report, "takes over"), [0; 0], "{report:#?}");
+    }
+}
+
+#[test]
+fn hung_validator_is_restarted_although_its_sentries_flap() {
+    let report = run(&format!(
+        "{CHAIN}, workloads: [{{name: validator, role: Validator, policy: {{needs: [{{policy: sentry}}]}}}}, {{name: sentry, role: Sentry}}],
+         events: [{{fault: hung, endedBy: [restart]}}, {{fault: hung, targets: [sentry], lasts: 20s, every: 70s}}], expect: repair, for: 14m"
+    ));
+    assert!(times_of(&report, "restarts validator-0").first().is_some_and(|at| *at < 120), "{report:#?}");
+}
+
+#[test]
+fn relayer_is_left_alone_for_a_node_whose_policy_only_observes() {
+    let fleet = with_upstream("").replace("policy: {remediation", "policy: {mode: Observe, remediation");
+    let report = run_keeping_the_promises(&format!(
+        "{fleet}, events: [{{fault: stalled}}], expect: alert, causes: [Upstream], for: 12m"
+    ));
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
 }

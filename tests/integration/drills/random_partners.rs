@@ -43,7 +43,7 @@ pub fn random_partners(seed: u64) -> String {
     let target = if is_of_client { "client-0" } else { "nodes-0" };
     let at = format!("{}s", random.u32(..30));
     let fault = pick(random, if is_of_client { &["hung"][..] } else { &["hung", "stalled", "closed"] });
-    let (mut event, expect) = match random.u8(..4) {
+    let (mut event, mut expect) = match random.u8(..4) {
         0 => (json!({"fault": fault, "lasts": format!("{}s", random.u32(2..45))}), "wait"),
         1 => (json!({"fault": "machineLost"}), "alert"),
         _ => (json!({"fault": fault, "endedBy": ["restart"]}), "repair"),
@@ -51,7 +51,14 @@ pub fn random_partners(seed: u64) -> String {
     (event["targets"], event["at"]) = (json!([target]), json!(at));
     let mut events = vec![event];
     if random.u8(..3) == 0 {
+        // A new process cannot tell a closed port from a start. Nor does it trust one reference against the only node that
+        // answers, and stands: both are limits of the documentation.
+        let is_outvoted = nodes["role"] == "Sentry" && nodes["pods"] == 1 && network["references"] == 1;
+        let needs_memory = (fault == "closed" || (is_outvoted && !is_of_client)) && expect == "repair";
         let fault = pick(random, &["operatorDown", "apiDown"]);
+        if needs_memory && fault == "operatorDown" {
+            expect = "alert";
+        }
         events.push(json!({"fault": fault, "at": format!("{}s", random.u32(5..220)), "lasts": format!("{}s", random.u32(1..40))}));
     }
     json!({"name": format!("partners-{seed}"), "about": "A random fleet.", "network": network, "workloads": [client, nodes],

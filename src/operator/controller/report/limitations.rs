@@ -21,24 +21,17 @@ pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
     let lacks_service = lacks_service(ctx, snapshot, &key, now).await;
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
-    let (has_answered, nodes, missing) = {
+    let (has_answered, nodes, needs) = {
         let fleet = ctx.fleet();
-        (fleet.any_answered(&key), fleet.count_nodes(&policy.network), fleet.missing_needs(policy))
+        (fleet.any_answered(&key), fleet.count_nodes(&policy.network), fleet.explain_needs(policy))
     };
     // Limits that pass with time are no limitation, so the ledger and the windows are left out.
     let (ledger, hours) = (NetworkLedgerSpec::default(), Hours::default());
     let decisions = &DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let any_answered = has_answered || has_worked;
-    let cluster = Cluster {
-        decisions,
-        has_sink,
-        any_answered,
-        nodes,
-        lacks_service,
-        missing_needs: &missing,
-        now: now.mono,
-    };
+    let cluster =
+        Cluster { decisions, has_sink, any_answered, nodes, lacks_service, needs: &needs, now: now.mono };
     let found = limitations(policy, Some(&snapshot.network), Some(&cluster));
     NewCondition {
         kind: ConditionType::Limited,

@@ -58,6 +58,7 @@ fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -
     let unwell = decided.iter().filter(|decided| {
         decided.target.facts.health.kind != HealthState::Healthy
             || !decided.target.facts.health.findings.is_empty()
+            || !decided.target.facts.triggers.is_empty()
     });
     NodeHealthPolicyStatus {
         observed_generation: Some(snapshot.policy.generation),
@@ -71,7 +72,9 @@ fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
     let facts = &decided.target.facts;
     let health = &facts.health;
     let evidence = health.findings.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
-    let evidence = if evidence.is_empty() { health.unknown.clone() } else { evidence };
+    let due = facts.triggers.first().map(|trigger| trigger.evidence.clone()).unwrap_or_default();
+    let evidence =
+        [evidence, health.unknown.clone(), due].into_iter().find(|of| !of.is_empty()).unwrap_or_default();
     let diagnosis = facts.outage.diagnosis.as_ref();
     let mut status = TargetStatus {
         pod: facts.pod.clone(),
