@@ -1,5 +1,7 @@
 //! PURE. The steps, one per file. `ARCHITECTURE.md` says how to add one.
 
+#![allow(clippy::enum_glob_use, reason = "the lists of exempt guards have up to thirty names")]
+
 pub mod clear_packets;
 pub mod dial_peers;
 mod failover;

@@ -96,7 +96,7 @@ fn standby_takes_over_when_the_restart_has_not_helped_and_hands_back() {
         "events: [{fault: hung, endedBy: [failover]}, {fault: {slow: {latency: 1ms}}, at: 29m, lasts: 1s}]";
     let report = run(&format!("{}, {events}, expect: repair, for: 30m", with_standby(", returnAfter: 10m")));
     assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
-    let [away, back] = times_of(&report, "takes over")[..] else { panic!("{report:#?}") };
+    let [away, back] = times_of(&report, "workload takes over")[..] else { panic!("{report:#?}") };
     assert!(back - away >= 600, "{report:#?}");
 }
 
@@ -109,7 +109,7 @@ fn failover_of_a_relayer_is_finished_by_the_next_operator() {
         );
         let fleet = with_standby("").replace("restart: {}, ", "");
         let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 10m"));
-        let [at] = times_of(&report, "takes over")[..] else { panic!("{killed_at}: {report:#?}") };
+        let [at] = times_of(&report, "workload takes over")[..] else { panic!("{killed_at}: {report:#?}") };
         assert!(at >= 210 && report.outcome == Outcome::Repaired, "{killed_at}: {report:#?}");
     }
 }
@@ -120,7 +120,11 @@ fn manifests_that_are_applied_again_stop_the_failover_and_are_paged() {
     let fleet = with_standby("").replace("restart: {}, ", "");
     let report =
         run_keeping_the_promises(&format!("{fleet}, {events}, expect: alert, causes: [Configuration], for: 20m"));
-    assert_eq!(times_of(&report, "takes over").len(), 2, "by Mainstay, and by the manifests: {report:#?}");
+    assert_eq!(
+        times_of(&report, "workload takes over").len(),
+        2,
+        "by Mainstay, and by the manifests: {report:#?}"
+    );
     assert!(
         report.pages.iter().any(|page| page.at < 420 && page.text.contains("ignoreDifferences")),
         "{report:#?}"
@@ -166,7 +170,8 @@ fn relayer_that_crashes_without_its_node_waits_for_the_repair_of_that_node() {
     let events =
         "events: [{fault: hung, endedBy: [restart]}, {fault: crashLoop, targets: [relayer-0], lasts: 200s}]";
     let report = run(&format!("{fleet}, {events}, expect: repair, for: 8m"));
-    assert_eq!(times_of(&report, "takes over"), [0; 0], "{report:#?}");
+    let [recovered] = times_of(&report, "node-0 works")[..] else { panic!("{report:#?}") };
+    assert!(times_of(&report, "workload takes over").iter().all(|at| *at >= recovered + 60), "{report:#?}");
     assert!(times_of(&report, "restarts node-0").first().is_some_and(|at| *at < 200), "{report:#?}");
 }
 
@@ -176,7 +181,7 @@ fn standby_that_fails_like_its_primary_is_paged_and_stays() {
         "{}, events: [{{fault: crashLoop}}], expect: alert, causes: [Unknown], for: 25m",
         with_standby("")
     ));
-    assert_eq!((times_of(&report, "takes over").len(), report.restarts), (1, 0), "{report:#?}");
+    assert_eq!((times_of(&report, "workload takes over").len(), report.restarts), (1, 0), "{report:#?}");
     assert!(report.times.page.is_some_and(|at| at < 14 * 60), "{report:#?}");
 }
 
@@ -185,7 +190,7 @@ fn relayer_that_starts_is_not_failed_over() {
     for fault in ["starting", "initializing"] {
         let report =
             run(&format!("{}, events: [{{fault: {fault}, lasts: 5m}}], expect: wait, for: 7m", with_standby("")));
-        assert_eq!(times_of(&report, "takes over"), [0; 0], "{report:#?}");
+        assert_eq!(times_of(&report, "workload takes over"), [0; 0], "{report:#?}");
     }
 }
 
