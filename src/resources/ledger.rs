@@ -210,6 +210,7 @@ pub struct SlotRecord {
     pub failovers: i32,
     /// The attempts of every other step in this incident, by its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
     pub steps: BTreeMap<String, StepRecord>,
     /// Whether an alert was sent in this incident.
     #[serde(default)]

@@ -136,11 +136,19 @@ pub struct Failover {
 pub struct SwitchUpstream {
     /// Sets of labels, the most wanted first. Pods that have none of them come last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 8))]
+    #[schemars(schema_with = "label_sets_schema")]
     pub prefer: Vec<BTreeMap<String, String>>,
     /// For how long a more wanted pod must be healthy, and the upstream must have served, before the first takes its place.
     /// Default: 1h.
     pub stay: Option<Duration>,
+}
+
+fn label_sets_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({
+        "type": "array",
+        "maxItems": 8,
+        "items": {"type": "object", "maxProperties": 16, "additionalProperties": {"type": "string", "maxLength": 63}},
+    })
 }
 
 /// Give a `CometBFT` node the addresses of healthy nodes.

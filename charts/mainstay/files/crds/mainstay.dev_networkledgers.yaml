@@ -238,6 +238,7 @@ spec:
                         - lastAt
                         type: object
                       description: The attempts of every other step in this incident, by its name.
+                      maxProperties: 32
                       type: object
                   required:
                   - attempt

@@ -678,7 +678,9 @@ spec:
                         description: Sets of labels, the most wanted first. Pods that have none of them come last.
                         items:
                           additionalProperties:
+                            maxLength: 63
                             type: string
+                          maxProperties: 16
                           type: object
                         maxItems: 8
                         type: array
