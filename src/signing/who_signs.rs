@@ -1,24 +1,24 @@
-//! The sentence that every message about a failover begins with: whoever is woken by it needs to know that first.
+//! The sentence that every message about a failover begins with: an operator who is woken by it needs to know that first.
 
 use super::{HandOver, Phase, Record, status::State};
 
 /// Who signs now. `state` is `None` after an error, and `former` is the member that was the active signer last.
 pub fn who_signs(record: Option<&Record>, state: Option<State>, former: Option<&str>) -> String {
-    const NOBODY: &str = "No member signs.";
+    const NO_SIGNER: &str = "No member signs.";
     let Some(record) = record else {
         return match (state, former) {
-            (Some(State::NotBegun), _) => NOBODY.into(),
+            (Some(State::NotBegun), _) => NO_SIGNER.into(),
             (_, Some(former)) => format!("Member {former} may still sign."),
             (_, None) => "It is unknown who signs.".into(),
         };
     };
-    let Some(holder) = record.holder() else { return NOBODY.into() };
+    let Some(holder) = record.holder() else { return NO_SIGNER.into() };
     let member = &holder.pod.member;
     let perhaps = format!("Member {member} may still sign.");
     // Without a signer of Mainstay, neither a revocation nor a disabled key stops the former one.
     let obeys = record.hand_over.is_claimed();
     if obeys && (record.is_tight() || record.shut.is_some()) {
-        return NOBODY.into();
+        return NO_SIGNER.into();
     }
     match (&record.phase, state) {
         (Phase::Active(_), Some(State::Held))
@@ -29,7 +29,7 @@ pub fn who_signs(record: Option<&Record>, state: Option<State>, former: Option<&
         // Only reserved heights show that signatures are requested.
         (Phase::Active(_), Some(State::Held)) => format!("Member {member} is the active signer."),
         (Phase::Active(_), Some(State::Passed | State::Ahead | State::Activating | State::NotActivated)) => {
-            NOBODY.into()
+            NO_SIGNER.into()
         }
         _ => perhaps,
     }
@@ -57,26 +57,26 @@ mod tests {
         let launcher = Record { hand_over: HandOver::Launcher(LaunchedSigner::Key, timing), ..gate.clone() };
         let revoking = step(&launcher, Event::Wanted { epoch: Epoch(4) });
         let punished = Record { shut: Some(Shut::Punished), ..gate.clone() };
-        let (nobody, perhaps) = ("No member signs.", "Member a may still sign.");
+        let (no_signer, perhaps) = ("No member signs.", "Member a may still sign.");
         let (disabled, blocked) = (State::Disabled(Shut::Punished), State::Blocked(Missing::Proof));
         for (record, state, expected) in [
             (&gate, State::Held, "Member a signs."),
             (&launcher, State::Held, "Member a is the active signer."),
-            (&offered, State::NotClaimed, nobody),
-            (&gate, State::Passed, nobody),
+            (&offered, State::NotClaimed, no_signer),
+            (&gate, State::Passed, no_signer),
             (&gate, State::HolderGone, perhaps),
             (&gate, State::OldSchema, perhaps),
             (&launcher, State::NotUp, perhaps),
             (&revoking, blocked, perhaps),
-            (&Record { sealed: Some(Height(120)), ..revoking.clone() }, State::Sealing, nobody),
-            (&fenced, State::NoneFit, nobody),
-            (&punished, disabled, nobody),
+            (&Record { sealed: Some(Height(120)), ..revoking.clone() }, State::Sealing, no_signer),
+            (&fenced, State::NoneFit, no_signer),
+            (&punished, disabled, no_signer),
             (&Record { hand_over: HandOver::Label, ..punished.clone() }, disabled, perhaps),
         ] {
             assert_eq!(who_signs(Some(record), Some(state), None), expected, "{state:?} of {record:?}");
         }
         assert_eq!(who_signs(Some(&gate), None, None), perhaps);
-        assert_eq!(who_signs(None, Some(State::NotBegun), None), nobody);
+        assert_eq!(who_signs(None, Some(State::NotBegun), None), no_signer);
         assert_eq!(who_signs(None, Some(State::RecordGone), Some("a")), perhaps);
         assert_eq!(who_signs(None, None, None), "It is unknown who signs.");
     }

@@ -57,11 +57,11 @@ pub(super) struct Partners<'a> {
 impl Policy {
     /// How it uses the pods of another policy, if it needs them.
     pub fn need_for(&self, other: &Self) -> Option<Matching> {
-        let needs = self.needs.iter().filter(|_| self.id.namespace == other.id.namespace);
-        needs.into_iter().find(|need| need.policy == other.id.name).map(|need| need.matching)
+        let mut needs = self.needs.iter().filter(|_| self.id.namespace == other.id.namespace);
+        needs.find(|need| need.policy == other.id.name).map(|need| need.matching)
     }
 
-    /// Whether its targets tell the other's which blocks to execute, over the Engine API. Then each needs the other.
+    /// Whether its targets send the other's the blocks to execute, over the Engine API. Then each needs the other.
     fn drives(&self, other: &Self) -> bool {
         (self.family, other.family) == (Family::EthereumConsensus, Family::EthereumExecution)
             && self.votes()
@@ -137,7 +137,9 @@ impl<'a> Partners<'a> {
     /// The partner that is at fault if this target fails.
     pub fn find_dependency(&self, target: &'a TargetEntry) -> Option<Dependency> {
         let own = Member { entry: self.entry, target };
-        self.links.iter().find_map(|link| {
+        // Of the policies that need this one, only that of its consensus clients can be at fault.
+        let may_be_at_fault = |link: &&Link<'_>| !link.is_reverse || link.other.policy.drives(&own.entry.policy);
+        self.links.iter().filter(may_be_at_fault).find_map(|link| {
             let mut partners = link.partners_of(target);
             // While several serve, the target may be connected to any of them.
             let fails = |of: &&Member<'_>| of.target.pod.ready && of.is_failing();
@@ -145,17 +147,16 @@ impl<'a> Partners<'a> {
                 partners = vec![*failing];
             }
             let is_blamed = if link.is_reverse {
-                link.other.policy.drives(&own.entry.policy)
-                    && partners.iter().all(|consensus| self.only_follows(own, *consensus, link.matching))
+                partners.iter().all(|consensus| self.only_follows(own, *consensus, link.matching))
             } else if link.other.policy.role == Role::Sentry {
                 // A node without peers still answers.
                 target.state.latest_values.fault != Some(Fault::Hung)
             } else {
                 !own.entry.policy.drives(&link.other.policy)
                     || partners.is_empty()
-                    || !partners.iter().all(|execution| self.is_led_astray(*execution, own))
+                    || !partners.iter().all(|execution| self.lacks_only_blocks(*execution, own))
             };
-            self.blame(own, link, &partners).filter(|_| is_blamed)
+            is_blamed.then(|| self.blame(own, link, &partners))?
         })
     }
 
@@ -193,7 +194,7 @@ impl<'a> Partners<'a> {
     }
 
     /// Whether an execution client stands only because its consensus client gives it no blocks.
-    fn is_led_astray(&self, execution: Member<'_>, consensus: Member<'_>) -> bool {
+    fn lacks_only_blocks(&self, execution: Member<'_>, consensus: Member<'_>) -> bool {
         let (values, now) = (&execution.target.state.latest_values, self.now.mono);
         let is_about_head = |of: &Finding| matches!(of.signal, Some(Signal::Head | Signal::HeadLag));
         let offline = consensus.target.state.latest_values.read(Signal::ExecutionOffline, now);
@@ -208,7 +209,7 @@ impl<'a> Partners<'a> {
 
     /// If the restart of the consensus client has failed, the execution client is next, unless it was restarted with it.
     fn only_follows(&self, execution: Member<'_>, consensus: Member<'_>, matching: Matching) -> bool {
-        self.is_led_astray(execution, consensus)
+        self.lacks_only_blocks(execution, consensus)
             && (matching == Matching::SamePod || self.failed_restart_of(consensus).is_none())
     }
 

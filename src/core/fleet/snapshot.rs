@@ -166,7 +166,7 @@ impl Fleet {
             entry.targets.values().filter(|target| !target.pod.replica.as_ref().is_some_and(|of| of.is_replaced));
         let pods = || entry.targets.values().map(|target| &*target.pod);
         let current =
-            current.filter(|of| !(of.pod.terminating && entry.policy.is_stood_down(&slot_of(&of.pod), pods())));
+            current.filter(|of| !(of.pod.terminating && entry.policy.is_idle_workload(&slot_of(&of.pod), pods())));
         // Sorted first, because snapshots are too large to move around.
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);

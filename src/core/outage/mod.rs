@@ -188,8 +188,9 @@ impl Outages {
         let chosen = representatives(policy, &snapshot.targets);
         self.recent.forget_old(now.mono);
         let pods = || snapshot.targets.iter().map(|target| &*target.pod);
-        self.replicas
-            .retain(|replica, _| chosen.contains_key(replica.as_str()) || !policy.is_stood_down(replica, pods()));
+        self.replicas.retain(|replica, _| {
+            chosen.contains_key(replica.as_str()) || !policy.is_idle_workload(replica, pods())
+        });
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
         let mut diagnosed_targets = Vec::new();
         for (index, target) in snapshot.targets.iter().enumerate() {

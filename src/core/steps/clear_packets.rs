@@ -50,7 +50,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
 
 pub(crate) fn compile(written: &ClearPackets, family: Family, role: Role) -> Result<ClearPacketsStep, Problem> {
     if (family, role) != (Family::CometBFT, Role::Relayer) {
-        let help = "only Hermes, a Relayer of the family CometBFT, can be told to clear its packets: leave it out";
+        let help = "only Hermes, a Relayer of the family CometBFT, clears its packets on request: leave it out";
         return Err(Problem::new("spec.remediation.clearPackets", help));
     }
     Ok(ClearPacketsStep { port: written.port.clone().unwrap_or(PortName::Number(3000)) })

@@ -59,7 +59,7 @@ pub(crate) fn compile(written: &DialPeers, family: Family, role: Role) -> Result
     if family != Family::CometBFT || !matches!(role, Role::Validator | Role::Sentry | Role::FullNode) {
         return Err(Problem::new(
             "spec.remediation.dialPeers",
-            "only CometBFT nodes can be told to dial: leave it out",
+            "only CometBFT nodes dial peers on request: leave it out",
         ));
     }
     Ok(DialPeersStep { from: written.from.clone(), port: written.port.clone().unwrap_or(PortName::Number(26656)) })

@@ -31,19 +31,12 @@ pub(super) const SPEC: StepSpec = StepSpec {
     // It touches no pod: a rollout, a lost machine or few healthy others do not block it.
     exempt: {
         use Guard::*;
-        &[
-            Rollout,
-            NodeUnfit,
-            CrashLoop,
-            Correlated,
-            Dependency,
-            NeverAnswered,
-            Starting,
-            HeavyBlock,
-            Progress,
-            Rerouted,
-            MinHealthy,
-        ]
+        #[rustfmt::skip]
+        const EXEMPT: &[Guard] = &[
+            Rollout, NodeUnfit, CrashLoop, Correlated, Dependency, NeverAnswered, Starting, HeavyBlock, Progress,
+            Rerouted, MinHealthy,
+        ];
+        EXEMPT
     },
     checks: &[
         (Guard::Moved, failover::moved),

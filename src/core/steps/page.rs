@@ -12,37 +12,14 @@ pub(super) const SPEC: StepSpec = StepSpec {
     // It changes nothing.
     exempt: {
         use Guard::*;
-        &[
-            EmergencyStop,
-            Approval,
-            Paused,
-            NeverTouched,
-            Moved,
-            Rollout,
-            NodeUnfit,
-            CrashLoop,
-            Cause,
-            Window,
-            TelemetryLost,
-            Correlated,
-            Growth,
-            Dependency,
-            Upgrading,
-            Diverged,
-            NetworkStalled,
-            Unconfirmed,
-            StaleCache,
-            WarmUp,
-            NeverAnswered,
-            Starting,
-            HeavyBlock,
-            Progress,
-            Exhausted,
-            Budget,
-            Storm,
-            MinHealthy,
-            MaxConcurrent,
-        ]
+        #[rustfmt::skip]
+        const EXEMPT: &[Guard] = &[
+            EmergencyStop, Approval, Paused, NeverTouched, Moved, Rollout, NodeUnfit, CrashLoop, Cause, Window,
+            TelemetryLost, Correlated, Growth, Dependency, Upgrading, Diverged, NetworkStalled, Unconfirmed,
+            StaleCache, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Exhausted, Budget, Storm,
+            MinHealthy, MaxConcurrent,
+        ];
+        EXEMPT
     },
     checks: &[(Guard::OldSchema, checks::old_crds), (Guard::Cooldown, escalation::dry_run_wait)],
     limits: |escalation| escalation.page.then_some(StepLimits::within(0)),

@@ -15,24 +15,12 @@ pub(super) const BASE: StepSpec = StepSpec {
     // A request costs no capacity, and loses no progress. It does no harm during a halt either.
     exempt: {
         use Guard::*;
-        &[
-            Rollout,
-            NodeUnfit,
-            Cause,
-            Window,
-            TelemetryLost,
-            Correlated,
-            Growth,
-            NetworkStalled,
-            Unconfirmed,
-            WarmUp,
-            HeavyBlock,
-            Progress,
-            Rerouted,
-            Budget,
-            Storm,
-            MinHealthy,
-        ]
+        #[rustfmt::skip]
+        const EXEMPT: &[Guard] = &[
+            Rollout, NodeUnfit, Cause, Window, TelemetryLost, Correlated, Growth, NetworkStalled, Unconfirmed,
+            WarmUp, HeavyBlock, Progress, Rerouted, Budget, Storm, MinHealthy,
+        ];
+        EXEMPT
     },
     checks: &[(Guard::MaxConcurrent, |facts| {
         ledger::slot_is_locked(&facts.locks_of_others(), facts.policy, &facts.target.slot)

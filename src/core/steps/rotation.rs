@@ -63,34 +63,13 @@ pub(super) const REJOIN: StepSpec = StepSpec {
     // It ends a change that was approved, so not even a pause blocks it.
     exempt: {
         use Guard::*;
-        &[
-            Approval,
-            Paused,
-            Rollout,
-            NodeUnfit,
-            CrashLoop,
-            Cause,
-            Window,
-            TelemetryLost,
-            Correlated,
-            Growth,
-            Dependency,
-            Upgrading,
-            Diverged,
-            NetworkStalled,
-            Unconfirmed,
-            WarmUp,
-            NeverAnswered,
-            Starting,
-            HeavyBlock,
-            Progress,
-            Rerouted,
-            Exhausted,
-            Cooldown,
-            Budget,
-            Storm,
-            MinHealthy,
-        ]
+        #[rustfmt::skip]
+        const EXEMPT: &[Guard] = &[
+            Approval, Paused, Rollout, NodeUnfit, CrashLoop, Cause, Window, TelemetryLost, Correlated, Growth,
+            Dependency, Upgrading, Diverged, NetworkStalled, Unconfirmed, WarmUp, NeverAnswered, Starting,
+            HeavyBlock, Progress, Rerouted, Exhausted, Cooldown, Budget, Storm, MinHealthy,
+        ];
+        EXEMPT
     },
     checks: &[
         (Guard::Evidence, rotation::is_well),

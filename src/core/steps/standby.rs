@@ -109,7 +109,7 @@ pub(crate) fn compile(written: &Standby, role: Role) -> Result<Standby, Problem>
 }
 
 /// The name of the only replica of a workload.
-pub fn replica_of(kind: WorkloadKind, workload: &str) -> String {
+fn replica_of(kind: WorkloadKind, workload: &str) -> String {
     match kind {
         WorkloadKind::Deployment => workload.to_owned(),
         WorkloadKind::StatefulSet => format!("{workload}-0"),
@@ -135,7 +135,7 @@ fn find_direction<'a>(step: &'a Standby, slot: &str) -> Option<(&'a str, &'a str
 
 impl Policy {
     /// Whether a replica is scaled to zero on purpose, because one of these pods has its work.
-    pub fn is_stood_down<'a>(&self, slot: &str, mut pods: impl Iterator<Item = &'a PodView>) -> bool {
+    pub fn is_idle_workload<'a>(&self, slot: &str, mut pods: impl Iterator<Item = &'a PodView>) -> bool {
         let Some(step) = &self.escalation.standby else { return false };
         find_direction(step, slot)
             .is_some_and(|(_, other)| pods.any(|pod| !pod.terminating && belongs_to(pod, step.kind, other)))

@@ -45,30 +45,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
     // Its target is healthy, and no pod is disrupted.
     exempt: {
         use Guard::*;
-        &[
-            Rollout,
-            CrashLoop,
-            Cause,
-            Window,
-            TelemetryLost,
-            Correlated,
-            Growth,
-            Dependency,
-            Upgrading,
-            NetworkStalled,
-            Unconfirmed,
-            WarmUp,
-            NeverAnswered,
-            Starting,
-            HeavyBlock,
-            Progress,
-            Rerouted,
-            Budget,
-            Storm,
-            MinHealthy,
-            NodeUnfit,
-            Cooldown,
-        ]
+        #[rustfmt::skip]
+        const EXEMPT: &[Guard] = &[
+            Rollout, CrashLoop, Cause, Window, TelemetryLost, Correlated, Growth, Dependency, Upgrading,
+            NetworkStalled, Unconfirmed, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Rerouted, Budget,
+            Storm, MinHealthy, NodeUnfit, Cooldown,
+        ];
+        EXEMPT
     },
     checks: &[(Guard::Exhausted, was_recorded), (Guard::MaxConcurrent, rotation::one_at_a_time)],
     limits: |escalation| escalation.switch_upstream.as_ref().map(|_| StepLimits::within(ENDPOINTS)),

@@ -11,7 +11,7 @@ use crate::{chain::Software, virtual_time::SINK};
 
 const NAMESPACE: &str = "chain";
 const NETWORK: &str = "drill";
-/// The label that tells the pods of a standby from those of its primary.
+/// The label that distinguishes the pods of a standby from those of its primary.
 pub(super) const INSTANCE: &str = "instance";
 /// Ends the name of the Service that selects the upstream.
 pub(super) const UPSTREAM: &str = "-upstream";

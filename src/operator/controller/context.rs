@@ -231,9 +231,10 @@ impl Context {
         }
         if !snapshot.policy.joins.is_empty() {
             let heals = |entry: &Arc<NodeRemediation>, network: &str| {
+                let step = Step::of(&entry.spec.action);
                 entry.spec.network == network
-                    && Some(Step::of(&entry.spec.action))
-                        .is_some_and(|step| step.disrupts() && !step.spec().moves_the_work)
+                    && step.disrupts()
+                    && !step.spec().moves_the_work
                     && matches!(entry.phase(), Phase::Acting | Phase::Verifying)
             };
             for joined in snapshot.targets.iter_mut().flat_map(|target| &mut target.joined) {

@@ -1,4 +1,4 @@
-//! Tells a node to dial others (`rpc/core/net.go`, 0.38).
+//! Asks a node to dial others (`rpc/core/net.go`, 0.38).
 
 use mainstay_net::{Client, Deadline};
 use serde::{Deserialize, de::IgnoredAny};

@@ -1,4 +1,4 @@
-//! Asks the healthy peers for their ids, and tells the node to dial them.
+//! Reads the ids of the healthy peers, and asks the node to dial them.
 
 use std::net::SocketAddr;
 
@@ -46,7 +46,7 @@ async fn dial(running: &RunningRemediation<'_>) -> Result<(), String> {
         addresses.extend(id.zip(ip).map(|(id, ip)| format!("{id}@{}", SocketAddr::new(ip, port))));
     }
     if addresses.is_empty() {
-        return Err(format!("no healthy pod of policy {} tells its node id", step.from));
+        return Err(format!("no healthy pod of policy {} reports its node id", step.from));
     }
     dial_peers(&ctx.probes, &rpc_url(ctx, &snapshot.policy, &target)?, &addresses).await
 }

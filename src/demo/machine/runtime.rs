@@ -1,0 +1,122 @@
+//! Starts and stops the simulated nodes for the kubelets of the API server in memory.
+
+use std::{
+    hash::{DefaultHasher, Hash, Hasher},
+    net::{IpAddr, Ipv4Addr, TcpListener},
+};
+
+use mainstay_apiserver::controllers::{Container, Runtime};
+use mainstay_signing::Pod;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::{Addressing, MISSED, Machines, POD_NETWORK, Process};
+use crate::{
+    chain::{Condition, Software},
+    described,
+};
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+fn uid(pod: &Value) -> String {
+    text(&pod["metadata"]["uid"])
+}
+
+impl Runtime for Machines {
+    fn place(&self, pod: &mut Value) -> bool {
+        if self.state().script_random.is_some() {
+            let machine = self.state().processes.get(&uid(pod)).map(|process| process.machine.clone());
+            pod["spec"]["nodeName"] = json!(machine);
+            return machine.is_some_and(|machine| !machine.is_empty());
+        }
+        let software = if pod["spec"]["containers"][0]["image"] == described::NAME {
+            Software::Described
+        } else {
+            Software::of(&text(&pod["metadata"]["labels"]["app"]))
+        };
+        let (name, machine) = (text(&pod["metadata"]["name"]), text(&pod["spec"]["nodeName"]));
+        let (uid, mut listeners) = (uid(pod), Vec::new());
+        let containers = pod["spec"]["containers"].as_array_mut().into_iter().flatten();
+        let ports = containers.flat_map(|container| container["ports"].as_array_mut().into_iter().flatten());
+        for port in ports.filter(|_| self.0.addressing == Addressing::Loopback) {
+            let Ok(listener) = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)) else { continue };
+            if let Ok(address) = listener.local_addr() {
+                port["containerPort"] = json!(address.port());
+                listeners.push(listener);
+            }
+        }
+        if software == (Software::CometBft { signs: true }) {
+            let height = self.state().chain.height(software, self.now());
+            self.state().votes.add(&name, height);
+        }
+        self.state().processes.insert(uid, Process::new(name, machine, software, listeners));
+        true
+    }
+
+    fn start(&self, pod: &Value) -> IpAddr {
+        let (mut state, now, uid) = (self.state(), self.now(), uid(pod));
+        let mut address = IpAddr::V4(Ipv4Addr::LOCALHOST);
+        if self.0.addressing == Addressing::InMemory {
+            let given = u32::try_from(state.addresses.len()).unwrap_or_default();
+            address = Ipv4Addr::from_bits(POD_NETWORK.to_bits() + 1 + given).into();
+            state.addresses.insert(address.to_string(), uid.clone());
+        }
+        let chain = state.chain.clone();
+        if let Some(process) = state.processes.get_mut(&uid) {
+            process.started = Some(Instant::now());
+            if process.container.is_some() {
+                return address;
+            }
+            let missed = chain.height(process.software, now).saturating_sub(MISSED);
+            process.condition = Condition::CatchesUp(missed, now);
+            let (name, height) = (process.name.clone(), chain.height(process.software, now));
+            state.votes.set(&name, true, height);
+            let Some(process) = state.processes.get_mut(&uid) else { return address };
+            for listener in std::mem::take(&mut process.listeners) {
+                process.servers.extend(self.listen(&uid, listener));
+            }
+            if process.software == Software::Signer {
+                let member = text(&pod["metadata"]["labels"]["member"]);
+                let gate = self.clone().gate(Pod { member, uid, node: process.machine.clone() });
+                process.tasks.push(tokio::spawn(gate).abort_handle());
+            }
+        }
+        address
+    }
+
+    /// Like a probe of the port: a hung node is ready, because it accepts connections.
+    fn is_ready(&self, pod: &Value) -> bool {
+        self.state().processes.get(&uid(pod)).is_some_and(|process| process.is_ready(Instant::now()))
+    }
+
+    fn container(&self, pod: &Value) -> Option<Container> {
+        self.state().processes.get(&uid(pod))?.container.clone()
+    }
+
+    /// A hung node must be killed.
+    fn stop(&self, pod: &Value, by_force: bool) -> bool {
+        let (mut state, uid, now) = (self.state(), uid(pod), self.now());
+        let process = state.processes.get(&uid);
+        let ends =
+            process.is_none_or(|process| (by_force || !process.is_hung()) && !process.symptoms.cannot_be_removed);
+        if ends && let Some(process) = state.processes.remove(&uid) {
+            let height = state.chain.height(process.software, now);
+            state.votes.set(&process.name, false, height);
+        }
+        ends
+    }
+
+    fn is_connected(&self, machine: &str) -> bool {
+        !self.state().lost.contains(machine)
+    }
+
+    fn fingerprint(&self) -> Option<u64> {
+        let (state, now, mut hasher) = (self.state(), Instant::now(), DefaultHasher::new());
+        // A process stays ready until its pod or its script changes, so their number is enough.
+        let ready = state.processes.values().filter(|process| process.is_ready(now)).count();
+        (ready, &state.lost, state.script_changes).hash(&mut hasher);
+        Some(hasher.finish())
+    }
+}
