@@ -238,6 +238,7 @@ const fn port(kind: &SourceKind) -> Option<&PortName> {
     | SourceKind::HttpJson { port, .. }
     | SourceKind::Execution(port)
     | SourceKind::Consensus(port)
+    | SourceKind::OpNode(port)
     | SourceKind::Substrate(port)
     | SourceKind::Web3Signer(port)
     | SourceKind::Hermes(port)

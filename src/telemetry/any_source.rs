@@ -20,6 +20,7 @@ use super::{
     execution::Execution,
     http_json::HttpJson,
     onchain::{OnChain, OnChainQuery},
+    op_node::OpNode,
     peer_heads::PeerHeads,
     scrape::Scrape,
     simple::{Api, Simple},
@@ -36,6 +37,8 @@ pub enum AnySource {
     Execution(Box<Execution>),
     /// The Beacon API of a consensus client.
     Consensus(Box<Consensus>),
+    /// The JSON-RPC of op-node.
+    OpNode(Box<OpNode>),
     /// The JSON-RPC of a Substrate node.
     Substrate(Box<Substrate>),
     /// The JSON-RPC of a Solana validator.
@@ -93,6 +96,7 @@ impl AnySource {
             SourceKind::Solana { port, vote_account } => {
                 Self::Solana(Box::new(Solana::new(endpoint(port), chain, vote_account.clone())))
             }
+            SourceKind::OpNode(port) => Self::OpNode(Box::new(OpNode::new(endpoint(port), chain))),
             SourceKind::Web3Signer(port) => simple(port, Api::Web3Signer),
             SourceKind::Hermes(port) => simple(port, Api::Hermes),
             SourceKind::Chainlink(port) => simple(port, Api::Chainlink),
@@ -170,6 +174,7 @@ impl Source for AnySource {
             Self::CometBft(source) => source.signals(),
             Self::Execution(source) => source.signals(),
             Self::Consensus(source) => source.signals(),
+            Self::OpNode(source) => source.signals(),
             Self::Substrate(source) => source.signals(),
             Self::Solana(source) => source.signals(),
             Self::Simple(source) => source.signals(),
@@ -192,6 +197,7 @@ impl AnySource {
             Self::CometBft(source) => Box::pin(source.poll(clock, asks)),
             Self::Execution(source) => Box::pin(source.poll(clock, asks)),
             Self::Consensus(source) => Box::pin(source.poll(clock, asks)),
+            Self::OpNode(source) => Box::pin(source.poll(clock, asks)),
             Self::Substrate(source) => Box::pin(source.poll(clock, asks)),
             Self::Solana(source) => Box::pin(source.poll(clock, asks)),
             Self::Simple(source) => Box::pin(source.poll(clock, asks)),

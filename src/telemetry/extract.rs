@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use mainstay_core::{
     policy::{Conversion, Pick},
     signal::{
-        Mono, Signal, Unit, Unknown, Value, Wall, float,
+        Mono, Position, Reported, Signal, Unit, Unknown, Value, Wall, float,
         metrics::{How, Own, known},
         text::excerpt,
     },
@@ -27,6 +27,9 @@ const FURTHEST: i64 = 60_000;
 
 /// The labels by which Substrate, `CometBFT` and Chainlink name the chain of a series.
 const CHAIN_LABELS: [&str; 3] = ["chain", "chain_id", "evmChainID"];
+
+/// The labels by which Hermes, rly and Hyperlane name the chain of a series, and its channel.
+const PATH_LABELS: [&[&str]; 2] = [&["chain", "src_chain", "remote"], &["channel", "src_channel"]];
 
 /// The metrics to read. Built once per source.
 #[derive(Clone, Debug)]
@@ -93,6 +96,8 @@ struct Found {
     identities: Vec<u64>,
     /// For each series, a hash of the node or chain that it describes, where that matters.
     about: Vec<u64>,
+    /// For each series of a relayer, its chain and its channel.
+    paths: Vec<[Option<String>; 2]>,
     error: Option<String>,
 }
 
@@ -230,6 +235,10 @@ impl Page<'_> {
                 None if known.len() >= MOST_SERIES => found.error = Some("too many series".into()),
                 None => {
                     known.push((key, value));
+                    if matches!(extract.reads, Some(Exporter::Hermes | Exporter::Rly | Exporter::Hyperlane)) {
+                        let read = |labels: &[&str]| labels.iter().find_map(|label| series.labels.get(label));
+                        found.paths.push(PATH_LABELS.map(|labels| Some(excerpt(read(labels)?.as_bytes()))));
+                    }
                     found.about.extend(want.own.map(|own| named(own.label).unwrap_or(0)));
                     if want.of_one_chain && want.own.is_none() {
                         let chain =
@@ -243,7 +252,7 @@ impl Page<'_> {
     }
 
     /// A value or a reason for each signal on the page.
-    pub fn values(self, kept: &mut Kept, now: Mono, wall: Wall) -> Values {
+    pub fn values(self, kept: &mut Kept, reported: &mut Reported, now: Mono, wall: Wall) -> Values {
         let mut values = Vec::<(Signal, Result<Value, Unknown>)>::new();
         for (index, (want, mut found)) in self.extract.wants.iter().zip(self.found).enumerate() {
             if want.own.is_some() || !found.identities.is_empty() {
@@ -254,6 +263,10 @@ impl Page<'_> {
             if found.series.is_empty() && found.error.is_none() {
                 continue;
             }
+            if matches!(want.how, How::HeightOfChain | How::EventsOfChain) {
+                reported.positions.extend(found.read_positions(want.how));
+                continue;
+            }
             let before = values.iter().position(|(signal, _)| *signal == want.signal);
             if before.is_some() && want.how != How::Progress {
                 continue;
@@ -261,7 +274,13 @@ impl Page<'_> {
             let value = found
                 .value(want, kept.series.entry(index).or_default(), now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
-            let value = value.and_then(|value| convert(want, value, wall));
+            let value = value.and_then(|(value, worst)| {
+                let value = convert(want, value, wall)?;
+                reported
+                    .subjects
+                    .extend(worst.and_then(|at| found.describe_path(at)).map(|path| (want.signal, path)));
+                Ok(value)
+            });
             match before {
                 Some(place) => values[place].1 = both(&values[place].1, value),
                 None => values.push((want.signal, value)),
@@ -285,13 +304,30 @@ impl Found {
         self.series = series.filter_map(|(series, own)| own.then_some(series)).collect();
     }
 
+    fn read_positions(&self, how: How) -> impl Iterator<Item = (String, Position)> {
+        let position = if how == How::HeightOfChain { Position::Height } else { Position::Events };
+        let valid = self.series.iter().zip(&self.paths).filter(|_| self.error.is_none());
+        valid.filter_map(move |((_, value), [chain, _])| {
+            Some((chain.clone()?, position(float::value(*value, Unit::Count).ok()?.whole()?)))
+        })
+    }
+
+    fn describe_path(&self, series: usize) -> Option<String> {
+        match self.paths.get(series)? {
+            [Some(chain), Some(channel)] => Some(format!("{channel} of chain {chain}")),
+            [Some(chain), None] => Some(format!("chain {chain}")),
+            [None, channel] => channel.clone(),
+        }
+    }
+
+    /// The combined value and, if it is that of one series, the position of that series.
     fn value(
         &self,
         want: &Want,
         kept: &mut HashMap<u64, (f64, Mono)>,
         now: Mono,
         wall: Wall,
-    ) -> Result<f64, String> {
+    ) -> Result<(f64, Option<usize>), String> {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
@@ -328,15 +364,19 @@ impl Found {
             | How::Is(_)
             | How::IsNot(_)
             | How::SinceUnix
+            | How::HeightOfChain
+            | How::EventsOfChain
             | How::Progress => self.series.iter().map(|(_, value)| *value).collect(),
         };
+        let with_position =
+            |worst: f64| (worst, values.iter().position(|value| value.to_bits() == worst.to_bits()));
         match want.combine {
             None if values.len() > 1 => {
                 Err(format!("{} series, but one expected: select one by labels, or set `combine`", values.len()))
             }
-            None | Some(Combine::Sum) => Ok(values.iter().sum()),
-            Some(Combine::Min) => Ok(values.iter().copied().fold(f64::INFINITY, f64::min)),
-            Some(Combine::Max) => Ok(values.iter().copied().fold(f64::NEG_INFINITY, f64::max)),
+            None | Some(Combine::Sum) => Ok((values.iter().sum(), None)),
+            Some(Combine::Min) => Ok(with_position(values.iter().copied().fold(f64::INFINITY, f64::min))),
+            Some(Combine::Max) => Ok(with_position(values.iter().copied().fold(f64::NEG_INFINITY, f64::max))),
         }
     }
 
@@ -355,7 +395,7 @@ impl Found {
         // Exact: a float holds the milliseconds of any uptime.
         #[expect(clippy::cast_precision_loss)]
         let seconds = |since: Mono| now.since(since) as f64 / 1000.0;
-        kept.values().map(|(_, since)| seconds(*since)).collect()
+        self.series.iter().map(|(key, _)| seconds(kept[key].1)).collect()
     }
 }
 

@@ -20,6 +20,7 @@ mod heights;
 mod http_json;
 mod number;
 mod onchain;
+mod op_node;
 mod peer_heads;
 mod prometheus;
 mod readiness;

@@ -61,8 +61,9 @@ impl PageParser {
     pub fn page(&mut self, page: &[u8], format: Format, now: Mono, wall: Wall) -> (Poll, Summary) {
         let mut found = self.extract.page(wall);
         let summary = exposition::read(page, format, &mut found);
-        let values = found.values(&mut self.kept, now, wall);
-        (Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, summary)
+        let mut poll = Poll { asked_at: now, observed_at: now, ..Poll::default() };
+        poll.values = found.values(&mut self.kept, &mut poll.reported, now, wall);
+        (poll, summary)
     }
 }
 
@@ -146,7 +147,7 @@ impl Source for Scrape {
             tracing::debug!(url, bad = summary.bad, line, why, "the metrics page has invalid lines");
         }
         let mut any = false;
-        for (signal, value) in page.values(&mut self.kept, clock.mono(), clock.wall()) {
+        for (signal, value) in page.values(&mut self.kept, &mut report.reported, clock.mono(), clock.wall()) {
             any = true;
             report.put(signal, value);
         }

@@ -168,6 +168,8 @@ fn known_metrics() -> String {
                 How::Denominated => "coins, by the unit in the label `denom`".to_owned(),
                 How::Unchanged => "seconds for which it has not changed".to_owned(),
                 How::NotZero => "seconds for which it has not been 0".to_owned(),
+                How::HeightOfChain => "compared with the head of that chain's network".to_owned(),
+                How::EventsOfChain => "compared with the blocks of that chain's network".to_owned(),
                 How::Progress => "shows progress whenever it changes".to_owned(),
                 How::UsedOf(whole) => format!("used share of `{whole}`"),
             };

@@ -30,6 +30,11 @@ const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
         S::Peers => (Cause::Upstream, "it has too few peers"),
         S::BeaconNodes => (Cause::Upstream, "it reaches no synced beacon node"),
         S::RelayEventsAge => (Cause::Upstream, "it gets no events from one of its chains"),
+        S::RelayLag => (Cause::Upstream, "it gets the blocks of a chain late or not at all"),
+        S::L1HeadAge => (Cause::Upstream, "it gets no new blocks from its L1 node"),
+        S::DerivationAge => {
+            (Cause::Stalled, "it derives nothing from L1, for which it also needs its L1 beacon node")
+        }
         S::SignerAnswers => (Cause::Partner, "its signer does not answer"),
         S::ExecutionOffline => (Cause::Partner, "its execution client is offline"),
         S::DiskUsedRatio => (Cause::DiskFull, "its disk is full, or nearly"),

@@ -30,7 +30,8 @@ fn missing_relaying(policy: &Policy, target: &TargetEntry) -> Option<&'static st
     let is_judged_by =
         |signal| policy.rules.iter().any(|rule| rule.signal == signal && rule.severity == Severity::Critical);
     let missing = ages.into_iter().find(|(signal, _)| is_judged_by(*signal) && has_only_grown(*signal, target));
-    missing.map(|(_, what)| what)
+    let lags = is_judged_by(Signal::RelayLag) && !target.relay_lags.has_kept_up();
+    missing.map(|(_, what)| what).or(lags.then_some("it has not kept up with each of its chains yet"))
 }
 
 /// Whether an age is at least the time for which the target has answered.

@@ -34,6 +34,7 @@ mod pod_index;
 mod pod_json;
 mod probes;
 pub mod readiness;
+mod relay_lag;
 mod replicas;
 mod seen;
 mod signatures;
@@ -59,6 +60,7 @@ pub use peers::Peers;
 pub use pod::{Owner, PodView};
 pub use probes::Wanted;
 pub use readiness::Gate;
+use relay_lag::RelayLags;
 pub use replicas::{Replica, assign_replicas};
 use seen::seen;
 use signatures::Signatures;
@@ -151,6 +153,7 @@ struct TargetEntry {
     first_seen: Mono,
     first_head: Option<u64>,
     answers: Answers,
+    relay_lags: RelayLags,
     /// Whether it has only been `Suspect` since it was last healthy, and too briefly for any step.
     only_suspected: bool,
     /// Whether the chain has risen since the problem began that calls for a step.
@@ -222,6 +225,9 @@ impl Fleet {
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         target.state.file(poll, rank, asked.stale_after());
+        if let Some(lag) = target.relay_lags.measure(poll, &entry.policy, &self.networks) {
+            target.state.file(&lag, rank, asked.stale_after());
+        }
         target.due = now;
         let values = &mut target.state.latest_values;
         if values.rank_of(Signal::Reachable) == Some(rank) {

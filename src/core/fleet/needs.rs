@@ -12,7 +12,7 @@ use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, missing_work, seen::s
 use crate::{
     health::{Finding, HealthState},
     plan::Dependency,
-    policy::{Policy, two_epochs},
+    policy::{Policy, reads_op_node, two_epochs},
     signal::{Fault, Mono, Now, Server, Signal, Value, Wall},
 };
 
@@ -63,7 +63,14 @@ impl Policy {
 
     /// Whether its targets send the other's the blocks to execute, over the Engine API. Then each needs the other.
     fn drives(&self, other: &Self) -> bool {
-        (self.family, other.family) == (Family::EthereumConsensus, Family::EthereumExecution)
+        let is_consensus_client = if reads_op_node(&self.sources) {
+            // It may need its L1 node too.
+            self.network == other.network && !reads_op_node(&other.sources)
+        } else {
+            self.family == Family::EthereumConsensus
+        };
+        is_consensus_client
+            && other.family == Family::EthereumExecution
             && self.votes()
             && other.votes()
             && self.need_for(other).is_some()

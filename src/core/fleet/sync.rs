@@ -7,8 +7,9 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
-    SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of, votes::voters,
+    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags, Selected,
+    Signatures, Sizes, SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of,
+    votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -129,6 +130,7 @@ impl Fleet {
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
+                        relay_lags: RelayLags::default(),
                         answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
                         only_suspected: false,
                         chain_has_risen: false,

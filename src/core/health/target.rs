@@ -183,6 +183,11 @@ impl TargetState {
         let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
         let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(ready_since)).collect();
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
+        for finding in findings.iter_mut().filter(|finding| !finding.clearing) {
+            if let Some(subject) = finding.signal.and_then(|signal| self.latest_values.subject(signal)) {
+                finding.evidence.extend([" on ", subject]);
+            }
+        }
         self.health.findings = findings;
         self.health.unknown.clear();
         if self.health.kind == HealthState::Unknown

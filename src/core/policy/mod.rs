@@ -13,12 +13,12 @@ pub mod words;
 
 pub use escalation::*;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
-pub use preset::{ChainKind, EPOCH, Preset, preset, two_epochs};
+pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{
-    CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, Options, Pick,
-    SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER,
+    CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, OP_NODE, Options,
+    Pick, SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER, reads_op_node,
 };
 pub use validate::{Problem, validate};
 pub use window::{Window, closed};

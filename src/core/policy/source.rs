@@ -33,6 +33,8 @@ pub enum SourceKind {
     Execution(PortName),
     /// The Beacon API of an Ethereum consensus client.
     Consensus(PortName),
+    /// The JSON-RPC of op-node.
+    OpNode(PortName),
     /// The JSON-RPC of a Substrate node.
     Substrate(PortName),
     /// The JSON-RPC of a Solana validator.
@@ -207,6 +209,19 @@ pub const CONSENSUS: &[Signal] = &[
     Signal::Tombstoned,
 ];
 
+/// Signals from the JSON-RPC of op-node.
+pub const OP_NODE: &[Signal] = &[
+    Signal::Reachable,
+    Signal::RpcLatency,
+    Signal::Head,
+    Signal::BlockTimeSkew,
+    Signal::Finalized,
+    Signal::FinalityLag,
+    Signal::Peers,
+    Signal::L1HeadAge,
+    Signal::DerivationAge,
+];
+
 /// Signals from the JSON-RPC of a Substrate node.
 pub const SUBSTRATE: &[Signal] = &[
     Signal::Reachable,
@@ -287,6 +302,7 @@ impl SourceKind {
             Self::CometBft { .. } => COMETBFT.into(),
             Self::Execution(_) => EXECUTION.into(),
             Self::Consensus(_) => CONSENSUS.into(),
+            Self::OpNode(_) => OP_NODE.into(),
             Self::Substrate(_) => SUBSTRATE.into(),
             Self::Solana { .. } => SOLANA.into(),
             Self::Web3Signer(_) => WEB3SIGNER.into(),
@@ -326,6 +342,7 @@ impl SourceKind {
             Self::CometBft { .. } => "cometbft",
             Self::Execution(_) => "execution",
             Self::Consensus(_) => "consensus",
+            Self::OpNode(_) => "opNode",
             Self::Substrate(_) => "substrate",
             Self::Solana { .. } => "solana",
             Self::Web3Signer(_) => "web3signer",
@@ -338,6 +355,10 @@ impl SourceKind {
             Self::Prometheus { .. } => "prometheus",
         }
     }
+}
+
+pub fn reads_op_node(sources: &[Source]) -> bool {
+    sources.iter().any(|source| matches!(source.kind, SourceKind::OpNode(_)))
 }
 
 /// Removes duplicates, and keeps the order of first appearance.

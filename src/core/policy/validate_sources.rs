@@ -56,6 +56,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         cometbft,
         execution,
         consensus,
+        op_node,
         substrate,
         solana,
         web3signer,
@@ -78,6 +79,13 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     }
     kinds.extend(execution.as_ref().map(|of| SourceKind::Execution(of.port.clone())));
     kinds.extend(consensus.as_ref().map(|of| SourceKind::Consensus(of.port.clone())));
+    if let Some(of) = op_node {
+        if family != Family::EthereumExecution {
+            let help = "op-node belongs to the Network of its execution client, of the family EthereumExecution";
+            return Err(Problem::new(format!("{place}.opNode"), help));
+        }
+        kinds.push(SourceKind::OpNode(of.port.clone()));
+    }
     kinds.extend(substrate.as_ref().map(|of| SourceKind::Substrate(of.port.clone())));
     if let Some(of) = solana {
         kinds.push(SourceKind::Solana { port: of.port.clone(), vote_account: of.vote_account.clone() });
@@ -217,9 +225,19 @@ const fn exporter(family: Family, role: Role) -> Option<Exporter> {
 impl Options {
     fn of(source: &TelemetrySource, place: &str) -> Result<Self, Problem> {
         let refuse = |field: &str, help: &str| Err(Problem::new(format!("{place}.{field}"), help));
-        let TelemetrySource { execution, consensus, substrate, web3signer, hermes, chainlink, validators, .. } =
-            source;
-        let plain = [execution, consensus, substrate, web3signer, hermes, chainlink].into_iter().flatten();
+        let TelemetrySource {
+            execution,
+            consensus,
+            op_node,
+            substrate,
+            web3signer,
+            hermes,
+            chainlink,
+            validators,
+            ..
+        } = source;
+        let plain =
+            [execution, consensus, op_node, substrate, web3signer, hermes, chainlink].into_iter().flatten();
         let paths = plain.map(|of| &of.path).chain(source.cometbft.iter().map(|of| &of.path));
         let written = paths.chain(source.solana.iter().map(|of| &of.path)).flatten().next();
         if !validators.is_empty() && consensus.is_none() {

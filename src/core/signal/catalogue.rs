@@ -168,6 +168,12 @@ catalogue! {
     Outdated = "outdated", Flag;
     /// The synced beacon nodes that an Ethereum validator client reaches.
     BeaconNodes = "beacon_nodes", Count;
+    /// How far the relayer is behind the head of one of its networks.
+    RelayLag = "relay_lag", Seconds;
+    /// Age of the newest L1 block that a rollup node knows.
+    L1HeadAge = "l1_head_age", Seconds;
+    /// For how long a rollup node has derived nothing from the new blocks of its L1 node.
+    DerivationAge = "derivation_age", Seconds;
 }
 
 /// The longest name after `custom/`.

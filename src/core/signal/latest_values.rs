@@ -18,6 +18,8 @@ const HEADS_APART: u64 = 100;
 pub struct LatestValues {
     /// Sorted by signal, then by rank.
     records: Vec<Record>,
+    /// See [`super::Reported::subjects`]. Not in the records, because few targets have any.
+    subjects: Vec<(Signal, String)>,
     pub lag: LagTrend,
     /// What shows that the newest failed poll is the target's fault, other than a successful probe elsewhere.
     pub fault: Option<Fault>,
@@ -185,6 +187,8 @@ impl LatestValues {
             });
             self.records[place].take(value, poll, stale_after);
         }
+        self.subjects.retain(|(signal, _)| poll.value(*signal).is_none_or(Result::is_err));
+        self.subjects.extend_from_slice(&poll.reported.subjects);
         if self.records.len() > known {
             self.records.shrink_to_fit();
         }
@@ -208,6 +212,11 @@ impl LatestValues {
         // Each source has a port of its own, so they may differ in this signal.
         let contested = signal != Signal::Reachable && self.of(signal).any(|other| other.contradicts(owner));
         Some(if contested { Latest { value: &DISAGREE, ..latest } } else { latest })
+    }
+
+    /// The chain or channel that the last value of a signal is about.
+    pub fn subject(&self, signal: Signal) -> Option<&str> {
+        self.subjects.iter().find(|(of, _)| *of == signal).map(|(_, subject)| subject.as_str())
     }
 
     /// The record of the source that counts.

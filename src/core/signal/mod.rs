@@ -18,6 +18,6 @@ pub use catalogue::{CustomName, SIGNALS, Signal, Unit};
 pub use lag_trend::LagTrend;
 pub use latest_values::{Fault, LastKnown, Latest, LatestValues};
 pub use peer_observation::PeerObservation;
-pub use reported::{AppState, Block, Hash, Identity, Reported, Upgrade};
+pub use reported::{AppState, Block, Hash, Identity, Position, Reported, Upgrade};
 pub use sample::{Poll, Reading, Sample, Timeout, Unknown, Value};
 pub use time::{Mono, Now, Server, Wall};

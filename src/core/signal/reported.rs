@@ -2,12 +2,18 @@
 
 use std::fmt;
 
+use super::Signal;
+
 /// Facts about the chain; empty if the source provides none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
     pub identity: Option<Identity>,
     /// Blocks at the requested heights.
     pub blocks: Vec<Block>,
+    /// How far a relayer has followed each chain, by the name that it has for it.
+    pub positions: Vec<(String, Position)>,
+    /// For signals that are the worst of several series: the chain or channel of that one, safe to display.
+    pub subjects: Vec<(Signal, String)>,
     /// The state of the node's application.
     pub state: Option<AppState>,
     /// The chain's planned upgrade; `Some(None)` if there is none.
@@ -18,6 +24,13 @@ pub struct Reported {
     pub peers_head: Option<u64>,
     /// The address of its key in capital digits, if that has voting power.
     pub address: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Position {
+    Height(u64),
+    /// The events since its start. Each block has at least one.
+    Events(u64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -75,6 +75,7 @@ pub fn source(source: &Source) -> Value {
         SourceKind::CometBft { port, rest: None }
         | SourceKind::Execution(port)
         | SourceKind::Consensus(port)
+        | SourceKind::OpNode(port)
         | SourceKind::Substrate(port)
         | SourceKind::Solana { port, vote_account: None }
         | SourceKind::Web3Signer(port)

@@ -216,6 +216,7 @@ fn asked(kind: &SourceKind) -> String {
         }
         SourceKind::Execution(of) => format!("Ethereum JSON-RPC on port {}", port(of)),
         SourceKind::Consensus(of) => format!("Beacon API on port {}", port(of)),
+        SourceKind::OpNode(of) => format!("JSON-RPC of op-node on port {}", port(of)),
         SourceKind::Substrate(of) => format!("Substrate JSON-RPC on port {}", port(of)),
         SourceKind::Solana { port: of, .. } => format!("Solana JSON-RPC on port {}", port(of)),
         SourceKind::Web3Signer(of) => format!("Web3Signer on port {}", port(of)),

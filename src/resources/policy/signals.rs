@@ -57,6 +57,9 @@ pub const SIGNAL_NAMES: &[&str] = &[
     "scheduled_fork",
     "outdated",
     "beacon_nodes",
+    "relay_lag",
+    "l1_head_age",
+    "derivation_age",
 ];
 
 /// Signals in seconds, whose thresholds may be written as durations.
@@ -74,6 +77,9 @@ pub const TIME_SIGNALS: &[&str] = &[
     "wallet_runway",
     "feed_age",
     "sync_remaining",
+    "relay_lag",
+    "l1_head_age",
+    "derivation_age",
 ];
 
 /// Rules of all presets, without `preset/`. Each preset has some of them.
@@ -102,6 +108,7 @@ pub const PRESET_RULES: &[&str] = &[
     "unsigned",
     "undelivered",
     "disconnected",
+    "underived",
 ];
 
 /// The name of a signal: one of the standard ones, or `custom/NAME`.

@@ -9,10 +9,11 @@ use super::SignalSource;
 use crate::{Duration, schema::inline_schema};
 
 /// Fields of a source, of which exactly one is set.
-const KINDS: [&str; 13] = [
+const KINDS: [&str; 14] = [
     "cometbft",
     "execution",
     "consensus",
+    "opNode",
     "substrate",
     "solana",
     "web3signer",
@@ -47,6 +48,8 @@ pub struct TelemetrySource {
     pub execution: Option<PortSource>,
     /// The Beacon API of an Ethereum consensus client.
     pub consensus: Option<PortSource>,
+    /// The JSON-RPC of op-node, the consensus client of an OP Stack rollup.
+    pub op_node: Option<PortSource>,
     /// The JSON-RPC of a Substrate node.
     pub substrate: Option<PortSource>,
     /// The JSON-RPC of a Solana validator.

@@ -14,6 +14,7 @@ mod partners;
 mod random_drill;
 mod random_fleets;
 mod random_partners;
+mod relayers;
 mod scenarios;
 
 use mainstay_demo::drill;

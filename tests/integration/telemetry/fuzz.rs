@@ -105,6 +105,7 @@ fn valid_answer(kind: &SourceKind, family: Family, question: &str) -> Option<Str
         },
         SourceKind::Execution(_) => of(include_str!("execution/geth.json")),
         SourceKind::Consensus(_) => of(include_str!("consensus/lighthouse.json")),
+        SourceKind::OpNode(_) => of(include_str!("consensus/op-node.json")),
         SourceKind::Substrate(_) => of(include_str!("substrate/polkadot.json")),
         SourceKind::Solana { .. } => of(include_str!("solana/agave.json")),
         SourceKind::Web3Signer(_) => of(include_str!("services/web3signer.json")),

@@ -2,7 +2,7 @@
 
 use mainstay_core::{
     policy::SYNC_PROGRESS,
-    signal::{Mono, Poll, Signal, Value, Wall},
+    signal::{Mono, Poll, Position, Signal, Value, Wall},
 };
 use mainstay_resources::policy::Exporter;
 use mainstay_telemetry::{PageParser, exposition::Format};
@@ -238,4 +238,24 @@ fn names_of_single_clients_are_known() {
     ] {
         assert_eq!(read(reads, page, signal).as_deref(), Some(expected), "{page}");
     }
+}
+
+#[test]
+fn worst_chain_and_channel_of_a_relayer_are_named() {
+    let page = |n: u64| {
+        format!(
+            "ws_events_total{{chain=\"a\"}} {n}\nws_events_total{{chain=\"b\"}} 7\n\
+             backlog_oldest_sequence{{chain=\"a\",channel=\"channel-1\"}} {n}\n\
+             backlog_oldest_sequence{{chain=\"a\",channel=\"channel-2\"}} 4\n"
+        )
+    };
+    let reported = last(Exporter::Hermes, &[page(1), page(2)]).reported;
+    assert_eq!(
+        reported.subjects,
+        [(Signal::RelayBacklogAge, "channel-2 of chain a".into()), (Signal::RelayEventsAge, "chain b".into())]
+    );
+    assert_eq!(reported.positions, [("a".into(), Position::Events(2)), ("b".into(), Position::Events(7))]);
+    let rly = last(Exporter::Rly, &[include_str!("metrics/rly.txt").into()]).reported;
+    assert_eq!(rly.positions, [("cosmoshub-4".into(), Position::Height(21_000_000))]);
+    assert_eq!(rly.subjects[0], (Signal::RelayBacklogAge, "channel-141 of chain cosmoshub-4".into()));
 }

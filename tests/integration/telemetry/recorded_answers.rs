@@ -48,6 +48,7 @@ pub fn kinds() -> Vec<SourceKind> {
         SourceKind::CometBft { port: PORT, rest: None },
         SourceKind::Execution(PORT),
         SourceKind::Consensus(PORT),
+        SourceKind::OpNode(PORT),
         SourceKind::Substrate(PORT),
         SourceKind::Solana {
             port: PORT,
@@ -183,6 +184,22 @@ async fn beacon_api_answers_are_decoded() {
     }
     let (poll, _) = polled(text, SourceKind::Consensus(PORT), "hoodi", wall, &[]).await;
     assert_eq!(value_of(&poll, Signal::Head), &Err(Unknown::WrongChain("mainnet".into())));
+}
+
+#[tokio::test]
+async fn op_node_answers_are_decoded() {
+    let (text, wall) = (include_str!("consensus/op-node.json"), 1_766_000_000_000);
+    let (poll, cost) = polled(text, SourceKind::OpNode(PORT), "10", wall, &[]).await;
+    assert_eq!((whole(&poll, Signal::Head), whole(&poll, Signal::Peers), cost), (145_000_000, 24, 2));
+    let ages = [Signal::BlockTimeSkew, Signal::L1HeadAge, Signal::DerivationAge].map(|age| micros(&poll, age));
+    assert_eq!(ages, [1_000_000, 8_000_000, 0]);
+
+    let far_behind = text.replace("1765999944", "1765990000");
+    let (poll, _) = polled(&far_behind, SourceKind::OpNode(PORT), "10", wall, &[]).await;
+    assert_eq!(value_of(&poll, Signal::DerivationAge), &Err(Unknown::NotYet));
+
+    let (poll, _) = polled(text, SourceKind::OpNode(PORT), "8453", wall, &[]).await;
+    assert_eq!(value_of(&poll, Signal::Head), &Err(Unknown::WrongChain("10".into())));
 }
 
 #[tokio::test]

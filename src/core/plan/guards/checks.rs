@@ -134,6 +134,7 @@ pub(in crate::plan) const fn repairs(signal: Signal) -> bool {
             | Signal::Tombstoned
             | Signal::SignerAnswers
             | Signal::BeaconNodes
+            | Signal::L1HeadAge
             | Signal::FatalExit
             | Signal::BlockHash
             | Signal::AppHash

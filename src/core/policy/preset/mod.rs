@@ -13,6 +13,9 @@ use crate::signal::Signal;
 /// An epoch of Ethereum (milliseconds). A Network may leave its `blockTime` at the default, which is half a slot.
 pub const EPOCH: u64 = 32 * 12 * pieces::SECOND;
 
+/// The longest ordinary pause between two L1 blocks that a rollup node gets, or derives from (seconds).
+pub const DERIVES_WITHIN: u64 = 60;
+
 /// The longest pause between two attestations of one key (milliseconds).
 pub fn two_epochs(block_time: u64) -> u64 {
     2 * EPOCH.max(32 * block_time)
@@ -73,6 +76,9 @@ impl Preset {
             let has_head = sources.iter().any(|source| source.kind.signals().contains(&Signal::Head));
             nodes::adapt_to_validator_client(&mut self, has_head);
         }
+        if super::reads_op_node(&sources) {
+            self.rules.extend(nodes::rollup_rules());
+        }
         Self { sources, ..self }
     }
 }
@@ -124,7 +130,7 @@ mod tests {
     fn names_in_the_crd_match_the_rules_of_all_presets() {
         let mut unused: Vec<_> = PRESET_RULES.iter().map(|name| format!("preset/{name}")).collect();
         for (family, role, preset) in all() {
-            for (rule, origin) in &preset.rules {
+            for (rule, origin) in preset.rules.iter().chain(&nodes::rollup_rules()) {
                 let known = rule.name.strip_prefix("preset/").is_some_and(|name| PRESET_RULES.contains(&name));
                 assert!(known, "{family:?} {role:?}: {}", rule.name);
                 assert!(!origin.is_empty(), "{}", rule.name);

@@ -6,7 +6,7 @@ use mainstay_resources::{
 };
 
 use super::{
-    Preset,
+    DERIVES_WITHIN, Preset,
     pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
     two_epochs,
 };
@@ -159,6 +159,21 @@ pub(super) fn adapt_to_validator_client(preset: &mut Preset, has_head: bool) {
         (rule.condition, *origin) =
             (Condition::Below(ONE), "the peers of a validator client are its beacon nodes");
     }
+}
+
+/// For op-node, whose head rises without L1.
+pub(super) fn rollup_rules() -> [(Rule, &'static str); 2] {
+    let is_late = Condition::Above(DERIVES_WITHIN.cast_signed() * ONE);
+    [
+        (
+            rule("disconnected", Signal::L1HeadAge, is_late, 2 * MINUTE),
+            "five empty slots of Ethereum in a row are rare; a restart gives it no L1 node",
+        ),
+        (
+            rule("underived", Signal::DerivationAge, is_late, 7 * MINUTE),
+            "it reads every block of L1, and a repair has to begin within 10 min",
+        ),
+    ]
 }
 
 fn fewest_peers(numbers: &Numbers, family: Family, signs: bool) -> Condition {

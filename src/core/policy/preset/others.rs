@@ -65,6 +65,10 @@ pub(super) fn relayer(family: Family) -> Preset {
             "a websocket that went silent (hermes pull request 4428); only while the network's head rises",
         ),
         (
+            rule("behind", Signal::RelayLag, Condition::Above(if hermes { 40 } else { 180 } * ONE), 5 * MINUTE),
+            "references are polled at least every 30 s, and Hyperlane renews its heights only once a minute",
+        ),
+        (
             rule("backlog", Signal::RelayBacklogAge, Condition::Above(900 * ONE), 0).clear(300 * ONE).warning(),
             "packets have waited for 15 min; Hyperlane's own alert uses 40",
         ),

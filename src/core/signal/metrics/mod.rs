@@ -94,6 +94,10 @@ pub enum How {
     Progress,
     /// The used share: the value is what is left, and the named metric is the total. Compared per series.
     UsedOf(&'static str),
+    /// The height of each chain, which is compared with its network's head.
+    HeightOfChain,
+    /// The events of each chain, which are compared with its network's blocks.
+    EventsOfChain,
 }
 
 impl Metric {

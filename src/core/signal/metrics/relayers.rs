@@ -17,7 +17,9 @@ pub(super) const HERMES: &[Metric] = &[
     // One counter per chain, each for its own websocket. New blocks count too, so the counter of a connected chain always
     // rises.
     Metric::new(Signal::RelayEventsAge, "ws_events_total").by(Combine::Max).how(How::Unchanged),
+    Metric::new(Signal::RelayLag, "ws_events_total").by(Combine::Max).how(How::EventsOfChain),
     Metric::new(Signal::RelayEventsAge, "ws_events").by(Combine::Max).how(How::Unchanged),
+    Metric::new(Signal::RelayLag, "ws_events").by(Combine::Max).how(How::EventsOfChain),
     Metric::new(Signal::WalletBalance, "wallet_balance").by(Combine::Min).how(How::Denominated),
 ];
 
@@ -26,6 +28,7 @@ pub(super) const RLY: &[Metric] = &[
     Metric::new(Signal::RelayBacklogAge, "cosmos_relayer_unrelayed_packets").by(Combine::Max).how(How::NotZero),
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "cosmos_relayer_chain_latest_height").by(Combine::Max).how(How::Unchanged),
+    Metric::new(Signal::RelayLag, "cosmos_relayer_chain_latest_height").by(Combine::Max).how(How::HeightOfChain),
     Metric::new(Signal::ClientExpiry, "cosmos_relayer_client_expiration_seconds").by(Combine::Min),
     Metric::new(Signal::WalletBalance, "cosmos_relayer_wallet_balance").by(Combine::Min).how(How::Denominated),
 ];
@@ -41,6 +44,7 @@ pub(super) const HYPERLANE: &[Metric] = &[
     Metric::new(Signal::RelayEventsAge, "hyperlane_contract_sync_liveness").by(Combine::Min).how(How::SinceUnix),
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "hyperlane_block_height").by(Combine::Max).how(How::Unchanged),
+    Metric::new(Signal::RelayLag, "hyperlane_block_height").by(Combine::Max).how(How::HeightOfChain),
     Metric::new(FAILING_CHECKS, "hyperlane_critical_error"),
     Metric::new(Signal::WalletBalance, "hyperlane_wallet_balance").by(Combine::Min),
 ];

@@ -1,0 +1,129 @@
+//! The JSON-RPC of op-node, the consensus client of an OP Stack rollup.
+//!
+//! A poll is two small calls. Its head is the unsafe one, which it gets from its peers. So that head also rises while it has
+//! lost its L1 node, or verifies nothing.
+
+use mainstay_core::{
+    policy::{DERIVES_WITHIN, OP_NODE},
+    signal::{Identity, Signal, Unknown, Value, text::excerpt},
+};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{
+    ask::{AskError, Endpoint, Session},
+    execution::skew,
+    number::Quantity,
+    report::Report,
+    source::{Asked, Expected, Node},
+    support::{Support, ask},
+};
+
+#[derive(Clone, Debug)]
+pub struct OpNode {
+    endpoint: Endpoint,
+    chain: Expected,
+    support: Support,
+    /// The chain's id, once it was verified.
+    verified: Option<String>,
+    /// The L1 block that it derives from with its safe head, and the time of its L1 head when these last changed.
+    derived: Option<([u64; 2], u64)>,
+    has_derived: bool,
+}
+
+#[derive(Deserialize)]
+struct RollupConfig {
+    l2_chain_id: Quantity,
+}
+
+/// A block that it does not know yet is all zeros.
+#[derive(Deserialize)]
+struct SyncStatus {
+    current_l1: BlockRef,
+    head_l1: BlockRef,
+    unsafe_l2: BlockRef,
+    safe_l2: BlockRef,
+    finalized_l2: BlockRef,
+}
+
+#[derive(Deserialize)]
+struct BlockRef {
+    number: u64,
+    timestamp: u64,
+}
+
+#[derive(Deserialize)]
+struct PeerStats {
+    connected: u64,
+}
+
+impl OpNode {
+    /// `chain` is the rollup's chain id.
+    pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
+        Self { endpoint, chain, support: Support::new(), verified: None, derived: None, has_derived: false }
+    }
+
+    /// Read once, and again after a failed poll.
+    async fn verify_chain(&mut self, session: &Session<'_>) -> Result<String, AskError> {
+        if let Some(chain) = &self.verified {
+            return Ok(chain.clone());
+        }
+        let id = session.call::<RollupConfig>("optimism_rollupConfig", json!([])).await?.l2_chain_id.0;
+        self.chain.check(&[&id.to_string(), &format!("{id:#x}")])?;
+        Ok(self.verified.insert(id.to_string()).clone())
+    }
+
+    /// By the time of its L1 head, so that an L1 node that stands does not count against it.
+    fn measure_derivation(&mut self, status: &SyncStatus) -> Result<Value, Unknown> {
+        // It derives nothing while its execution client syncs.
+        if status.current_l1.timestamp == 0 || status.head_l1.timestamp == 0 {
+            self.derived = None;
+            return Err(Unknown::NotYet);
+        }
+        let (position, now) = ([status.current_l1.number, status.safe_l2.number], status.head_l1.timestamp);
+        let since = self.derived.filter(|(before, _)| *before == position).map_or(now, |(_, since)| since);
+        self.has_derived |= self.derived.is_some_and(|(before, _)| before != position);
+        self.derived = Some((position, since));
+        let age = now.saturating_sub(since);
+        // The age of a new process begins at zero, which would make a useless restart a success.
+        let is_current = now.saturating_sub(status.current_l1.timestamp) <= DERIVES_WITHIN;
+        if self.has_derived || is_current || age > DERIVES_WITHIN {
+            Ok(Value::of_whole(age))
+        } else {
+            Err(Unknown::NotYet)
+        }
+    }
+}
+
+impl Node for OpNode {
+    fn about(&self) -> (&'static [Signal], &Endpoint) {
+        (OP_NODE, &self.endpoint)
+    }
+
+    fn forget(&mut self) {
+        self.verified = None;
+        self.support.lost();
+    }
+
+    async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, _: &[u64]) -> Asked {
+        let chain = self.verify_chain(session).await?;
+        let (status, latency) = session.timed::<SyncStatus>("optimism_syncStatus", json!([])).await?;
+        report.answered(latency);
+        let (head, finalized) = (status.unsafe_l2.number, status.finalized_l2.number);
+        report.set(Signal::Head, Value::Whole(head));
+        report.put(Signal::BlockTimeSkew, skew(status.unsafe_l2.timestamp, report.clock));
+        report.set(Signal::Finalized, Value::Whole(finalized));
+        report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized)));
+        report.put(Signal::L1HeadAge, skew(status.head_l1.timestamp, report.clock));
+        report.put(Signal::DerivationAge, self.measure_derivation(&status));
+        if self.support.wants_version()
+            && let Ok(version) = session.call::<String>("optimism_version", json!([])).await
+        {
+            self.support.version(&excerpt(version.as_bytes()));
+        }
+        report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
+        let peers = ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
+        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));
+        Ok(())
+    }
+}
