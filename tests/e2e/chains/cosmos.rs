@@ -3,7 +3,7 @@
 mod chain;
 mod governance;
 
-use std::{fs, path::Path};
+use std::fs;
 
 use mainstay_core::{
     chain::ReferenceHead,
@@ -16,6 +16,7 @@ use mainstay_telemetry::{AnySource, Expected, Source};
 use serde_json::{Value, json};
 
 use crate::chains::{
+    hermes,
     monitor::Monitor,
     process::{Process, free_port, program},
 };
@@ -161,60 +162,22 @@ async fn hermes_reports_workers_and_events() {
     let (one, two) = (Chain::start("ibc-0", 1, |_| {}).await, Chain::start("ibc-1", 1, |_| {}).await);
     let dir = tempfile::tempdir().unwrap();
     let (metrics, rest) = (free_port(), free_port());
-    let chain = |of: &Chain| {
-        let node = &of.nodes[0];
-        format!(
-            "[[chains]]\nid = '{}'\ntype = 'CosmosSdk'\nrpc_addr = 'http://127.0.0.1:{rpc}'\n\
-             grpc_addr = 'http://127.0.0.1:{}'\n\
-             event_source = {{ mode = 'push', url = 'ws://127.0.0.1:{rpc}/websocket', batch_delay = '200ms' }}\n\
-             rpc_timeout = '10s'\naccount_prefix = 'wasm'\nkey_name = 'relayer'\nkey_store_folder = 'keys'\nstore_prefix = 'ibc'\n\
-             default_gas = 1000000\nmax_gas = 10000000\ngas_price = {{ price = 0.0, denom = 'stake' }}\n\
-             clock_drift = '15s'\ntrusting_period = '10days'\ntrust_threshold = '1/3'\n",
-            of.id,
-            node.grpc,
-            rpc = node.rpc
-        )
-    };
-    let config = format!(
-        "[global]\nlog_level = 'info'\n[mode.clients]\nenabled = true\nrefresh = true\nmisbehaviour = false\n\
-         [mode.connections]\nenabled = false\n[mode.channels]\nenabled = false\n[mode.packets]\nenabled = true\n\
-         clear_interval = 100\nclear_on_start = true\ntx_confirmation = true\n\
-         [rest]\nenabled = true\nhost = '127.0.0.1'\nport = {rest}\n\
-         [telemetry]\nenabled = true\nhost = '127.0.0.1'\nport = {metrics}\n{}{}",
-        chain(&one),
-        chain(&two)
-    );
-    fs::write(dir.path().join("config.toml"), config).unwrap();
-    let run = |args: &[&str]| {
-        Process::run(&program("hermes"), &[&["--config", "config.toml"], args].concat(), dir.path())
-    };
-    for of in [&one, &two] {
-        let seed = of.dir.path().join("net/node0/home/key_seed.json");
-        let seed: Value = serde_json::from_str(&fs::read_to_string(seed).unwrap()).unwrap();
-        let file = dir.path().join(format!("{}.txt", of.id));
-        fs::write(&file, seed["secret"].as_str().unwrap()).unwrap();
-        run(&["keys", "add", "--chain", of.id, "--key-name", "relayer", "--mnemonic-file", path(&file)]);
-    }
-    run(&[
-        "create",
-        "channel",
-        "--a-chain",
-        "ibc-0",
-        "--b-chain",
-        "ibc-1",
-        "--a-port",
-        "transfer",
-        "--b-port",
-        "transfer",
-        "--new-client-connection",
-        "--yes",
-    ]);
+    let upstreams = [&one, &two].map(|of| hermes::Upstream {
+        chain: of.id.into(),
+        host: "127.0.0.1".into(),
+        rpc: of.nodes[0].rpc,
+        grpc: of.nodes[0].grpc,
+        home: of.dir.path().join(&of.nodes[0].home),
+    });
+    hermes::configure(dir.path(), &upstreams, "127.0.0.1", rest, metrics);
+    hermes::open_channel(dir.path(), &upstreams);
     // Hermes starts a worker for packets with the first one, so there is one in each direction.
     for (from, to) in [("ibc-0", "ibc-1"), ("ibc-1", "ibc-0")] {
-        let route =
-            ["--src-chain", from, "--dst-chain", to, "--src-port", "transfer", "--src-channel", "channel-0"];
-        let coins = ["--amount", "10", "--denom", "stake", "--timeout-seconds", "600"];
-        run(&[&["tx", "ft-transfer"], &route[..], &coins].concat());
+        let route = format!("--src-chain {from} --dst-chain {to} --src-port transfer --src-channel channel-0");
+        hermes::run(
+            dir.path(),
+            &format!("tx ft-transfer {route} --amount 10 --denom stake --timeout-seconds 600"),
+        );
     }
     let _hermes = Process::start(&program("hermes"), &["--config", "config.toml", "start"], dir.path());
     let policy = json!({
@@ -243,8 +206,4 @@ async fn hermes_reports_workers_and_events() {
     // New blocks bring new events.
     monitor.rounds(8).await;
     assert!(monitor.reported("hermes-0", "metrics", Signal::RelayEventsAge).unwrap() < 6_000_000);
-}
-
-fn path(path: &Path) -> &str {
-    path.to_str().unwrap()
 }

@@ -56,7 +56,7 @@ fn hung_node_of_two_without_references_leaves_its_service_and_is_restarted() {
 
 #[test]
 #[ignore = "needs the local cluster"]
-fn validator_that_stops_signing_is_restarted_within_75_seconds_and_signs_again() {
+fn hung_validator_is_restarted_within_75_seconds_and_signs_again() {
     let scenario = Scenario::with("unsigned", &["--validators", "4"], &[]);
     let namespace = &scenario.namespace;
     scenario.kubectl(&["delete", "nhp", "validators"]);

@@ -85,14 +85,6 @@ fn service(name: &str, selector: &Value) -> Value {
     })
 }
 
-/// Applies objects in the scenario's namespace.
-fn bring(scenario: &Scenario, mut items: Vec<Value>) {
-    for item in &mut items {
-        item["metadata"]["namespace"] = scenario.namespace.clone().into();
-    }
-    apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()).expect("objects");
-}
-
 /// Calls a method of a node's RPC.
 fn ask(at: SocketAddr, method: &str) -> io::Result<Value> {
     let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": []}).to_string();
@@ -128,15 +120,12 @@ fn address(host: &Value) -> Option<SocketAddr> {
 fn chain(scenario: &Scenario) -> SocketAddr {
     let coinbase = format!("--minerCoinbase=0x{SIGNER}");
     let files = json!({"genesis.json": genesis().to_string(), "key.txt": KEY});
-    bring(
-        scenario,
-        vec![
-            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "chain"}, "data": files}),
-            service("rpc", &json!({"app": "ethereumjs", LABEL: "true"})),
-            service("miner", &json!({"app": "ethereumjs", "role": "miner"})),
-            node("miner", &["--mine", "--isSingleNode", "--unlock=/chain/key.txt", &coinbase]),
-        ],
-    );
+    scenario.apply(vec![
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "chain"}, "data": files}),
+        service("rpc", &json!({"app": "ethereumjs", LABEL: "true"})),
+        service("miner", &json!({"app": "ethereumjs", "role": "miner"})),
+        node("miner", &["--mine", "--isSingleNode", "--unlock=/chain/key.txt", &coinbase]),
+    ]);
     let of_service = get(&["-n", &scenario.namespace, "service", "miner"])["spec"]["clusterIP"].clone();
     address(&of_service).expect("the address of a Service")
 }
@@ -174,7 +163,7 @@ fn rules(scenario: &Scenario, miner: SocketAddr) {
             },
         },
     });
-    bring(scenario, vec![policy]);
+    scenario.apply(vec![policy]);
 }
 
 /// The actions on the follower, in order.
@@ -202,7 +191,7 @@ fn node_that_stalls_after_every_restart_ends_in_a_page() {
     rules(&scenario, miner);
     let enode = ask(miner, "admin_nodeInfo").expect("an answer")["enode"].clone();
     let bootnodes = format!("--bootnodes={}", enode.as_str().expect("the miner's address among nodes"));
-    bring(&scenario, vec![node("follower", &[&bootnodes])]);
+    scenario.apply(vec![node("follower", &[&bootnodes])]);
 
     // While it imports its first blocks, Mainstay takes no action.
     let pod = || get(&["-n", &scenario.namespace, "pod", "follower-0"]);

@@ -6,12 +6,15 @@ use std::{
     time::Duration,
 };
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::control::{
-    all_healthy, apply, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals, signal,
-    uninstall, wait_for,
+    all_healthy, apply, block, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals,
+    signal, uninstall, wait_at_most, wait_for,
 };
+
+/// Enough for the longest wait of a preset that a test uses, and the repair after it.
+pub const PRESET_PATIENCE: Duration = Duration::from_secs(420);
 
 /// The environment of a scenario.
 pub struct Scenario {
@@ -116,6 +119,50 @@ spec:
         (pid, now())
     }
 
+    /// Cuts a `CometBFT` node off from its peers until its pod is replaced. Its RPC still answers. Returns the time.
+    pub fn stall(&self, pod: &str) -> i64 {
+        let at = now();
+        for side in ["--dport", "--sport"] {
+            block(&self.namespace, pod, side, "26656", true).expect("a packet filter");
+        }
+        at
+    }
+
+    /// A policy in mode `Enforce` that leaves everything but these fields to the preset.
+    pub fn preset_policy(&self, name: &str, role: &str, labels: &Value, mut spec: Value) -> Value {
+        (spec["network"], spec["role"], spec["mode"]) = (json!(self.namespace), json!(role), json!("Enforce"));
+        spec["selector"] = json!({"matchLabels": labels});
+        json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
+            "metadata": {"name": name, "namespace": self.namespace}, "spec": spec})
+    }
+
+    /// Applies objects in its namespace.
+    pub fn apply(&self, mut items: Vec<Value>) {
+        for item in &mut items {
+            item["metadata"]["namespace"] = self.namespace.clone().into();
+        }
+        apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()).expect("objects");
+    }
+
+    /// Waits until a pod is older than a `warmUp` of these minutes.
+    pub fn wait_for_warm_up(&self, pod: &str, minutes: u32) {
+        let end = self.ready_at(pod) + i64::from(minutes) * 60_000;
+        wait_at_most("the end of warmUp", PRESET_PATIENCE, || (now() >= end).then_some(())).expect("an old pod");
+    }
+
+    /// Waits until this step has succeeded for a replica, and returns its remediation.
+    pub fn wait_for_success(&self, slot: &str, step: &str) -> Value {
+        let is_wanted =
+            |of: &Value| of["spec"]["action"][step].is_object() && of["status"]["phase"] == "Succeeded";
+        let find = || self.journal(slot).into_iter().find(is_wanted);
+        wait_at_most(&format!("the step {step} of {slot}"), PRESET_PATIENCE, find).expect("a success")
+    }
+
+    /// The address of a Service.
+    pub fn address(&self, service: &str) -> String {
+        self.kubectl(&["get", "service", service, "-o", "jsonpath={.spec.clusterIP}"])
+    }
+
     /// The entry of a pod in a policy's status.
     pub fn target(&self, policy: &str, pod: &str) -> Option<Value> {
         let status = get(&["-n", &self.namespace, "nhp", policy]);
@@ -213,6 +260,11 @@ pub fn http_get(address: (&str, u16), path: &str) -> io::Result<String> {
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
     Ok(text.split_once("\r\n\r\n").map_or_else(String::new, |(_, body)| body.to_owned()))
+}
+
+/// The same for a JSON document; `null` if there is none.
+pub fn get_json(address: (&str, u16), path: &str) -> Value {
+    http_get(address, path).ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default()
 }
 
 impl Drop for Scenario {

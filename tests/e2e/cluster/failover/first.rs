@@ -1,8 +1,7 @@
 //! A policy with `failover.first`, and the preset's rules and waits.
 
-use mainstay_test_support::cluster::control::{apply, wait_at_most};
+use mainstay_test_support::cluster::control::apply;
 use serde_json::{Value, json};
-use std::time::Duration;
 
 use super::{chain, members::Members};
 
@@ -14,17 +13,16 @@ fn standby_signs_within_ten_missed_blocks_and_the_former_signer_is_restarted() {
     let pace = json!({"spec": {"blockTime": "6s", "stalledAfter": "2m"}}).to_string();
     scenario.kubectl(&["patch", "networks.mainstay.dev", namespace, "--type=merge", "-p", &pace]);
     scenario.kubectl(&["delete", "nhp", "members"]);
-    // Without `warmUp`, the test would first wait five minutes for its new pods to age.
     let policy = json!({
         "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
         "metadata": {"name": "signers", "namespace": namespace},
-        "spec": {"network": namespace, "role": "Validator", "mode": "Enforce", "guard": {"warmUp": "1m"},
+        "spec": {"network": namespace, "role": "Validator", "mode": "Enforce",
             "selector": {"matchLabels": {"app": "gated"}},
             "remediation": {"failover": {"group": "gated", "first": true}, "restart": {}}},
     });
     apply(&policy.to_string()).expect("a policy");
     scenario.wait_until_healthy("signers", 2);
-    members.wait_for_blocks(8);
+    scenario.wait_for_warm_up("member-a-0", 5);
     assert_eq!(scenario.journal("member-b-0"), Vec::<Value>::new(), "a standby has no duties");
 
     let (_, hung_at) = scenario.hang("member-a-0");
@@ -35,10 +33,7 @@ fn standby_signs_within_ten_missed_blocks_and_the_former_signer_is_restarted() {
     println!("b signed {} ms after the fault, and {missed} blocks were missed", first.at - hung_at);
     assert!(missed <= 10, "{missed} blocks");
 
-    let is_restart =
-        |of: &Value| of["spec"]["action"]["restart"].is_object() && of["status"]["phase"] == "Succeeded";
-    let restart = || scenario.journal("member-a-0").into_iter().find(is_restart);
-    wait_at_most("the restart of member-a-0", Duration::from_secs(400), restart).expect("a restart");
+    scenario.wait_for_success("member-a-0", "restart");
     scenario.wait_until_healthy("signers", 2);
     let [(pod, removed_at)] = &scenario.removals()[..] else { panic!("not exactly one removal") };
     assert!(pod == "member-a-0" && *removed_at > hung_at, "{pod}");

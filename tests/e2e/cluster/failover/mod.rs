@@ -7,7 +7,7 @@
 mod conformance;
 mod escalation;
 mod first;
-mod frozen;
+pub(super) mod frozen;
 mod group;
 mod keys;
 mod members;

@@ -1,10 +1,10 @@
-//! A real validator behind one sentry, with the preset's rules and waits.
+//! Real `CometBFT` validators, with the preset's rules and waits.
 
 use std::{fs, time::Duration};
 
 use mainstay_test_support::cluster::{
-    control::{apply, state, wait_at_most},
-    scenario::Scenario,
+    control::{apply, state, wait_at_most, wait_for},
+    scenario::{Scenario, get_json},
 };
 use serde_json::json;
 
@@ -60,5 +60,38 @@ fn validator_whose_sentry_is_lost_signs_again_through_another() {
     // Healthy only while the commits of the other nodes have its signature.
     scenario.wait_until_healthy("signers", 4);
     assert_eq!(scenario.removals(), []);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
+}
+
+#[test]
+#[ignore = "needs the local cluster"]
+fn validator_that_answers_and_does_not_sign_is_restarted_within_75_seconds() {
+    let scenario = Scenario::with("answering", &["--full-nodes", "0", "--block-time", "2000"], &[]);
+    scenario.kubectl(&["delete", "nhp", "validators"]);
+    let pace = json!({"spec": {"blockTime": "2s", "stalledAfter": null}}).to_string();
+    scenario.kubectl(&["patch", "networks.mainstay.dev", &scenario.namespace, "--type=merge", "-p", &pace]);
+    scenario.apply(vec![scenario.preset_policy("signers", "Validator", &json!({"role": "validator"}), json!({}))]);
+    scenario.wait_until_healthy("signers", 4);
+    let (own, other) = (scenario.address("val-1"), scenario.address("val-0"));
+    let read_key = || get_json((&own, 26657), "/status")["result"]["validator_info"]["address"].clone();
+    let key = read_key();
+    let signs = || {
+        let block = get_json((&other, 26657), "/block");
+        let signatures = block["result"]["block"]["last_commit"]["signatures"].as_array().expect("a commit");
+        signatures.iter().any(|of| of["validator_address"] == key)
+    };
+    scenario.wait_for_warm_up("val-1", 5);
+
+    let stalled_at = scenario.stall("val-1");
+    wait_for("a missed block", || (!signs()).then_some(()));
+    assert_eq!(read_key(), key, "its RPC answers");
+    let restart = scenario.wait_for_success("val-1", "restart");
+    assert_eq!(restart["spec"]["rules"].to_string().matches("preset/silent").count(), 0, "{restart}");
+    wait_for("its signature in a block of another node", || signs().then_some(()));
+
+    let [(pod, removed_at)] = &scenario.removals()[..] else { panic!("not exactly one removal") };
+    let after = removed_at - stalled_at;
+    println!("{pod} was restarted {after} ms after the fault");
+    assert!(pod == "val-1" && after <= 75_000, "{pod} after {after} ms");
     assert_eq!(scenario.forbidden(), Vec::<String>::new());
 }
