@@ -35,6 +35,7 @@ use super::Handover;
 )]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.automatic) || !self.automatic || self.members.size() > 1").message("automatic: a group with one member cannot fail over: name another one in members, or write automatic: false").field_path(".automatic"))]
+#[x_kube(validation = Rule::new("!(has(self.handover.launcher) || has(self.handover.keymanager) || has(self.handover.solanaIdentity)) || self.members.all(member, !has(member.pod))").message("launcher, keymanager and solanaIdentity prove the end of a signer by a finalizer on its pod, which another operator may omit or remove: write statefulSet for each member").field_path(".members"))]
 pub struct FailoverGroupSpec {
     /// The `Network` of the members.
     #[schemars(length(min = 1, max = 63))]
@@ -62,16 +63,30 @@ pub struct FailoverGroupSpec {
     pub notify: Vec<String>,
 }
 
-/// A member that may sign: a `StatefulSet` with one pod.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+/// A member that may sign: a `StatefulSet` with one pod, or a pod of another operator.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("has(self.statefulSet) != has(self.pod)").message("write either statefulSet: NAME or pod: NAME"))]
 pub struct FailoverMember {
     /// Its name in the group.
     #[schemars(length(min = 1, max = 63))]
     pub name: String,
     /// The `StatefulSet` whose first pod is the member.
     #[schemars(length(min = 1, max = 63))]
-    pub stateful_set: String,
+    pub stateful_set: Option<String>,
+    /// Instead of `statefulSet`: a pod that another operator recreates under this name. For the handovers `gate`, `label` and
+    /// `job`.
+    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub pod: Option<String>,
+}
+
+impl FailoverMember {
+    /// The name of its pod; `None` unless exactly one field names it.
+    #[must_use]
+    pub fn pod_name(&self) -> Option<String> {
+        self.stateful_set.as_ref().map(|set| format!("{set}-0")).xor(self.pod.clone())
+    }
 }
 
 /// What a standby needs to take over.

@@ -68,11 +68,25 @@ pub fn mismatch(
             MAX_KEYS - 1
         ));
     }
-    let twice = group.members.iter().enumerate().find(|(index, member)| {
-        let before = &group.members[..*index];
-        before.iter().any(|other| other.name == member.name || other.stateful_set == member.stateful_set)
-    });
-    twice.map(|(_, member)| format!("the member {} has the name or the StatefulSet of another one", member.name))
+    invalid_member(group)
+}
+
+/// Why a member of the group cannot be one.
+fn invalid_member(group: &FailoverGroupSpec) -> Option<String> {
+    group.members.iter().enumerate().find_map(|(index, member)| {
+        let (name, pod) = (&member.name, member.pod_name());
+        let why = if pod.is_none() {
+            "needs either statefulSet: NAME or pod: NAME"
+        } else if member.pod.is_some() && group.handover.needs_latch() {
+            "needs a statefulSet: this handover proves the end of a signer by a finalizer on its pod, which another operator \
+             may omit or remove"
+        } else if group.members[..index].iter().any(|other| other.name == *name || other.pod_name() == pod) {
+            "has the name or the pod of another one"
+        } else {
+            return None;
+        };
+        Some(format!("the member {name} {why}"))
+    })
 }
 
 #[cfg(test)]
@@ -82,8 +96,16 @@ mod tests {
 
     type Spoil = fn(&mut FailoverGroupSpec, &mut SigningIdentitySpec);
 
+    fn pod_member(pod: &str) -> FailoverMember {
+        FailoverMember { name: "b".into(), stateful_set: None, pod: Some(pod.into()) }
+    }
+
     fn pair() -> (FailoverGroupSpec, SigningIdentitySpec) {
-        let member = |name: &str| FailoverMember { name: name.into(), stateful_set: format!("val-{name}") };
+        let member = |name: &str| FailoverMember {
+            name: name.into(),
+            stateful_set: Some(format!("val-{name}")),
+            pod: None,
+        };
         let group = FailoverGroupSpec {
             network: "hub".into(),
             identity: format!("hub-1.{}", "0a".repeat(32)),
@@ -115,7 +137,7 @@ mod tests {
 
     #[test]
     fn mismatch_is_reported_with_its_reason() {
-        let spoils: [(&str, Spoil); 9] = [
+        let spoils: [(&str, Spoil); 13] = [
             ("only handover.keymanager moves", |_, identity| identity.additional_keys = vec!["ab".repeat(48)]),
             ("handover.keymanager is for keys of 96", |group, _| {
                 group.handover = serde_json::from_str(r#"{"keymanager": {}}"#).expect("a way");
@@ -124,7 +146,14 @@ mod tests {
             ("not CHAIN_ID.PUBLIC_KEY", |group, _| group.identity = "hub-1.AB".into()),
             ("for the network sea", |_, identity| identity.network = "sea".into()),
             ("handover", |group, _| group.handover.gate = None),
-            ("the member b", |group, _| group.members[1].stateful_set = "val-a".into()),
+            ("the member b", |group, _| group.members[1].stateful_set = Some("val-a".into())),
+            ("the pod of another one", |group, _| group.members[1] = pod_member("val-a-0")),
+            ("needs either", |group, _| group.members[1].stateful_set = None),
+            ("needs either", |group, _| group.members[1].pod = Some("hub-0".into())),
+            ("needs a statefulSet", |group, _| {
+                group.members[1] = pod_member("hub-0");
+                group.handover = serde_json::from_str(r#"{"launcher": {}}"#).expect("a way");
+            }),
             ("the member a", |group, _| group.members[1].name = "a".into()),
             ("for the group cosmos/twin", |_, identity| identity.group = "twin".into()),
         ];

@@ -16,7 +16,7 @@ spec:
       apiVersions: [v1]
       operations: [CREATE, UPDATE]
       resources: [statefulsets, deployments, daemonsets]
-    # Pods that are created by Jobs, ReplicaSets or users, and second replicas.
+    # Pods that are created by other operators, Jobs, ReplicaSets or users, and second replicas.
     - apiGroups: [""]
       apiVersions: [v1]
       operations: [CREATE]
@@ -38,6 +38,14 @@ spec:
   variables:
   - name: isSet
     expression: request.kind.kind == 'StatefulSet'
+  # A pod that the controller of a custom resource recreates under one name. The groups of built-in workloads have no dot.
+  - name: isOperated
+    expression: >-
+      request.kind.kind == 'Pod' && !has(object.metadata.generateName) && has(object.metadata.ownerReferences) &&
+      object.metadata.ownerReferences.exists(owner, has(owner.controller) && owner.controller && owner.apiVersion.contains('.'))
+  # The pod of a StatefulSet was checked as its template; that of another operator is seen here for the first time.
+  - name: isMember
+    expression: variables.isSet || variables.isOperated
   # dyn, because the fields differ between the kinds.
   - name: spec
     expression: dyn(object.spec)
@@ -50,10 +58,14 @@ spec:
   - name: words
     expression: >-
       variables.containers.map(one, (has(one.command) ? one.command : []) + (has(one.args) ? one.args : []))
+  # Not every operator can add a native sidecar. The order of the containers costs blocks at worst: the signing record
+  # keeps two signers apart.
   - name: gates
     expression: >-
       variables.first.filter(one, has(one.restartPolicy) && one.restartPolicy == 'Always' &&
-        has(one.args) && size(one.args) > 0 && ('gate' in one.args || one.args[0] == 'signer') && !('--' in one.args))
+        has(one.args) && size(one.args) > 0 && ('gate' in one.args || one.args[0] == 'signer') && !('--' in one.args)) +
+      variables.pod.containers.filter(one, variables.isOperated && variables.pod.restartPolicy == 'Always' &&
+        has(one.args) && size(one.args) > 0 && one.args[0] == 'signer' && !('--' in one.args))
   # Every process that would act as a signer, including those in a shell or in the node's container. `gate` is the former
   # name of the command `signer`, which is also an ordinary argument of other programs.
   - name: claimants
@@ -149,13 +161,20 @@ spec:
     messageExpression: >-
       'a ' + request.kind.kind + ' may run two pods of one member at once: write a StatefulSet of one replica for each member'
   - expression: >-
-      request.kind.kind != 'Pod' || has(object.metadata.ownerReferences) &&
+      request.kind.kind != 'Pod' || variables.isOperated || has(object.metadata.ownerReferences) &&
       object.metadata.ownerReferences.exists(owner, owner.kind == 'StatefulSet' && owner.apiVersion.startsWith('apps/') &&
         has(owner.controller) && owner.controller)
     reason: Forbidden
     message: >-
-      a pod that signs belongs to a StatefulSet with one replica; if this pod does not sign, remove its label
-      mainstay.dev/signer
+      a pod that signs belongs to a StatefulSet with one replica, or to another operator that recreates it under the same
+      name; if this pod does not sign, remove its label mainstay.dev/signer
+  - expression: >-
+      !variables.isOperated || size(variables.launchers) == 0 &&
+      !variables.gateWords.exists(word, word.matches('^--(keymanager|solana)(=|$)'))
+    reason: Forbidden
+    message: >-
+      the end of a launcher, and of a signer with --keymanager or --solana, is proven by a finalizer on its pod, which another
+      operator may omit or remove: write a StatefulSet for this member
   - expression: >-
       request.kind.kind != 'Pod' || !('apps.kubernetes.io/pod-index' in object.metadata.labels) ||
       object.metadata.labels['apps.kubernetes.io/pod-index'] == '0'
@@ -173,7 +192,7 @@ spec:
     message: >-
       a member must be the first pod of its StatefulSet: leave ordinals out
   - expression: >-
-      !variables.isSet || size(variables.gates) + size(variables.launchers) == 1 && size(variables.claimants) == 1
+      !variables.isMember || size(variables.gates) + size(variables.launchers) == 1 && size(variables.claimants) == 1
     reason: Forbidden
     message: >-
       a member needs exactly one remote signer, which starts before its node and stops after it: write an init container with
@@ -187,7 +206,7 @@ spec:
       if the pod of a launcher is deleted by force, the evidence that its containers have ended is lost: write finalizers:
       [mainstay.dev/signer] into the metadata of the template
   - expression: >-
-      !variables.isSet || size(variables.gates) != 1 || size(variables.stateVolumes) > 0 &&
+      !variables.isMember || size(variables.gates) != 1 || size(variables.stateVolumes) > 0 &&
       variables.stateVolumes.all(name, name in variables.lasting)
     reason: Forbidden
     message: >-
@@ -213,7 +232,7 @@ spec:
       the signer's state must survive the deletion and scaling of its StatefulSet: remove
       persistentVolumeClaimRetentionPolicy, or write Retain
   - expression: >-
-      !variables.isSet || size(variables.gates) != 1 ||
+      !variables.isMember || size(variables.gates) != 1 ||
       variables.containers.filter(one, !variables.keyHolders.exists(holder, holder.name == one.name))
         .all(one,
           (!has(one.volumeMounts) || one.volumeMounts.all(mount, !(mount.name in variables.keyNames))) &&
@@ -225,12 +244,12 @@ spec:
     message: >-
       a container with the key could sign without the remote signer: mount the key only into the remote signer, and into the
       container that copies it for the signer
-  - expression: "!variables.isSet || !('--state-may-vanish' in variables.gateWords)"
+  - expression: "!variables.isMember || !('--state-may-vanish' in variables.gateWords)"
     reason: Forbidden
     message: '--state-may-vanish is for tests without a cluster: remove it'
   # 30 is the default of Kubernetes.
   - expression: >-
-      !variables.isSet || (has(variables.pod.terminationGracePeriodSeconds)
+      !variables.isMember || (has(variables.pod.terminationGracePeriodSeconds)
         ? variables.pod.terminationGracePeriodSeconds : 30) >= variables.least
     reason: Forbidden
     messageExpression: >-
@@ -239,7 +258,7 @@ spec:
   # Only a literal 0 is allowed, a pattern that searches for the setting (.* or [...]), or prose. Anything else could be a
   # number.
   - expression: >-
-      !variables.isSet || variables.texts.all(text,
+      !variables.isMember || variables.texts.all(text,
         size(text.findAll('double_sign_check_height')) == size(text.findAll(
           r"""double_sign_check_height([\s=:"'\\]*0(["'\\]*([\s/;|&),}#]|$)|\\n)|[\s=]*(\.[*+]|\[[^\]]*\][*+])|["']?\s+[a-z/]|["']?\s*$)"""))) &&
       variables.containers.all(one, !has(one.env) || one.env.all(entry,

@@ -20,6 +20,7 @@ mod handovers;
 mod invalid_orders;
 mod key_sets;
 mod load;
+mod other_operators;
 mod readiness_gate;
 #[cfg(target_os = "linux")]
 mod scale;

@@ -36,8 +36,11 @@ pub fn pinned_except(name: &str, today: &BTreeSet<String>, is_kept_otherwise: im
     );
 }
 
-/// Whether a required argument became optional, or a flag allows further values at the end of its list.
+/// Whether a required argument or field became optional, or a flag allows further values at the end of its list.
 fn allows_more(new: &str, old: &str) -> bool {
+    if let Some((object, before)) = required_fields(old) {
+        return required_fields(new).is_some_and(|(of, now)| of == object && now.is_subset(&before));
+    }
     if !old.starts_with("mainstay ") {
         return false;
     }
@@ -48,4 +51,16 @@ fn allows_more(new: &str, old: &str) -> bool {
     let (names, after) = rest.split_at(rest.find(' ').unwrap_or(rest.len()));
     let added = new.strip_prefix(&format!("{flag} one of {names}|")).and_then(|rest| rest.strip_suffix(after));
     added.is_some_and(|added| !added.contains(' '))
+}
+
+fn required_fields(line: &str) -> Option<(&str, BTreeSet<String>)> {
+    let (object, fields) = line.split_once(" required=")?;
+    Some((object, serde_json::from_str(fields).ok()?))
+}
+
+#[test]
+fn field_may_become_optional_but_not_required() {
+    let (fewer, more) = (r#"spec required=["a"]"#, r#"spec required=["a","b"]"#);
+    assert!(allows_more(fewer, more) && !allows_more(more, fewer));
+    assert!(!allows_more(r#"status required=["a"]"#, more));
 }

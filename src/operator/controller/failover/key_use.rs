@@ -20,7 +20,7 @@ use mainstay_telemetry::cometbft::{SigningKey, signing_key};
 
 use super::{
     memory::Watched,
-    names::{own_name, pod_of, rpc},
+    names::{own_name, pod_names, rpc},
 };
 use crate::{cluster::event, controller::context::Context};
 
@@ -94,8 +94,7 @@ fn members(ctx: &Context) -> BTreeMap<(String, String), (String, String)> {
     });
     let pods = groups.iter().flat_map(|group| {
         let (namespace, name) = own_name(group);
-        let of = |member| ((namespace.clone(), pod_of(member)), (name.clone(), member.name.clone()));
-        group.spec.members.iter().map(of).collect::<Vec<_>>()
+        pod_names(group).map(move |(member, pod)| ((namespace.clone(), pod), (name.clone(), member.clone())))
     });
     pods.collect()
 }

@@ -15,7 +15,7 @@ use mainstay_signing::{
 use super::{
     alerts::NO_FINALIZER,
     memory::Watched,
-    names::{own_name, pod_of},
+    names::{own_name, pod_names},
     observe::{Observation, window},
     state::Controller,
 };
@@ -190,7 +190,7 @@ fn wide_window(window: Option<i64>, misses: Option<u64>) -> NewCondition {
 /// The pods of members without the label of signers, by which admission control knows their workloads.
 fn without_label(ctx: &Context, group: &FailoverGroup) -> String {
     let namespace = own_name(group).0;
-    let without = group.spec.members.iter().map(pod_of).filter(|name| {
+    let without = pod_names(group).map(|(_, pod)| pod).filter(|name| {
         let pod = ctx.stores.pods.get(&namespace, name);
         pod.is_some_and(|pod| !pod.labels.contains_key(LABEL))
     });

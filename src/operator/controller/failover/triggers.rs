@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{cluster::watch::Key, controller::context::Context};
 
-use super::{names::pod_of, orphans, state::Controller};
+use super::{names::pod_names, orphans, state::Controller};
 
 impl Controller {
     /// Queues every group when any group, identity, order or pod of a member changes: there are few of them.
@@ -53,5 +53,5 @@ impl Controller {
 pub fn is_member(ctx: &Context, pod: &Key) -> bool {
     let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
     let mut here = groups.filter(|group| group.metadata.namespace.as_deref() == Some(&pod.namespace));
-    here.any(|group| group.spec.members.iter().any(|member| pod_of(member) == pod.name))
+    here.any(|group| pod_names(&group).any(|(_, name)| name == pod.name))
 }

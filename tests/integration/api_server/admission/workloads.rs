@@ -4,7 +4,7 @@ use mainstay_test_support::requests::{MERGE, collection, create, dry_run, send};
 use serde_json::{Value, json};
 
 use crate::api_server::fixtures::{
-    example::{Example, KEY, NAMESPACE, legacy_set, member_pod, member_set},
+    example::{Example, KEY, NAMESPACE, legacy_set, member_pod, member_set, pass_to_operator, pod_of_set},
     server::ApiServer,
 };
 
@@ -186,6 +186,7 @@ fn invalid_workloads() -> Vec<(&'static str, Value, &'static str)> {
             pod["containers"][0]["volumeMounts"].as_array_mut().unwrap().push(json!({"name": "again", "mountPath": "/again"}));
         }), ALONE),
         ("a pod of another StatefulSet kind", pod(|pod| {
+            pod["metadata"]["generateName"] = json!("val-a-");
             pod["metadata"]["ownerReferences"][0]["apiVersion"] = json!("example.org/v1");
             pod["metadata"]["labels"].as_object_mut().unwrap().remove("apps.kubernetes.io/pod-index");
         }), "a pod that signs belongs to a StatefulSet"),
@@ -271,6 +272,57 @@ async fn signing_workload_must_have_the_shape_of_a_member() {
     send(admin, "PATCH", &old, MERGE, &corrected).await.expect("a valid set");
     send(admin, "DELETE", &old, "application/json", &json!({})).await.expect("a deletion");
     send(admin, "PATCH", &old, MERGE, &json!({"metadata": {"finalizers": null}})).await.expect("its removal");
+}
+
+/// The pod of this set, if another operator created it.
+fn operated(set: &Value) -> Value {
+    let mut pod = pod_of_set(set, "0d2d9ab5-9b4e-4a5f-8a57-4a1f7f1f7f10");
+    pass_to_operator(&mut pod);
+    pod
+}
+
+/// The same with the signer as an ordinary container.
+fn without_sidecar(set: &Value) -> Value {
+    let mut pod = operated(set);
+    let first = pod["spec"]["initContainers"].as_array_mut().unwrap();
+    let mut sidecars: Vec<_> = first.iter().filter(|one| one["restartPolicy"] == "Always").cloned().collect();
+    first.retain(|one| !sidecars.contains(one));
+    for sidecar in &mut sidecars {
+        sidecar["restartPolicy"].take();
+    }
+    pod["spec"]["containers"].as_array_mut().unwrap().extend(sidecars);
+    pod
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
+async fn pod_of_another_operator_must_have_the_shape_of_a_member() {
+    const NEEDS_A_SET: &str = "write a StatefulSet for this member";
+    let example = Example::install(ApiServer::real().await).await;
+    // Pod Security would refuse some of these pods first.
+    let unrestricted = json!({"metadata": {"labels": {"pod-security.kubernetes.io/enforce": null}}});
+    example.patch(&format!("/api/v1/namespaces/{NAMESPACE}"), &unrestricted).await;
+    let admin = &example.server.client;
+    let mut invalid = invalid_workloads();
+    let of_sets_only = [ONE, ONE_MACHINE, RETAIN, "leave ordinals out"];
+    invalid.retain(|(_, object, words)| object["kind"] == "StatefulSet" && !of_sets_only.contains(words));
+    assert!(invalid.len() > 30);
+    invalid.extend([
+        ("a launcher", args("--state=", &["--", "node"]), NEEDS_A_SET),
+        ("a key manager", args("--key=", &["--keymanager=http://127.0.0.1:5062"]), NEEDS_A_SET),
+        ("a Solana identity", args("--key=", &["--solana", "/ledger"]), NEEDS_A_SET),
+    ]);
+    for pod_of in [operated, without_sidecar] {
+        dry_run(admin, &pod_of(&member_set("a"))).await.unwrap();
+        for (title, set, words) in &invalid {
+            let error = dry_run(admin, &pod_of(set)).await.expect_err(title);
+            assert!(error.contains(words), "{title}: wanted {words}, got {error}");
+        }
+    }
+    let mut pod = without_sidecar(&member_set("a"));
+    pod["spec"]["restartPolicy"] = json!("Never");
+    let error = dry_run(admin, &pod).await.expect_err("a signer that is not restarted");
+    assert!(error.contains(ONE_SIGNER), "{error}");
 }
 
 #[tokio::test]

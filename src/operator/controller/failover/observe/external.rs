@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 
 use super::super::{
     memory::Watched,
-    names::{own_name, pod_of},
+    names::{own_name, pod_names},
     state::Controller,
 };
 use crate::cluster::{
@@ -92,7 +92,7 @@ pub async fn revoke(at: Current<'_>, waited: u64) -> Result<ExternalReads, Faile
 async fn endpoint(at: Current<'_>, problem: Option<String>) -> Result<ExternalReads, Failed> {
     let Current { of, group, holder, .. } = at;
     let labelled = labelled_pods(&of.ctx.clients.actuator, &own_name(group).0).await?;
-    let is_members = |name: &str| group.spec.members.iter().any(|member| pod_of(member) == name);
+    let is_members = |name: &str| pod_names(group).any(|(_, pod)| pod == name);
     let labelled: Vec<_> =
         labelled.into_iter().filter(|pod| pod.uid == holder.pod.uid || is_members(&pod.name)).collect();
     let leads_to = labelled.iter().map(|pod| pod.uid.clone()).collect();

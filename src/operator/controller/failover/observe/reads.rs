@@ -19,7 +19,7 @@ use super::{
     super::{
         key_use,
         memory::Watched,
-        names::{own_name, pod_of},
+        names::{own_name, pod_names},
         state::Controller,
     },
     orders,
@@ -159,9 +159,9 @@ fn invalid(ctx: &Context, group: &FailoverGroup, identity: Option<&Identity>) ->
 
 async fn pods(ctx: &Context, namespace: &str, group: &FailoverGroup) -> Result<Vec<(String, PodView)>, Failed> {
     let mut pods = Vec::new();
-    for member in &group.spec.members {
-        let read = read_pod(&ctx.clients.actuator, namespace, &pod_of(member)).await?;
-        pods.extend(read.map(|pod| (member.name.clone(), pod)));
+    for (member, name) in pod_names(group) {
+        let read = read_pod(&ctx.clients.actuator, namespace, &name).await?;
+        pods.extend(read.map(|pod| (member.clone(), pod)));
     }
     Ok(pods)
 }
@@ -200,7 +200,7 @@ async fn member_pods(
     record: Option<&Record>,
 ) -> Result<Vec<MemberPod>, Failed> {
     let (namespace, mut pods) = (own_name(group).0, Vec::new());
-    for name in group.spec.members.iter().map(pod_of) {
+    for (_, name) in pod_names(group) {
         // A pod that was created before the group changed its `handover` has the finalizer, too.
         let is_going = || ctx.stores.pods.get(&namespace, &name).is_some_and(|pod| pod.terminating);
         if !group.spec.handover.needs_latch() && !is_going() {

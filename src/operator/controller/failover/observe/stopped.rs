@@ -9,7 +9,7 @@ use mainstay_signing::{
 
 use super::super::{
     memory::Watched,
-    names::{own_name, pod_of},
+    names::{own_name, pod_names},
     state::Controller,
 };
 use crate::cluster::{
@@ -61,10 +61,10 @@ pub async fn proof_of(
     if !matches!(record.hand_over, HandOver::Launcher(..)) || record.sealed.is_some() {
         return Ok((None, String::new()));
     }
-    let Some(member) = group.spec.members.iter().find(|member| member.name == holder.pod.member) else {
+    let Some((_, pod)) = pod_names(group).find(|(member, _)| **member == holder.pod.member) else {
         return Ok((None, missing(&format!("{} is no member of this group any more", holder.pod.member))));
     };
-    let signer_pod = read_signer_pod(&of.ctx.clients.actuator, &own_name(group).0, &pod_of(member)).await?;
+    let signer_pod = read_signer_pod(&of.ctx.clients.actuator, &own_name(group).0, &pod).await?;
     proof(of, memory, record, holder, signer_pod.as_ref(), machine).await
 }
 
