@@ -1,6 +1,9 @@
 //! The policies that several suites start from.
 
-use mainstay_core::policy::{BudgetLimit, Policy, validate};
+use mainstay_core::{
+    plan::Step,
+    policy::{BudgetLimit, Escalation, Policy, validate},
+};
 use mainstay_resources::{Family, RemediationRef};
 use serde_json::json;
 
@@ -29,6 +32,27 @@ pub fn with_limits(uid: &str, max_concurrent: u32, budget: &[(u32, u64)]) -> Pol
     policy.limits.max_concurrent = max_concurrent;
     policy.limits.budget =
         budget.iter().map(|(actions, per)| BudgetLimit { actions: *actions, per: *per }).collect();
+    policy
+}
+
+/// Adds every step to a policy. No role has them all, but the ledger and the executor know no roles.
+pub fn with_every_step(mut policy: Policy) -> Policy {
+    let others = json!({
+        "switchUpstream": {"prefer": [], "stay": HOUR},
+        "reroute": {"within": MINUTE, "attempts": 1, "stay": MINUTE, "quarantineTheLast": false},
+        "dialPeers": {"from": "sentries", "port": 26656},
+        "clearPackets": {"port": 3000},
+        "job": {"cronJob": "resync", "within": MINUTE, "attempts": 1, "cooldown": HOUR, "backoffFactor": 1, "backoffMax": HOUR},
+        "failover": {"group": "hub", "within": MINUTE, "attempts": 1, "cooldown": HOUR},
+        "standby": {"primary": "hermes", "secondary": "spare"},
+        "page": true,
+    });
+    let others = serde_json::from_value(others).expect("an escalation");
+    policy.escalation = Escalation { restart: policy.escalation.restart, ..others };
+    // The return to rotation is a part of `reroute`.
+    for step in Step::ALL.into_iter().filter(|step| *step != Step::Rejoin) {
+        assert!(step.limits(&policy.escalation).is_some(), "add the settings of {} here", step.name());
+    }
     policy
 }
 

@@ -25,6 +25,7 @@ mod restarts;
 mod scenario;
 mod selectors;
 mod small_fleets;
+mod stages;
 mod starts;
 mod witnesses;
 mod workloads;

@@ -7,36 +7,28 @@ use mainstay_core::{
         Approval, Guard, PodFacts, PodPresent, Rotation, Spending, Step,
         ledger::{self, Ask, Claim},
     },
-    policy::{FailoverStep, JobStep, Policy},
-    remediation::{Entry, Observation, Order, Outcome},
+    policy::Policy,
+    remediation::{Entry, Observation, Order, Outcome, Progress},
     signal::Server,
+    steps::Verification,
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 
-use super::scenario::{Aftermath, ApprovalTime, Interference, Scenario, StepKind};
-use crate::policies::{HOUR, INSTALLATION, remediation, with_limits};
+use super::scenario::{Aftermath, ApprovalTime, Interference, Scenario};
+use crate::policies::{HOUR, INSTALLATION, remediation, with_every_step, with_limits};
 
 pub const TARGET: &str = "pod-1";
 pub const REMEDIATION: &str = "nrem-1";
 pub const SLOT: &str = "gaia-0";
 const START: i64 = 1_800_000_000_000;
 const GRACE: i64 = 2_000;
+/// From one change of a step until the next may be made (milliseconds).
+const TAKES_EFFECT: i64 = 1_000;
+/// In units of work.
+const SHORT_STOP: usize = 6;
 
 /// Validated once: that takes longer than a run.
-static POLICY: LazyLock<Policy> = LazyLock::new(|| {
-    let mut policy = with_limits("policy-1", 1, &[(3, HOUR)]);
-    policy.escalation.job = Some(JobStep {
-        cron_job: "resync".into(),
-        within: 60_000,
-        attempts: 1,
-        cooldown: HOUR,
-        backoff_factor: 1,
-        backoff_max: HOUR,
-    });
-    policy.escalation.failover =
-        Some(FailoverStep { first: false, group: "hub".into(), within: 60_000, attempts: 1, cooldown: HOUR });
-    policy
-});
+static POLICY: LazyLock<Policy> = LazyLock::new(|| with_every_step(with_limits("policy-1", 1, &[(3, HOUR)])));
 
 #[derive(Clone, Debug)]
 pub struct Pod {
@@ -52,6 +44,7 @@ pub struct Journal {
     pub reason: String,
     pub deadline: Option<i64>,
     pub acted_at: Option<i64>,
+    pub stage: Option<u8>,
     pub finalizer: bool,
     pub version: u64,
 }
@@ -79,8 +72,11 @@ pub struct Cluster {
     pub simulated: bool,
     /// Whether the policy was changed after the request for approval.
     pub changed: bool,
-    /// What was done to the target: removed pods, created jobs, or orders.
+    /// What was done to the target: the first change of each step that was taken.
     pub removals: Vec<Removal>,
+    /// How many changes followed the first, and when the last one was made.
+    further_changes: u8,
+    changed_at: i64,
     pub pages: u32,
     /// Requests that arrive after their sender got the answer "unknown".
     pub in_flight: Vec<(String, u64)>,
@@ -96,6 +92,7 @@ impl Cluster {
             reason: String::new(),
             deadline: None,
             acted_at: None,
+            stage: None,
             finalizer: true,
             version: 1,
         };
@@ -110,6 +107,8 @@ impl Cluster {
             simulated: scenario.simulated,
             changed: false,
             removals: Vec::new(),
+            further_changes: 0,
+            changed_at: 0,
             pages: 0,
             in_flight: Vec::new(),
             units: 0,
@@ -118,24 +117,18 @@ impl Cluster {
         }
     }
 
+    /// With short times, so that a run has few units.
     pub fn order(&self) -> Order {
-        let (within, clear) = (60_000, 5_000);
-        let (step, within, clear) = match self.scenario.step_kind {
-            StepKind::Restart => (Step::Restart, within, clear),
-            StepKind::Job => (Step::Job, within, clear),
-            StepKind::Failover => (Step::Failover, within, 0),
-            StepKind::Page => (Step::Page, 0, 0),
+        let (within, clear) = match self.step().spec().verification {
+            Verification::Work { .. } => (60_000, 5_000),
+            Verification::Effect { .. } | Verification::Handover => (60_000, 0),
+            Verification::Delivery => (0, 0),
         };
-        Order { uid: TARGET.into(), step, within, clear, created_at: START }
+        Order { uid: TARGET.into(), step: self.step(), within, clear, created_at: START }
     }
 
     pub fn step(&self) -> Step {
-        match self.scenario.step_kind {
-            StepKind::Restart => Step::Restart,
-            StepKind::Job => Step::Job,
-            StepKind::Failover => Step::Failover,
-            StepKind::Page => Step::Page,
-        }
+        self.scenario.step
     }
 
     pub fn claim(&self) -> Claim<'_> {
@@ -167,12 +160,15 @@ impl Cluster {
         if self.units == self.scenario.at {
             match self.scenario.interference {
                 Interference::Nothing => {}
-                Interference::Stop => self.stopped = true,
+                Interference::Stop | Interference::ShortStop => self.stopped = true,
                 Interference::PodIsDeleted => self.terminate_pod(),
                 Interference::Recovers => self.recovered = true,
                 Interference::ModeFlips => self.simulated = !self.simulated,
                 Interference::PolicyChanges => self.changed = true,
             }
+        }
+        if self.scenario.interference == Interference::ShortStop && self.units == self.scenario.at + SHORT_STOP {
+            self.stopped = false;
         }
         self.units += 1;
         self.settle();
@@ -191,6 +187,7 @@ impl Cluster {
     }
 
     pub fn look(&self) -> (PodFacts, Option<(Guard, String)>, bool) {
+        let place = self.step().place().filter(|_| !self.removals.is_empty()).unwrap_or_default();
         let pod = PodFacts::Present(PodPresent {
             uid: self.pod.uid.clone(),
             resource_version: self.pod.version.to_string(),
@@ -202,34 +199,31 @@ impl Cluster {
             crash_loop: false,
             grace: 2,
             age: HOUR,
-            rotation: Rotation::default(),
+            rotation: Rotation { place, ..Rotation::default() },
         });
         (pod, self.guard().map(|guard| (guard, guard.name().to_owned())), self.simulated)
     }
 
     /// The guards that this cluster simulates. What the remediation took itself does not block it.
     fn guard(&self) -> Option<Guard> {
+        let step = self.step();
+        let first = |guards: &[(bool, Guard)]| {
+            let blocking = guards.iter().find(|(holds, guard)| *holds && !step.spec().exempt.contains(guard));
+            blocking.map(|(_, guard)| *guard)
+        };
+        let of_target = first(&[
+            (self.stopped, Guard::EmergencyStop),
+            (self.pod.uid != TARGET || self.pod.terminating_since.is_some(), Guard::Moved),
+            (self.recovered, Guard::Evidence),
+            // After a failover the target is no longer the active signer.
+            (step == Step::Failover && !self.removals.is_empty(), Guard::Failover),
+        ]);
+        if of_target.is_some() {
+            return of_target;
+        }
         let before = ledger::release(&self.ledger, &self.claim(), false, false);
         let record = ledger::record(&before, &self.policy.id.uid, SLOT, self.simulated);
-        let now = Server(self.now);
-        let escalation = &self.policy.escalation;
-        let step = match self.scenario.step_kind {
-            StepKind::Job => Step::Job,
-            StepKind::Failover => Step::Failover,
-            _ => Step::Restart,
-        };
-        let tries = ledger::Tries::of(step, escalation, &record);
-        let (used_up, rests_until) = tries.map_or((true, None), |tries| (tries.used_up(), tries.rests_until()));
-        // After a failover the target is no longer the active signer.
-        let handed_over = self.scenario.step_kind == StepKind::Failover && !self.removals.is_empty();
-        let page = self.scenario.step_kind == StepKind::Page;
-        let moved = self.pod.uid != TARGET || self.pod.terminating_since.is_some();
-        let limits = [
-            (self.stopped && !page, Guard::EmergencyStop),
-            (moved && !page, Guard::Moved),
-            (self.recovered, Guard::Evidence),
-            (handed_over, Guard::Failover),
-        ];
+        let (tries, now) = (ledger::Tries::of(step, &self.policy.escalation, &record), Server(self.now));
         let spending = Spending {
             ledger: &before,
             policy: self.policy,
@@ -237,14 +231,12 @@ impl Cluster {
             slot: SLOT,
             simulated: self.simulated,
         };
-        let of_restarts = [
-            (used_up, Guard::Exhausted),
-            (rests_until.is_some_and(|end| end > now), Guard::Cooldown),
+        first(&[
+            (tries.is_some_and(|tries| tries.used_up()), Guard::Exhausted),
+            (tries.and_then(|tries| tries.rests_until()).is_some_and(|end| end > now), Guard::Cooldown),
             (spending.used_up(now).is_some(), Guard::Budget),
             (ledger::lock_refused(&before, self.policy, 1, SLOT).is_some(), Guard::MaxConcurrent),
-        ];
-        let of_restarts = of_restarts.iter().filter(|_| !page);
-        limits.iter().chain(of_restarts).find(|(holds, _)| *holds).map(|(_, guard)| *guard)
+        ])
     }
 
     pub fn take(&mut self, simulated: bool, uid: &str) -> Result<(), (Guard, String)> {
@@ -281,8 +273,9 @@ impl Cluster {
         let next = Journal {
             phase: entry.phase,
             reason: entry.reason.clone(),
-            deadline: entry.deadline,
+            deadline: entry.deadline.or(known.deadline),
             acted_at: entry.acted_at,
+            stage: entry.stage.or(known.stage),
             finalizer: known.finalizer,
             version: read + 1,
         };
@@ -307,16 +300,53 @@ impl Cluster {
         }
     }
 
-    /// Takes the step. A job and an order are created only once, whatever happens to the pod.
+    /// Makes the first change. Except for an eviction, repeating it changes nothing more.
     pub fn act(&mut self, uid: &str, version: u64, late: bool) -> Outcome {
-        if !matches!(self.scenario.step_kind, StepKind::Job | StepKind::Failover) {
+        if self.step() == Step::Restart {
             return self.evict(uid, version, late);
+        }
+        if self.step().is_a_rotation() {
+            if self.pod.uid != uid || self.pod.version != version {
+                return Outcome::Moved("another pod or version".into());
+            }
+            self.pod.version += 1;
         }
         if self.removals.is_empty() {
             let (journal, locked) = (self.entry().phase, self.locked());
             self.removals.push(Removal { uid: TARGET.into(), journal, locked, late });
+            self.changed_at = self.now;
+            if self.step() == Step::Standby {
+                self.terminate_pod();
+            }
         }
         Outcome::Done
+    }
+
+    /// How many changes of the step are made.
+    pub fn stages_made(&self) -> u8 {
+        u8::from(!self.removals.is_empty()) + self.further_changes
+    }
+
+    /// Makes the change that follows `stage` others, under the operator's conditions: the emergency stop is not active, and
+    /// the change before has taken effect.
+    pub fn advance(&mut self, stage: u8) -> Progress {
+        if self.stopped {
+            // The next attempt comes after ten seconds.
+            self.now += 10_000;
+            return Progress::Waits("emergency stop is active".into());
+        }
+        if self.stages_made() < stage {
+            self.now += 10_000;
+            return Progress::Waits("the change before has not arrived".into());
+        }
+        if self.stages_made() == stage {
+            if self.now < self.changed_at + TAKES_EFFECT {
+                return Progress::Waits("the change before has no effect yet".into());
+            }
+            self.further_changes += 1;
+            self.changed_at = self.now;
+        }
+        Progress::Done
     }
 
     /// Evicts the pod if uid and version match.
@@ -346,24 +376,14 @@ impl Cluster {
         // The next observation comes after five seconds.
         self.now += 5_000;
         self.settle();
-        if self.scenario.step_kind == StepKind::Job {
+        if self.step() != Step::Restart {
+            // The first change is enough here, so that only the executor keeps half a step from succeeding.
             return match self.scenario.after {
-                _ if self.removals.is_empty() => Observation::NotYet("head stands".into()),
-                Aftermath::Heals => Observation::Healthy { pod: SLOT.into(), lasted: 60_000 },
-                Aftermath::StaysUnhealthy => Observation::Failed("the job gave up".into()),
-                Aftermath::TakesLong => Observation::NotYet("the job is running".into()),
+                _ if self.removals.is_empty() => Observation::NotYet("nothing was done".into()),
+                Aftermath::Heals => Observation::Healthy { pod: SLOT.into(), lasted: self.order().clear },
+                Aftermath::StaysUnhealthy => Observation::Failed("the step has failed".into()),
+                Aftermath::TakesLong => Observation::NotYet("the step is running".into()),
                 Aftermath::Unobservable => Observation::Unknown("no readings".into()),
-            };
-        }
-        if self.scenario.step_kind == StepKind::Failover {
-            return match self.scenario.after {
-                _ if self.removals.is_empty() => Observation::NotYet("there is no order".into()),
-                Aftermath::Heals => Observation::Healthy { pod: "b".into(), lasted: 0 },
-                Aftermath::StaysUnhealthy => Observation::Failed("no other member can sign".into()),
-                Aftermath::TakesLong => {
-                    Observation::NotYet("blocked: no proof that the signer has stopped".into())
-                }
-                Aftermath::Unobservable => Observation::Unknown("no answer".into()),
             };
         }
         if self.pod.uid == TARGET {

@@ -12,12 +12,14 @@ use mainstay_resources::Phase;
 use super::{
     cluster::{Cluster, REMEDIATION, SLOT, TARGET},
     performer::{FAULTS, Fault, Mutation, Performer},
-    scenario::{Aftermath, ApprovalTime, Interference, RESTART, Scenario, StepKind},
+    scenario::{Aftermath, ApprovalTime, Interference, RESTART, Scenario},
 };
 use crate::seeds::runs;
 
 /// The most units of work; a run that needs more does not end.
 const UNITS: usize = 400;
+/// The unit at which a process without faults makes the first change.
+const FIRST_CHANGE: usize = 5;
 
 /// Statistics of a sweep.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,8 +50,8 @@ pub fn scenarios() -> Vec<Scenario> {
         }
     }
     scenarios.push(Scenario { simulated: true, ..RESTART });
-    for step_kind in [StepKind::Job, StepKind::Failover] {
-        let ordered = Scenario { step_kind, ..RESTART };
+    for step in [Step::Job, Step::Failover] {
+        let ordered = Scenario { step, ..RESTART };
         for after in [Aftermath::Heals, Aftermath::StaysUnhealthy, Aftermath::TakesLong, Aftermath::Unobservable] {
             scenarios.push(Scenario { after, ..ordered });
         }
@@ -79,7 +81,7 @@ pub fn scenarios() -> Vec<Scenario> {
     for sinks_refuse in [false, true] {
         for at in 0..8 {
             scenarios.push(Scenario {
-                step_kind: StepKind::Page,
+                step: Step::Page,
                 sinks_refuse,
                 interference: Interference::Recovers,
                 at,
@@ -87,7 +89,18 @@ pub fn scenarios() -> Vec<Scenario> {
             });
         }
     }
-    scenarios.push(Scenario { step_kind: StepKind::Page, simulated: true, ..RESTART });
+    scenarios.push(Scenario { step: Step::Page, simulated: true, ..RESTART });
+    for step in Step::ALL {
+        let plain = Scenario { step, ..RESTART };
+        if scenarios.iter().all(|known| known.step != step) {
+            scenarios.push(plain);
+            scenarios.push(Scenario { interference: Interference::Stop, at: FIRST_CHANGE + 1, ..plain });
+            scenarios.push(Scenario { interference: Interference::PodIsDeleted, at: FIRST_CHANGE, ..plain });
+        }
+        if step.spec().stages > 1 {
+            scenarios.push(Scenario { interference: Interference::ShortStop, at: FIRST_CHANGE + 1, ..plain });
+        }
+    }
     scenarios
 }
 
@@ -184,17 +197,29 @@ fn check(cluster: &mut Cluster, clean: bool, totals: &mut Totals) -> Result<(), 
 
     let (removed, spent) = (!cluster.removals.is_empty(), cluster.spent());
     let nothing_done = matches!(entry.phase, Phase::DryRun | Phase::Withdrawn | Phase::Superseded);
-    must(!(nothing_done && removed), "a withdrawn step removed nothing")?;
+    let (step, made) = (cluster.step(), cluster.stages_made());
+    // A step that disrupts nothing may be withdrawn with an unknown outcome: the next decision sees what is there.
+    must(!(nothing_done && removed && (step.disrupts() || clean)), "a withdrawn step removed nothing")?;
     must(!(nothing_done && spent), "a withdrawn step spent nothing")?;
-    must(!removed || spent, "a removal spends the budget")?;
+    must(!removed || spent == step.disrupts(), "a disruption spends the budget, and no other step does")?;
+    let is_whole = made == step.spec().stages;
+    must(entry.stage.is_none_or(|stage| stage <= made), "the journal has no change that was not made")?;
+    must(is_whole || !removed || entry.phase != Phase::Succeeded, "half a step does not succeed")?;
+    let is_hindered = cluster.stopped || cluster.shared || late || nothing_done;
+    must(is_whole || is_hindered, "a step that has begun is finished")?;
     must(!(clean && spent && !removed), "only a removal spends the budget")?;
     let record = ledger::record(&cluster.ledger, &cluster.policy.id.uid, SLOT, false);
-    let tried = match cluster.step() {
-        Step::Job => record.jobs,
-        Step::Failover => record.failovers,
-        _ => record.restarts,
-    };
-    must(tried == i32::from(spent), "the attempt is spent with the budget")?;
+    let tried = ledger::attempts(&record, step);
+    if step.disrupts() || matches!(step, Step::Page | Step::Rejoin) {
+        must(tried == i32::from(spent), "the attempt is spent with the budget")?;
+    } else {
+        // Without an entry in the budget, a lock that a second process takes after the end counts once more.
+        let counted = i32::from(!nothing_done);
+        must(
+            tried == counted || cluster.shared && tried == 2 * counted,
+            "a step that is taken spends an attempt",
+        )?;
+    }
     let unverified = entry.phase == Phase::Failed && entry.reason == "Unverified";
     must(!unverified || record.exhausted, "no attempt follows an unverified one")?;
     if cluster.step() == Step::Page {
@@ -324,6 +349,36 @@ fn two_processes_with_random_crashes_and_pauses_act_like_one() {
 }
 
 #[test]
+fn every_step_succeeds_with_all_its_changes() {
+    for step in Step::ALL {
+        let cluster = run_one_process(Scenario { step, ..RESTART }, Mutation::None, &[], 0).expect("a run");
+        let made = u32::from(cluster.stages_made()) + cluster.pages;
+        assert_eq!((cluster.entry().phase, made), (Phase::Succeeded, step.spec().stages.into()), "{step:?}");
+    }
+}
+
+#[test]
+fn step_that_is_stopped_between_its_stages_continues_or_fails_in_time() {
+    let steps: Vec<_> = Step::ALL.into_iter().filter(|step| step.spec().stages > 1).collect();
+    assert!(!steps.is_empty());
+    for step in steps {
+        for crash in FIRST_CHANGE + 1..FIRST_CHANGE + 12 {
+            let end = |interference| {
+                let scenario = Scenario { step, interference, at: FIRST_CHANGE + 1, ..RESTART };
+                let run = run_one_process(scenario, Mutation::None, &[(crash, Fault::CrashesAfter)], 0);
+                run.map(|cluster| (cluster.entry().phase, cluster.stages_made()))
+            };
+            assert_eq!(end(Interference::Stop), Ok((Phase::Failed, 1)), "{step:?} {crash}");
+            assert_eq!(
+                end(Interference::ShortStop),
+                Ok((Phase::Succeeded, step.spec().stages)),
+                "{step:?} {crash}"
+            );
+        }
+    }
+}
+
+#[test]
 fn every_scenario_ends_in_the_expected_phase() {
     let end = |scenario| {
         let cluster = run_one_process(scenario, Mutation::None, &[], 0).unwrap_or_else(|why| panic!("{why}"));
@@ -339,10 +394,10 @@ fn every_scenario_ends_in_the_expected_phase() {
     assert_eq!(end(Scenario { simulated: true, ..RESTART }), is(Phase::DryRun, "DryRun", 0, 0));
     assert_eq!(end(Scenario { blocked: true, ..RESTART }), is(Phase::Withdrawn, "DisruptionBudget", 0, 0));
     assert_eq!(end(Scenario { pod_keeps_changing: true, ..RESTART }), is(Phase::Withdrawn, "Moved", 0, 0));
-    let job = Scenario { step_kind: StepKind::Job, ..RESTART };
+    let job = Scenario { step: Step::Job, ..RESTART };
     assert_eq!(end(job), is(Phase::Succeeded, "Healthy", 1, 0));
     assert_eq!(end(Scenario { after: Aftermath::StaysUnhealthy, ..job }), is(Phase::Failed, "JobFailed", 1, 0));
-    let failover = Scenario { step_kind: StepKind::Failover, ..RESTART };
+    let failover = Scenario { step: Step::Failover, ..RESTART };
     assert_eq!(end(failover), is(Phase::Succeeded, "HandedOver", 1, 0));
     assert_eq!(
         end(Scenario { after: Aftermath::StaysUnhealthy, ..failover }),
@@ -358,9 +413,9 @@ fn every_scenario_ends_in_the_expected_phase() {
     assert_eq!(end(asked(ApprovalTime::Never)), is(Phase::Withdrawn, "Expired", 0, 0));
     let changed = Scenario { interference: Interference::PolicyChanges, at: 5, ..asked(ApprovalTime::At(9)) };
     assert_eq!(end(changed), is(Phase::Withdrawn, "Approval", 0, 0));
-    assert_eq!(end(Scenario { step_kind: StepKind::Page, ..RESTART }), is(Phase::Succeeded, "Paged", 0, 1));
+    assert_eq!(end(Scenario { step: Step::Page, ..RESTART }), is(Phase::Succeeded, "Paged", 0, 1));
     assert_eq!(
-        end(Scenario { step_kind: StepKind::Page, sinks_refuse: true, ..RESTART }),
+        end(Scenario { step: Step::Page, sinks_refuse: true, ..RESTART }),
         is(Phase::Withdrawn, "NotDelivered", 0, 0)
     );
     let stopped = Scenario { interference: Interference::Stop, at: 4, ..RESTART };

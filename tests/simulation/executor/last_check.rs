@@ -1,7 +1,7 @@
 //! The check between the announcement of an action and the action.
 
 use mainstay_core::{
-    plan::{Approval, Guard},
+    plan::{Approval, Guard, Step},
     remediation::{Doubt, Effect, End, Event, Executor, LOOK_MAX_AGE, State},
     signal::Mono,
 };
@@ -9,7 +9,7 @@ use mainstay_resources::Phase;
 
 use super::{
     cluster::Cluster,
-    scenario::{RESTART, Scenario, StepKind},
+    scenario::{RESTART, Scenario},
 };
 
 fn checked(cluster: &Cluster) -> Executor {
@@ -31,20 +31,20 @@ fn old_check_allows_no_action() {
 /// On a lost Kubernetes node, the pod of a `StatefulSet` terminates forever. A failover touches no pod.
 #[test]
 fn a_terminating_pod_does_not_block_a_failover() {
-    let next = |step_kind| {
-        let mut cluster = Cluster::new(Scenario { step_kind, ..RESTART });
+    let next = |step| {
+        let mut cluster = Cluster::new(Scenario { step, ..RESTART });
         cluster.pod.terminating_since = Some(cluster.now);
         checked(&cluster).state
     };
-    assert!(matches!(next(StepKind::Failover), State::Acting { .. }));
-    for step_kind in [StepKind::Restart, StepKind::Job] {
-        assert!(matches!(next(step_kind), State::Ending(End { phase: Phase::Superseded, .. })), "{step_kind:?}");
+    assert!(matches!(next(Step::Failover), State::Acting { .. }));
+    for step in [Step::Restart, Step::Job] {
+        assert!(matches!(next(step), State::Ending(End { phase: Phase::Superseded, .. })), "{step:?}");
     }
 }
 
 /// What a new leader does with an announced step, this many seconds after its creation.
-fn after_takeover(step_kind: StepKind, guard: Guard, seconds: i64) -> Effect {
-    let cluster = Cluster::new(Scenario { step_kind, ..RESTART });
+fn after_takeover(step: Step, guard: Guard, seconds: i64) -> Effect {
+    let cluster = Cluster::new(Scenario { step, ..RESTART });
     let (order, (pod, _, simulated)) = (cluster.order(), cluster.look());
     let (refused, now) = (Some((guard, String::new())), order.created_at + seconds * 1000);
     let mut executor = Executor::resume(Phase::Acting, None, &End::of(Phase::Acting, "", None));
@@ -59,20 +59,17 @@ fn after_takeover(step_kind: StepKind, guard: Guard, seconds: i64) -> Effect {
 #[test]
 fn interrupted_restart_waits_for_the_observations_of_the_new_leader() {
     for guard in [Guard::Evidence, Guard::TelemetryLost, Guard::StaleCache, Guard::OldSchema, Guard::Moved] {
-        assert!(matches!(after_takeover(StepKind::Restart, guard, 240), Effect::Later(_)), "{guard:?}");
+        assert!(matches!(after_takeover(Step::Restart, guard, 240), Effect::Later(_)), "{guard:?}");
     }
     // The pod does not show whether a job or an order exists.
-    for (step_kind, guard, seconds) in [
-        (StepKind::Restart, Guard::Evidence, 241),
-        (StepKind::Restart, Guard::EmergencyStop, 20),
-        (StepKind::Restart, Guard::Request, 20),
-        (StepKind::Job, Guard::Evidence, 20),
-        (StepKind::Failover, Guard::Failover, 20),
+    for (step, guard, seconds) in [
+        (Step::Restart, Guard::Evidence, 241),
+        (Step::Restart, Guard::EmergencyStop, 20),
+        (Step::Restart, Guard::Request, 20),
+        (Step::Job, Guard::Evidence, 20),
+        (Step::Failover, Guard::Failover, 20),
     ] {
-        let next = after_takeover(step_kind, guard, seconds);
-        assert!(
-            matches!(next, Effect::Write(entry) if entry.phase == Phase::Verifying),
-            "{step_kind:?} {guard:?}"
-        );
+        let next = after_takeover(step, guard, seconds);
+        assert!(matches!(next, Effect::Write(entry) if entry.phase == Phase::Verifying), "{step:?} {guard:?}");
     }
 }

@@ -22,6 +22,8 @@ fn every_mutation_is_detected() {
         Mutation::InfersTheActionFromItsTime,
         Mutation::IgnoresTheMode,
         Mutation::AssumesApproval,
+        Mutation::ForgetsTheStage,
+        Mutation::SkipsAStoppedStage,
     ];
     let mut missed = Vec::new();
     for mutation in mutations {

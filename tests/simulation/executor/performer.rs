@@ -2,16 +2,13 @@
 //! mutations that the sweeps must detect.
 
 use mainstay_core::{
-    plan::Approval,
-    remediation::{Doubt, Effect, End, Event, Executor, LockOutcome, Outcome, State},
+    plan::{Approval, Step},
+    remediation::{Doubt, Effect, End, Event, Executor, LockOutcome, Outcome, Progress, State},
     signal::Mono,
 };
 use mainstay_resources::Phase;
 
-use super::{
-    cluster::{Cluster, REMEDIATION, TARGET},
-    scenario::StepKind,
-};
+use super::cluster::{Cluster, REMEDIATION, TARGET};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -70,6 +67,10 @@ pub enum Mutation {
     IgnoresTheMode,
     /// Takes missing approvals as given.
     AssumesApproval,
+    /// After a restart, verifies a step whatever its stage.
+    ForgetsTheStage,
+    /// Takes a change that the emergency stop has blocked for made.
+    SkipsAStoppedStage,
 }
 
 #[derive(Clone, Debug)]
@@ -95,15 +96,12 @@ impl Performer {
     /// Performs one effect with its answer, or restarts after a crash. An error means a violated invariant.
     pub fn unit(&mut self, cluster: &mut Cluster, fault: Fault) -> Result<(), String> {
         cluster.tick();
-        let Some(mut executor) = self.at.clone() else {
+        let Some(mut executor) = self.at.take() else {
             self.resume(cluster, cluster.journal.len() - 1);
             return Ok(());
         };
         match fault {
-            Fault::CrashesBefore => {
-                self.at = None;
-                return Ok(());
-            }
+            Fault::CrashesBefore => return Ok(()),
             Fault::StaleResume => {
                 self.resume(cluster, cluster.journal.len().saturating_sub(2));
                 return Ok(());
@@ -111,10 +109,11 @@ impl Performer {
             Fault::No | Fault::CrashesAfter | Fault::AnswerLost | Fault::NeverSent | Fault::Late => {}
         }
         // The clock stands still: no mutation may be hidden by the refusal of an old check.
-        let effect = executor.begin(&cluster.order(), Mono(0))?;
+        let order = cluster.order();
+        let effect = executor.begin(&order, Mono(0))?;
         let event = match (fault, &effect) {
             (Fault::NeverSent, _) => outcome_unknown(&effect, cluster.now),
-            (Fault::Late, Effect::Act { resource_version }) if cluster.scenario.step_kind != StepKind::Page => {
+            (Fault::Late, Effect::Act { resource_version }) if cluster.scenario.step != Step::Page => {
                 self.may_act(cluster)?;
                 cluster.in_flight.push((TARGET.into(), resource_version.parse().unwrap_or(0)));
                 outcome_unknown(&effect, cluster.now)
@@ -125,10 +124,9 @@ impl Performer {
             }
         };
         if fault == Fault::CrashesAfter {
-            self.at = None;
             return Ok(());
         }
-        executor.finish(&cluster.order(), event, Mono(0));
+        executor.finish(&order, event, Mono(0));
         if self.mutation == Mutation::SkipsTheLastCheck
             && matches!(
                 (&executor.state, executor.effect()),
@@ -136,7 +134,7 @@ impl Performer {
             )
             && let Some(seen) = self.looked.clone()
         {
-            executor.finish(&cluster.order(), seen, Mono(0));
+            executor.finish(&order, seen, Mono(0));
         }
         self.at = match *executor.effect() {
             Effect::Later(millis) => {
@@ -163,6 +161,9 @@ impl Performer {
             end.acted = entry.acted_at.is_some();
         }
         let mut executor = Executor::resume(entry.phase, entry.deadline, &end);
+        if self.mutation != Mutation::ForgetsTheStage {
+            executor = executor.at_stage(&cluster.order(), entry.stage);
+        }
         if let (Mutation::TrustsTheJournal, State::Checking { doubt, .. }) = (self.mutation, &mut executor.state) {
             *doubt = Doubt::None;
         }
@@ -180,7 +181,7 @@ impl Performer {
                 let simulated = simulated && !(self.mutation == Mutation::IgnoresTheMode && self.announced);
                 let said = if self.mutation == Mutation::AssumesApproval { Approval::Given } else { approval };
                 let event = Event::Looked { pod, refused, simulated, approval: said, now: cluster.now };
-                self.looked = Some(event.clone());
+                self.looked = (self.mutation == Mutation::SkipsTheLastCheck).then(|| event.clone());
                 event
             }
             Effect::TakeLock { simulated } => self.take(*simulated, cluster),
@@ -203,7 +204,7 @@ impl Performer {
                 }
             }
             Effect::Act { resource_version } => self.act(resource_version, cluster)?,
-            Effect::Advance { .. } => unreachable!("these steps make one change"),
+            Effect::Advance { stage } => self.advance(*stage, cluster)?,
             Effect::Observe { .. } => Event::Observed { observation: cluster.observe(), now: cluster.now },
             Effect::Release { acted, exhausted } => {
                 match self.mutation {
@@ -247,7 +248,7 @@ impl Performer {
 
     fn act(&mut self, resource_version: &str, cluster: &mut Cluster) -> Result<Event, String> {
         self.may_act(cluster)?;
-        if cluster.scenario.step_kind == StepKind::Page {
+        if cluster.scenario.step == Step::Page {
             return Ok(Event::Acted { outcome: cluster.page(), now: cluster.now });
         }
         if cluster.scenario.pod_keeps_changing {
@@ -263,10 +264,20 @@ impl Performer {
         Ok(Event::Acted { outcome: cluster.act(&uid, version, false), now: cluster.now })
     }
 
+    fn advance(&self, stage: u8, cluster: &mut Cluster) -> Result<Event, String> {
+        let before = cluster.stages_made();
+        let skips = self.mutation == Mutation::SkipsAStoppedStage && cluster.stopped;
+        let progress = if skips { Progress::Done } else { cluster.advance(stage) };
+        if cluster.stages_made() > before && !cluster.locked() && !cluster.entry().phase.is_final() {
+            return Err("a further change without a lock".into());
+        }
+        Ok(Event::Advanced { progress, now: cluster.now })
+    }
+
     fn without_answer(&self, effect: &Effect, cluster: &mut Cluster) -> Event {
         if self.mutation == Mutation::RetriesWithoutACheck
             && matches!(effect, Effect::Act { .. })
-            && cluster.scenario.step_kind != StepKind::Page
+            && cluster.scenario.step != Step::Page
         {
             let version = cluster.pod.version;
             return Event::Acted { outcome: cluster.act(TARGET, version, false), now: cluster.now };
@@ -278,7 +289,7 @@ impl Performer {
     fn may_act(&self, cluster: &Cluster) -> Result<(), String> {
         // This mutation must be detected by its effects.
         let trusts = self.mutation == Mutation::TrustsTheJournal;
-        if !self.announced && cluster.scenario.step_kind != StepKind::Page && !trusts {
+        if !self.announced && cluster.scenario.step != Step::Page && !trusts {
             return Err("an action that this process did not announce".into());
         }
         if !self.allowed {

@@ -1,5 +1,7 @@
 //! The scenarios of the simulated cluster.
 
+use mainstay_core::plan::Step;
+
 /// What happens to the target after the step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Aftermath {
@@ -15,19 +17,12 @@ pub enum Aftermath {
 pub enum Interference {
     Nothing,
     Stop,
+    /// The emergency stop is lifted after a few units of work.
+    ShortStop,
     PodIsDeleted,
     Recovers,
     ModeFlips,
     PolicyChanges,
-}
-
-/// The step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepKind {
-    Restart,
-    Job,
-    Failover,
-    Page,
 }
 
 /// Whether approval is needed, and when it is given.
@@ -41,7 +36,7 @@ pub enum ApprovalTime {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scenario {
-    pub step_kind: StepKind,
+    pub step: Step,
     pub approval_time: ApprovalTime,
     pub simulated: bool,
     pub after: Aftermath,
@@ -57,7 +52,7 @@ pub struct Scenario {
 }
 
 pub const RESTART: Scenario = Scenario {
-    step_kind: StepKind::Restart,
+    step: Step::Restart,
     approval_time: ApprovalTime::NotAsked,
     simulated: false,
     after: Aftermath::Heals,

@@ -5,13 +5,15 @@
 
 mod system;
 
+use mainstay_core::plan::Step;
 use stateright::{Checker, Model};
 
 use system::{Mutation, System};
 
 /// Checks a system completely, and returns the names of the properties that it violates.
 fn violated_properties(system: System) -> Vec<&'static str> {
-    let (name, began) = (format!("{:?} {:?}", system.mutation, system.limits), std::time::Instant::now());
+    let (name, began) =
+        (format!("{:?} {:?} {:?}", system.step, system.mutation, system.limits), std::time::Instant::now());
     let checker = system.checker().threads(2).spawn_bfs().join();
     println!(
         "{name}: {} states, {} of them unique, {:.1} s",
@@ -31,10 +33,21 @@ fn violated_properties(system: System) -> Vec<&'static str> {
 fn two_operators_never_exceed_a_limit() {
     let mut systems = vec![System::one_at_a_time(), System::one_action(), System::two_on_one()];
     if std::env::var("MODEL").is_ok_and(|how| how == "wide") {
+        let of_restarts = std::mem::take(&mut systems);
+        for step in Step::ALL {
+            systems.extend(of_restarts.iter().map(|system| system.clone().with_step(step)));
+        }
         systems.push(System::wide());
     }
     for system in systems {
         assert_eq!(violated_properties(system), Vec::<&str>::new());
+    }
+}
+
+#[test]
+fn every_step_survives_crashes_and_the_emergency_stop_at_every_stage() {
+    for step in Step::ALL {
+        assert_eq!(violated_properties(System::alone().with_step(step)), Vec::<&str>::new(), "{step:?}");
     }
 }
 
@@ -78,4 +91,9 @@ fn mutation_a_lock_released_on_its_deadline_alone() {
 #[test]
 fn mutation_no_lock_at_all() {
     assert_violates(System::one_at_a_time(), Mutation::TakesNoLock, system::CONCURRENCY);
+}
+
+#[test]
+fn mutation_a_stage_forgotten_in_a_crash() {
+    assert_violates(System::alone().with_step(Step::Standby), Mutation::ForgetsTheStage, system::WHOLE);
 }

@@ -8,7 +8,7 @@ use mainstay_core::{
         ledger::{self, Ask, Claim},
     },
     policy::{BudgetLimit, Policy},
-    remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome},
+    remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome, Progress},
     signal::{Mono, Server},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef};
@@ -18,6 +18,7 @@ use crate::policies;
 pub const CONCURRENCY: &str = "never more at once than allowed";
 pub const BUDGET: &str = "never more actions than the budget allows";
 pub const JOURNAL_IS_TRUE: &str = "the journal never denies an action";
+pub const WHOLE: &str = "the journal never claims a further change that was not made";
 /// The limits do not block what they allow.
 pub const HEALS: &str = "as many targets are repaired as the limits allow";
 
@@ -34,6 +35,7 @@ pub enum Mutation {
     GivesTheBudgetBack,
     ReclaimsOnTheDeadline,
     TakesNoLock,
+    ForgetsTheStage,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +48,7 @@ pub struct Limits {
 pub struct System {
     pub mutation: Mutation,
     pub limits: Limits,
+    pub step: Step,
     /// For each process, the remediation that it works on.
     pub processes: &'static [usize],
     pub policy: Policy,
@@ -58,6 +61,7 @@ pub struct Journal {
     reason: String,
     acted_at: Option<i64>,
     deadline: Option<i64>,
+    stage: Option<u8>,
     held: bool,
 }
 
@@ -74,18 +78,24 @@ pub struct Process {
 /// A request that arrives after its sender has given up.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Late {
-    Eviction(usize),
+    FirstChange(usize),
     Ledger(NetworkLedgerSpec, bool),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ModelState {
     ledger: NetworkLedgerSpec,
-    journals: Vec<Journal>,
-    /// Whether Mainstay removed the pod.
-    removed: Vec<bool>,
+    journals: [Journal; SLOTS.len()],
+    /// For each remediation, how many changes of its step are made.
+    made: [u8; SLOTS.len()],
     processes: Vec<Option<Process>>,
     late: Option<Late>,
+}
+
+impl ModelState {
+    fn make_change(&mut self, which: usize, number: u8) {
+        self.made[which] = self.made[which].max(number);
+    }
 }
 
 impl System {
@@ -104,28 +114,32 @@ impl System {
         Self::of(Limits { at_once: 1, actions: 1 }, &[0, 0])
     }
 
+    /// One operator with one remediation.
+    pub fn alone() -> Self {
+        Self::of(Limits { at_once: 1, actions: 1 }, &[0])
+    }
+
     /// Everything at once; takes long.
     pub fn wide() -> Self {
         Self::of(Limits { at_once: 1, actions: 2 }, &[0, 0, 1])
     }
 
     fn of(limits: Limits, processes: &'static [usize]) -> Self {
-        let mut policy = policies::preset("rpc", "p");
+        let mut policy = policies::with_every_step(policies::preset("rpc", "p"));
         policy.limits.max_concurrent = u32::try_from(limits.at_once).expect("few");
         let actions = u32::try_from(limits.actions).expect("few");
         policy.limits.budget = vec![BudgetLimit { actions, per: 3_600_000 }];
-        Self { mutation: Mutation::None, limits, processes, policy }
+        Self { mutation: Mutation::None, limits, step: Step::Restart, processes, policy }
+    }
+
+    /// The same system for another step than a restart.
+    pub fn with_step(self, step: Step) -> Self {
+        Self { step, ..self }
     }
 
     fn order(&self, which: usize) -> Order {
-        let restart = self.policy.escalation.restart.expect("a restart");
-        Order {
-            uid: SLOTS[which].into(),
-            step: Step::Restart,
-            within: restart.within,
-            clear: 10_000,
-            created_at: NOW,
-        }
+        let within = self.step.limits(&self.policy.escalation).map_or(0, |limits| limits.within);
+        Order { uid: SLOTS[which].into(), step: self.step, within, clear: 10_000, created_at: NOW }
     }
 
     fn ask(&self, which: usize) -> Ask<'_> {
@@ -141,7 +155,7 @@ impl System {
             },
             slot: SLOTS[which],
             attempt: 1,
-            step: Step::Restart,
+            step: self.step,
             services: Vec::new(),
             simulated: false,
             long_health: None,
@@ -150,20 +164,25 @@ impl System {
         }
     }
 
-    fn claim(which: usize) -> Claim<'static> {
+    fn claim(&self, which: usize) -> Claim<'static> {
         Claim {
             remediation: SLOTS[which],
             policy: "p",
             slot: SLOTS[which],
             attempt: 1,
-            step: Step::Restart,
+            step: self.step,
             acted_at: None,
         }
     }
 
+    /// After any other step the pod may still be there, and the change can be repeated.
+    fn is_removed(&self, state: &ModelState, which: usize) -> bool {
+        self.step == Step::Restart && state.made[which] > 0
+    }
+
     /// The result of a live read, built as in the operator.
     fn look(&self, state: &ModelState, which: usize, held: bool) -> Event {
-        let before = ledger::release(&state.ledger, &Self::claim(which), false, false);
+        let before = ledger::release(&state.ledger, &self.claim(which), false, false);
         let spending = Spending {
             ledger: &before,
             policy: &self.policy,
@@ -172,21 +191,21 @@ impl System {
             simulated: false,
         };
         let record = ledger::record(&before, "p", SLOTS[which], false);
-        let tries = ledger::Tries::of(Step::Restart, &self.policy.escalation, &record).expect("a restart");
+        let tries = ledger::Tries::of(self.step, &self.policy.escalation, &record);
         let lock = ledger::lock_refused(&before, &self.policy, self.policy.limits.max_concurrent, SLOTS[which]);
         let refused = if held {
             // A guard that ends the step. Waiting for one leaves the same state as a crash, which is tried anyway.
             Some(Guard::Paused)
-        } else if state.removed[which] {
+        } else if self.is_removed(state, which) {
             Some(Guard::Moved)
-        } else if tries.rests_until().is_some_and(|end| end > Server(NOW)) {
+        } else if tries.and_then(|tries| tries.rests_until()).is_some_and(|end| end > Server(NOW)) {
             Some(Guard::Cooldown)
         } else if spending.used_up(Server(NOW)).is_some() {
             Some(Guard::Budget)
         } else {
             lock.filter(|_| self.mutation != Mutation::TakesNoLock).map(|_| Guard::MaxConcurrent)
         };
-        let pod = if state.removed[which] {
+        let pod = if self.is_removed(state, which) {
             PodFacts::Gone
         } else {
             PodFacts::Present(PodPresent {
@@ -200,7 +219,10 @@ impl System {
                 crash_loop: false,
                 grace: 30,
                 age: 3_600_000,
-                rotation: Rotation::default(),
+                rotation: Rotation {
+                    place: self.step.place().filter(|_| state.made[which] > 0).unwrap_or_default(),
+                    ..Rotation::default()
+                },
             })
         };
         Event::Looked {
@@ -224,7 +246,7 @@ impl System {
             },
             Effect::Release { acted, exhausted } => {
                 let acted = *acted && self.mutation != Mutation::GivesTheBudgetBack;
-                (ledger::release(record, &Self::claim(which), acted, *exhausted), Event::Released)
+                (ledger::release(record, &self.claim(which), acted, *exhausted), Event::Released)
             }
             _ => unreachable!("only these change the ledger"),
         }
@@ -232,7 +254,7 @@ impl System {
 
     fn finish_effect(&self, state: &mut ModelState, process: usize, event: Event) {
         let which = self.processes[process];
-        let Some(mut of) = state.processes[process].clone() else { return };
+        let Some(mut of) = state.processes[process].take() else { return };
         of.executor.finish(&self.order(which), event, Mono(0));
         of.put = None;
         state.processes[process] = (!of.executor.has_stopped()).then_some(of);
@@ -249,6 +271,7 @@ impl System {
         // The only reason that a decision is based on.
         journal.reason = if entry.reason == "Unverified" { entry.reason.clone() } else { String::new() };
         journal.acted_at = entry.acted_at.or(journal.acted_at);
+        journal.stage = entry.stage.or(journal.stage);
         journal.deadline = entry.deadline.map(|_| DEADLINE).or(journal.deadline);
         self.others_are_stale(state, process);
         Event::Written
@@ -291,7 +314,14 @@ impl System {
         let effect = of.executor.clone().begin(&self.order(which), Mono(0)).expect("no time passes");
         let event = match &effect {
             Effect::Look => self.look(state, which, held),
-            Effect::Advance { .. } => unreachable!("these steps make one change"),
+            // Until the deadline, waiting leaves the same state as a crash.
+            Effect::Advance { stage } if held || state.made[which] < *stage => {
+                Event::Advanced { progress: Progress::Waits("x".into()), now: i64::MAX }
+            }
+            Effect::Advance { stage } => {
+                state.make_change(which, stage + 1);
+                Event::Advanced { progress: Progress::Done, now: NOW }
+            }
             Effect::TakeLock { .. } | Effect::Release { .. } => match of.put.clone() {
                 None => {
                     let (next, _) = self.change(&state.ledger, which, &effect);
@@ -318,10 +348,10 @@ impl System {
             Effect::Write(entry) => self.write(state, process, entry),
             Effect::Act { .. } => {
                 // The uid is a precondition: only this pod is removed, and only once.
-                let outcome = if state.removed[which] {
+                let outcome = if self.is_removed(state, which) {
                     Outcome::Moved("gone".into())
                 } else {
-                    state.removed[which] = true;
+                    state.make_change(which, 1);
                     Outcome::Done
                 };
                 Event::Acted { outcome, now: NOW }

@@ -2,12 +2,16 @@
 
 use std::hash::{Hash, Hasher};
 
-use mainstay_core::remediation::{Effect, End, Event, Executor, Observation};
+use mainstay_core::{
+    remediation::{Effect, End, Event, Executor, Observation},
+    steps::Class,
+};
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 use stateright::{Model, Property};
 
 use super::{
-    BUDGET, CONCURRENCY, DEADLINE, HEALS, JOURNAL_IS_TRUE, Journal, Late, ModelState, Process, SLOTS, System,
+    BUDGET, CONCURRENCY, DEADLINE, HEALS, JOURNAL_IS_TRUE, Journal, Late, ModelState, Mutation, Process, SLOTS,
+    System, WHOLE,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -17,7 +21,7 @@ pub enum Action {
     Crashes(usize),
     /// A process performs its effect, and gets the answer.
     Step(usize),
-    /// A guard blocks the step, as if the target were healthy.
+    /// A guard blocks the step, as if the target were healthy; between two stages, the emergency stop does.
     Held(usize),
     /// The effect happens, and the answer is lost.
     Lost(usize),
@@ -43,12 +47,18 @@ impl Model for System {
     type Action = Action;
 
     fn init_states(&self) -> Vec<ModelState> {
-        let journal =
-            Journal { phase: Phase::Pending, reason: String::new(), acted_at: None, deadline: None, held: true };
+        let journal = Journal {
+            phase: Phase::Pending,
+            reason: String::new(),
+            acted_at: None,
+            deadline: None,
+            stage: None,
+            held: true,
+        };
         vec![ModelState {
             ledger: NetworkLedgerSpec::default(),
-            journals: vec![journal; SLOTS.len()],
-            removed: vec![false; SLOTS.len()],
+            journals: [journal.clone(), journal],
+            made: [0; SLOTS.len()],
             processes: vec![None; self.processes.len()],
             late: None,
         }]
@@ -70,6 +80,7 @@ impl Model for System {
                     continue;
                 }
                 Effect::Look => actions.push(Action::Held(process)),
+                Effect::Advance { .. } => actions.extend([Action::Held(process), Action::Lost(process)]),
                 Effect::Write(_) => actions.push(Action::Lost(process)),
                 Effect::Act { .. } => {
                     actions.push(Action::Lost(process));
@@ -99,7 +110,10 @@ impl Model for System {
             Action::Starts(process) => {
                 let journal = &state.journals[self.processes[process]];
                 let end = End::of(journal.phase, &journal.reason, journal.acted_at);
-                let executor = Executor::resume(journal.phase, journal.deadline, &end);
+                let mut executor = Executor::resume(journal.phase, journal.deadline, &end);
+                if self.mutation != Mutation::ForgetsTheStage {
+                    executor = executor.at_stage(&self.order(self.processes[process]), journal.stage);
+                }
                 state.processes[process] = Some(Process { executor, journal_fresh: true, put: None });
             }
             Action::Crashes(process) => state.processes[process] = None,
@@ -109,7 +123,7 @@ impl Model for System {
             Action::Late(process) => {
                 let of = state.processes[process].clone()?;
                 let (late, event) = match (of.executor.effect(), of.put) {
-                    (Effect::Act { .. }, _) => (Late::Eviction(self.processes[process]), self.unknown()),
+                    (Effect::Act { .. }, _) => (Late::FirstChange(self.processes[process]), self.unknown()),
                     (_, Some((next, fresh))) => (Late::Ledger(next, fresh), Event::Failed("no answer".into())),
                     _ => return None,
                 };
@@ -117,7 +131,7 @@ impl Model for System {
                 self.finish_effect(&mut state, process, event);
             }
             Action::Arrives => match state.late.take()? {
-                Late::Eviction(which) => state.removed[which] = true,
+                Late::FirstChange(which) => state.make_change(which, 1),
                 Late::Ledger(next, fresh) => drop(self.put(&mut state, next, fresh)),
             },
             Action::Seen(process, well) => {
@@ -143,11 +157,17 @@ impl Model for System {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always(CONCURRENCY, |system: &Self, state: &ModelState| {
-                let down = |which: &usize| state.removed[*which] && !state.journals[*which].phase.is_final();
-                (0..SLOTS.len()).filter(down).count() <= system.limits.at_once
+                let down = |which: &usize| state.made[*which] > 0 && !state.journals[*which].phase.is_final();
+                let allowed = match system.step.class() {
+                    Class::Disruption => system.limits.at_once,
+                    Class::Rotation => 1,
+                    Class::Request | Class::Alert => SLOTS.len(),
+                };
+                (0..SLOTS.len()).filter(down).count() <= allowed
             }),
             Property::always(BUDGET, |system: &Self, state: &ModelState| {
-                state.removed.iter().filter(|removed| **removed).count() <= system.limits.actions
+                !system.step.disrupts()
+                    || state.made.iter().filter(|made| **made > 0).count() <= system.limits.actions
             }),
             Property::sometimes(HEALS, |system: &Self, state: &ModelState| {
                 let helped =
@@ -155,9 +175,17 @@ impl Model for System {
                 helped.count() >= system.limits.actions.min(system.processes[system.processes.len() - 1] + 1)
                     && state.ledger.seats.is_empty()
             }),
-            Property::always(JOURNAL_IS_TRUE, |_: &Self, state: &ModelState| {
+            Property::always(WHOLE, |system: &Self, state: &ModelState| {
+                state.journals.iter().zip(state.made).all(|(journal, made)| {
+                    let all = (journal.phase == Phase::Succeeded).then_some(system.step.spec().stages);
+                    all.or(journal.stage).is_none_or(|claimed| claimed <= made.max(1))
+                })
+            }),
+            // A step that disrupts nothing may be withdrawn with an unknown outcome.
+            Property::always(JOURNAL_IS_TRUE, |system: &Self, state: &ModelState| {
                 let denies = |journal: &Journal| matches!(journal.phase, Phase::Withdrawn | Phase::Superseded);
-                state.journals.iter().zip(&state.removed).all(|(journal, removed)| !(*removed && denies(journal)))
+                !system.step.disrupts()
+                    || state.journals.iter().zip(state.made).all(|(journal, made)| made == 0 || !denies(journal))
             }),
         ]
     }
