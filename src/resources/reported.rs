@@ -301,6 +301,8 @@ words! {
         Silent,
         Unlatched,
         DuplicateKey,
+        KeyMissing,
+        NotRestarted,
     }
 
     /// The name of a label of alerts and messages.

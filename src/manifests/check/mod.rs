@@ -1,6 +1,7 @@
 //! Finds what the API server or the operator process would refuse, without a cluster.
 
 mod object;
+mod shared_keys;
 mod warnings;
 
 use std::{
@@ -104,6 +105,7 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
     for object in &mut objects {
         findings.extend(object.check(&KINDS, &families));
     }
+    findings.extend(shared_keys::find(&objects));
     findings.extend(warnings::find(&objects));
     let order = |finding: &Finding| files.iter().position(|(name, _)| *name == finding.file);
     findings.sort_by_key(|finding| (order(finding), finding.line, finding.weight));

@@ -1,9 +1,9 @@
 //! Identities with the many keys of an Ethereum validator client: which keys a signing term gets, and a key in two groups.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_operator::cluster::signing::{read_identity, write_record};
-use mainstay_signer::registry::Identity;
+use mainstay_signer::{counts::Counts, registry::Identity, status_server};
 use mainstay_signing::{
     Activation, Boot, Epoch, Height, LaunchedSigner, Phase, Record,
     signing::{Launcher, Me},
@@ -15,7 +15,7 @@ use mainstay_test_support::{
 use serde_json::{Value, json};
 
 use crate::api_server::fixtures::{
-    example::{Example, GROUP, NAMESPACE, failover_values},
+    example::{Example, GROUP, NAMESPACE, failover_values, pod_path},
     installation::allow_unknown_fields,
     operator::{Flags, Operator},
     orders::INIT,
@@ -42,6 +42,8 @@ fn identity(key: usize, group: &str, additional: &BTreeSet<String>) -> Value {
 struct Group {
     _operator: Operator,
     example: Example,
+    /// The metrics of its signers.
+    counts: Counts,
 }
 
 impl Group {
@@ -56,12 +58,18 @@ impl Group {
         }
         let spec = json!({"identity": name(0), "automatic": true, "handover": {"gate": null, "keymanager": {}}});
         example.patch(GROUP, &json!({"spec": spec})).await;
+        let counts = Counts::default();
+        let signer = example.server.serve(status_server::router(&counts)).await;
+        let declare_port =
+            |pod: &mut Value| pod["spec"]["initContainers"][2]["ports"][0]["containerPort"] = json!(signer.port());
+        let status =
+            json!({"status": {"phase": "Running", "podIP": signer.ip(), "podIPs": [{"ip": signer.ip()}]}});
         for member in ["a", "b"] {
-            example.create_pod(member).await;
-            example.set_pod_phase(member, "Running").await;
+            example.create_pod_with(member, declare_port).await;
+            example.patch(&format!("{}/status", pod_path(member)), &status).await;
         }
         let flags = Flags { failover: true, config, ..Flags::default() };
-        let this = Self { _operator: example.server.start_operator_with(flags), example };
+        let this = Self { _operator: example.server.start_operator_with(flags), example, counts };
         this.example.order(&INIT).await;
         this
     }
@@ -214,4 +222,46 @@ async fn identity_has_at_most_a_thousand_well_formed_keys() {
     assert_eq!(group.wait_for_term(2).await.additional_keys.len(), 999);
     let size = group.example.get(&format!("{IDENTITIES}/{}", name(0))).await.to_string().len();
     assert!(size < 210_000, "{size} bytes");
+}
+
+#[tokio::test]
+async fn key_that_the_client_lacks_has_an_alert_until_it_is_imported() {
+    let example = Example::install_for_operator(&failover_values()).await;
+    let webhook = Webhook::start(&example.server).await;
+    let config = json!({"sinks": {"oncall": {"webhook": {"url": webhook.url}}}});
+    let group = Group::start_beside(example, &[], Some(&config)).await;
+    group.wait_for_term(1).await;
+    group.claim().await;
+    group.example.wait_for_condition("Ready", "True Held").await;
+    let find = |state: &str| {
+        let is_it = |body: &Value| body["state"] == state && body.to_string().contains("/1/KeyMissing");
+        webhook.bodies().into_iter().find(is_it).ok_or("no such alert")
+    };
+    group.example.server.observe_for(Duration::from_secs(40)).await;
+    assert!(find("firing").is_err(), "the client has every key");
+
+    group.counts.locked_out.set(1);
+    let alert = eventually("the alert", async || find("firing")).await.to_string();
+    assert!(alert.contains("Member a is the active signer. ") && alert.contains("client in val-a-0"), "{alert}");
+    assert!(find("resolved").is_err());
+    group.counts.locked_out.set(0);
+    eventually("its end", async || find("resolved")).await;
+}
+
+#[test]
+fn check_finds_a_key_in_two_identities_without_a_cluster() {
+    let first = identity(0, "val", &keys(1..100)).to_string();
+    let check = |second: String| {
+        mainstay_manifests::check::check(&[("a.json".into(), first.clone()), ("b.json".into(), second)], None)
+    };
+    let twin = |key, additional: &[usize]| identity(key, "twin", &keys(additional.to_vec())).to_string();
+    for second in [twin(200, &[57]), twin(57, &[]), twin(200, &[0])] {
+        let report = check(second);
+        assert!(report.errors() > 0 && report.to_string().contains("validator/twin also has the key"), "{report}");
+    }
+    let report = check(twin(0, &[])).to_string();
+    assert!(report.contains("also assigned to the group validator/val"), "{report}");
+    for second in [twin(200, &[201]), twin(200, &[57]).replace("demo-1", "demo-2"), first.clone()] {
+        assert_eq!(check(second).findings, []);
+    }
 }

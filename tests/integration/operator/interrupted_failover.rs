@@ -18,7 +18,7 @@ use super::scenario::{SECOND, Scenario, name, policy_with};
 const WRITES: [(&str, u64); 3] = [("Revoking", 0), ("Fenced", 0), ("Active", 1)];
 
 /// The demonstration's validator with a standby, under the preset.
-fn add_failover_group(scenario: &Scenario) {
+pub fn add_failover_group(scenario: &Scenario) {
     let manifests = FLEET.replace("namespace: demo", &format!("namespace: {NAMESPACE}"));
     for document in serde_yaml::Deserializer::from_str(&manifests) {
         let object = Value::deserialize(document).expect("a manifest");

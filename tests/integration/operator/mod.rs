@@ -6,6 +6,7 @@ mod catching_up;
 mod edits;
 mod escalation;
 mod fleet_hour;
+mod former_signer;
 mod governance;
 mod interrupted_failover;
 mod interrupted_restart;

@@ -148,8 +148,22 @@ fn firing(
         let title = "another pod or identity has its key, or a member uses another key";
         FailoverAlert { kind: FailoverAlertKind::DuplicateKey, title, text: why.to_owned() }
     });
-    let matters = matter(group, record, status, silent, memory.finalizer_removed).into_iter().chain(key);
-    Some(matters.map(|matter| notice(group, epoch, &matter, at)).collect())
+    let missing_key = memory.missing_keys.pod.as_ref().map(|pod| FailoverAlert {
+        kind: FailoverAlertKind::KeyMissing,
+        title: "some of its keys do not sign",
+        text: format!(
+            "the validator client in {pod} has refused or lost keys, or their key stores are gone. The log of its signer \
+             names them and says why: check their key stores and passwords"
+        ),
+    });
+    let not_restarted = memory.not_restarted.clone().map(|text| FailoverAlert {
+        kind: FailoverAlertKind::NotRestarted,
+        title: "its former signer was not restarted",
+        text,
+    });
+    let matters =
+        [matter(group, record, status, silent, memory.finalizer_removed), key, missing_key, not_restarted];
+    Some(matters.into_iter().flatten().map(|matter| notice(group, epoch, &matter, at)).collect())
 }
 
 fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at: jiff::Timestamp) -> Notice {
@@ -162,7 +176,8 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
     Notice {
         dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind.name()),
-        severity: Severity::Page,
+        // Another member signs meanwhile.
+        severity: if matter.kind == FailoverAlertKind::NotRestarted { Severity::Notify } else { Severity::Page },
         title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
         text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
         labels,

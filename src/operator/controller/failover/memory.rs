@@ -8,6 +8,7 @@ use mainstay_signing::{
     Epoch, Phase, Record, Term, key_use::KeyUse, node_off, status::Status, who_signs::who_signs,
 };
 
+use super::missing_keys::MissingKeys;
 use crate::{cluster::Failed, notify::Notice};
 
 /// The longest pause of a kubelet before it starts a container again (five minutes), and a minute in which it runs
@@ -47,6 +48,9 @@ pub struct Watched {
     pub(super) machine: (String, node_off::Watch),
     /// Whether the finalizer was removed from the active signer's pod.
     pub(super) finalizer_removed: bool,
+    pub(super) missing_keys: MissingKeys,
+    /// Which former signer still waits for its restart, as a sentence.
+    pub(super) not_restarted: Option<String>,
     /// The group as it was read last. It names the sinks of alerts after the group has become unreadable, or was deleted
     /// without its signer.
     pub(super) group: Option<Arc<FailoverGroup>>,
@@ -59,6 +63,7 @@ impl Watched {
             self.term = Some(record.term);
             self.revoking_since = None;
             (self.waits_since, self.not_up) = (None, None);
+            self.missing_keys = MissingKeys::default();
             self.before.clone_from(&self.former);
         }
         if let Some(holder) = record.holder() {

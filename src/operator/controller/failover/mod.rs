@@ -4,8 +4,10 @@
 
 mod alerts;
 mod apply;
+mod former_signers;
 mod key_use;
 mod memory;
+mod missing_keys;
 mod names;
 mod observe;
 mod orphans;
@@ -64,9 +66,16 @@ impl Controller {
         let record = seen.as_ref().and_then(Observation::record);
         key_use::warn(ctx, &group, &known, &memory.key, &memory.who_signs(&group, record, &status)).await;
         // Only while no failover is in progress: nodes may take their time to answer.
-        if group.spec.handover.gate.is_some() && status.as_ref().is_ok_and(|status| status.state == State::Held) {
+        let is_held = status.as_ref().is_ok_and(|status| status.state == State::Held);
+        if group.spec.handover.gate.is_some() && is_held {
             observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
         }
+        if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.keymanager.is_some() && is_held) {
+            memory.missing_keys.ask(ctx, seen).await;
+        }
+        // Without a record it is unknown which member is a standby.
+        memory.not_restarted =
+            record.and(seen.as_ref()).and_then(|seen| former_signers::find_not_restarted(ctx, seen));
         alerts::update(&self, &key, &group, record, &status, &mut memory);
         self.remember(&key, memory.clone());
         status::show(&self, &group, seen.as_ref(), &memory, &status).await;

@@ -54,6 +54,11 @@ impl Observation {
     pub fn record(&self) -> Option<&Record> {
         self.facts.record.as_ref().ok()?.as_ref()
     }
+
+    /// Whether the current signing term is that of this pod.
+    pub fn is_active(&self, pod: &PodView) -> bool {
+        self.record().and_then(Record::holder).is_some_and(|holder| holder.pod.uid == pod.uid)
+    }
 }
 
 /// The facts of [`Observed`] that only matter in one phase of the record. Those of other phases permit nothing.
