@@ -34,6 +34,17 @@ impl Votes {
         }
     }
 
+    /// The last height up to this one that a validator voted for.
+    pub fn last_vote(&self, name: &str, height: u64) -> u64 {
+        let last = self.changes.get(name).and_then(|changes| changes.iter().rfind(|(from, _)| *from <= height));
+        last.filter(|(_, votes)| !votes).map_or(height, |(from, _)| from - 1)
+    }
+
+    /// `index`: among our validators, in the order of their names.
+    pub fn own_has_voted(&self, index: usize, height: u64) -> bool {
+        self.changes.keys().nth(index).is_some_and(|name| self.last_vote(name, height) == height)
+    }
+
     /// Every validator, and whether it voted for the block at this height.
     pub fn at(&self, height: u64) -> Vec<(String, bool)> {
         let others = (0..OTHERS).map(|number| (format!("other-{number}"), true));

@@ -100,18 +100,33 @@ impl Session<'_> {
 
     /// The JSON document at a path. HTTP 404, 405 and 501 mean that it is not supported.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
-        let answer = self.fetch(path).await?;
-        match answer.status {
-            200 => document(&answer.body),
-            404 | 405 | 501 => Err(AskError::unsupported()),
-            status => Err(AskError::invalid(&format!("HTTP {status}: {}", beginning(&answer.body)))),
-        }
+        document_of(&self.fetch(path).await?)
+    }
+
+    /// The same for a POST.
+    pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &Json) -> Result<T, AskError> {
+        let url = format!("{}{path}", self.base);
+        document_of(&self.client.post(&url, body, self.deadline, BODY_CAP).await.map_err(AskError::Failed)?)
     }
 
     /// The result of a JSON-RPC 2.0 call, and its latency.
     pub async fn timed<T: DeserializeOwned>(&self, method: &str, params: Json) -> Result<(T, Duration), AskError> {
+        self.call_up_to(method, params, BODY_CAP).await
+    }
+
+    /// The result of a call that lists the whole network.
+    pub async fn call_for_list<T: DeserializeOwned>(&self, method: &str, params: Json) -> Result<T, AskError> {
+        Ok(self.call_up_to(method, params, 4 * BODY_CAP).await?.0)
+    }
+
+    async fn call_up_to<T: DeserializeOwned>(
+        &self,
+        method: &str,
+        params: Json,
+        cap: usize,
+    ) -> Result<(T, Duration), AskError> {
         let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let answer = self.client.post(self.base, &question, self.deadline, BODY_CAP).await;
+        let answer = self.client.post(self.base, &question, self.deadline, cap).await;
         let Answer { status, body, latency } = answer.map_err(AskError::Failed)?;
         // Some servers send RPC errors with an HTTP error status; the RPC error says more.
         match outcome(&body) {
@@ -157,6 +172,14 @@ impl AskError {
 impl From<Unknown> for AskError {
     fn from(why: Unknown) -> Self {
         Self::Unusable(why)
+    }
+}
+
+fn document_of<T: DeserializeOwned>(answer: &Answer) -> Result<T, AskError> {
+    match answer.status {
+        200 => document(&answer.body),
+        404 | 405 | 501 => Err(AskError::unsupported()),
+        status => Err(AskError::invalid(&format!("HTTP {status}: {}", beginning(&answer.body)))),
     }
 }
 

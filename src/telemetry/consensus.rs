@@ -41,12 +41,12 @@ struct Spec {
 }
 
 #[derive(Deserialize)]
-struct Data<T> {
-    data: T,
+pub(crate) struct Data<T> {
+    pub data: T,
 }
 
 #[derive(Deserialize)]
-struct Config {
+pub(crate) struct Config {
     #[serde(rename = "CONFIG_NAME", default)]
     name: String,
     #[serde(rename = "SECONDS_PER_SLOT")]
@@ -65,8 +65,8 @@ struct Genesis {
 }
 
 #[derive(Deserialize)]
-struct Sync {
-    head_slot: Decimal,
+pub(crate) struct Sync {
+    pub head_slot: Decimal,
     is_syncing: bool,
     is_optimistic: Option<bool>,
     el_offline: Option<bool>,
@@ -101,6 +101,24 @@ struct Version {
     name: String,
 }
 
+impl Config {
+    /// The milliseconds of a slot, and the slots of an epoch.
+    pub fn lengths(&self) -> Result<(u64, u64), AskError> {
+        let in_seconds = self.seconds_per_slot.as_ref().map_or(0, |seconds| seconds.0.saturating_mul(1000));
+        match (self.slot_millis.as_ref().map_or(in_seconds, |millis| millis.0), self.slots_per_epoch.0) {
+            (0, _) | (_, 0) => Err(AskError::invalid("the length of a slot or of an epoch is missing or 0")),
+            lengths => Ok(lengths),
+        }
+    }
+}
+
+impl Sync {
+    /// Also without its execution client, or with blocks that the execution client has not validated.
+    pub fn is_unverified(&self) -> bool {
+        self.is_syncing || self.is_optimistic == Some(true) || self.el_offline == Some(true)
+    }
+}
+
 impl Consensus {
     /// `chain` is the configuration's name or the genesis validators root.
     pub const fn new(endpoint: Endpoint, chain: Expected, validators: Vec<String>) -> Self {
@@ -122,16 +140,13 @@ impl Consensus {
         let Data { data: config } = session.get::<Data<Config>>("/eth/v1/config/spec").await?;
         let Data { data: genesis } = session.get::<Data<Genesis>>("/eth/v1/beacon/genesis").await?;
         let seconds = i64::try_from(genesis.genesis_time.0).unwrap_or(i64::MAX);
-        let in_seconds = config.seconds_per_slot.map_or(0, |seconds| seconds.0.saturating_mul(1000));
+        let (slot_millis, slots_per_epoch) = config.lengths()?;
         let spec = Spec {
             names: [excerpt(config.name.as_bytes()), excerpt(genesis.genesis_validators_root.as_bytes())],
             genesis: seconds.saturating_mul(1_000_000),
-            slot_millis: config.slot_millis.map_or(in_seconds, |millis| millis.0),
-            slots_per_epoch: config.slots_per_epoch.0,
+            slot_millis,
+            slots_per_epoch,
         };
-        if spec.slot_millis == 0 || spec.slots_per_epoch == 0 {
-            return Err(AskError::invalid("the length of a slot or of an epoch is missing or 0"));
-        }
         self.chain.check(&[&spec.names[0], &spec.names[1]])?;
         self.spec = Some(spec.clone());
         Ok(spec)
@@ -188,11 +203,7 @@ impl Node for Consensus {
             header.as_ref().ok().and_then(|header| number::whole(&header.data.signed["message"]["slot"]));
         let head = reached.filter(|_| syncing.is_syncing).unwrap_or(syncing.head_slot.0);
         report.set(Signal::Head, Value::Whole(head));
-        // Without its execution client, or with blocks that the execution client has not validated, the head is unverified.
-        report.set(
-            Signal::Syncing,
-            flag(syncing.is_syncing || syncing.is_optimistic == Some(true) || syncing.el_offline == Some(true)),
-        );
+        report.set(Signal::Syncing, flag(syncing.is_unverified()));
         report.report(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
         let slot_at = |slot: u64| {
             let into = i64::try_from(slot.saturating_mul(spec.slot_millis)).unwrap_or(i64::MAX);

@@ -9,6 +9,7 @@
 mod any_source;
 mod ask;
 mod attestations;
+mod beacon_duties;
 pub mod cometbft;
 mod compared_heights;
 mod consensus;
@@ -35,13 +36,16 @@ mod substrate;
 mod support;
 mod syncing;
 mod validators;
+mod vote_accounts;
 pub mod witness;
 
 pub use any_source::AnySource;
 pub use ask::Endpoint;
+pub use beacon_duties::BeaconReader;
 pub use compared_heights::ComparedHeights;
 pub use prometheus::{History, Prometheus, Query};
 pub use reference::reference_every;
 pub use runner::{Asks, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS};
 pub use scrape::{PAGE_CAP, PageParser};
 pub use source::{Expected, Source, Target};
+pub use vote_accounts::{VoteReader, leader_slots};

@@ -5,7 +5,7 @@
 
 use mainstay_core::{
     policy::SOLANA,
-    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
+    signal::{Block, Hash, Identity, Mono, Signal, Unknown, Value, text::excerpt},
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -19,7 +19,11 @@ use super::{
     report::{Report, flag},
     source::{Asked, Expected, Node},
     support::{Support, ask},
+    vote_accounts::VoteAccounts,
 };
+
+/// A running validator can be given another identity, so it is read again after this long (milliseconds).
+const KEY_EVERY: u64 = 20_000;
 
 #[derive(Clone, Debug)]
 pub struct Solana {
@@ -30,7 +34,9 @@ pub struct Solana {
     verified: Option<String>,
     heights: Heights,
     /// The last vote, and when it was first seen.
-    voted: Option<(u64, mainstay_core::signal::Mono)>,
+    voted: Option<(u64, Mono)>,
+    /// The identity that the node runs with, and when it was asked for.
+    key: Option<(Option<String>, Mono)>,
     pub(crate) peer_heads: PeerHeads,
 }
 
@@ -49,17 +55,8 @@ struct Sample {
 }
 
 #[derive(Deserialize)]
-struct VoteAccounts {
-    current: Vec<VoteAccount>,
-    delinquent: Vec<VoteAccount>,
-}
-
-#[derive(Deserialize)]
-struct VoteAccount {
-    #[serde(rename = "lastVote")]
-    last_vote: u64,
-    #[serde(rename = "activatedStake", default)]
-    stake: u64,
+struct NodeKey {
+    identity: String,
 }
 
 #[derive(Deserialize)]
@@ -78,6 +75,7 @@ impl Solana {
             verified: None,
             heights: Heights::new(),
             voted: None,
+            key: None,
             peer_heads: PeerHeads::new(),
         }
     }
@@ -90,6 +88,14 @@ impl Solana {
         self.chain.check(&[&genesis])?;
         self.verified = Some(genesis.clone());
         Ok(genesis)
+    }
+
+    async fn read_key(&mut self, session: &Session<'_>, now: Mono) -> Option<String> {
+        if self.key.as_ref().is_none_or(|(_, at)| now.since(*at) >= KEY_EVERY) {
+            let answer = ask!(self.support, "getIdentity", session.call::<NodeKey>("getIdentity", json!([])));
+            self.key = Some((answer.ok().map(|of| of.identity).filter(|key| base58(key).is_some()), now));
+        }
+        self.key.as_ref()?.0.clone()
     }
 
     async fn votes(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
@@ -152,6 +158,7 @@ impl Node for Solana {
 
     fn forget(&mut self) {
         self.verified = None;
+        self.key = None;
         self.heights.clear();
         self.support.lost();
     }
@@ -168,6 +175,7 @@ impl Node for Solana {
             self.support.version(&excerpt(version.core.as_bytes()));
         }
         report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
+        report.reported.address = self.read_key(session, clock.mono()).await;
         // "ok", or an error with the number of slots that it is behind.
         let mut behind = None;
         match session.call::<String>("getHealth", json!([])).await {

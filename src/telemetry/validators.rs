@@ -1,5 +1,7 @@
 //! The status of Ethereum validators in the head state of a beacon node.
 
+use std::collections::BTreeMap;
+
 use mainstay_core::signal::{Mono, Signal};
 use serde::Deserialize;
 
@@ -10,6 +12,8 @@ use super::{
 
 /// Reading the state is costly for the node, and a status changes rarely (milliseconds).
 const EVERY: u64 = 60_000;
+/// As many as one source may name.
+const IDS_PER_REQUEST: usize = 64;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Validators {
@@ -42,6 +46,35 @@ struct Record {
     slashed: bool,
 }
 
+impl List {
+    async fn read(session: &Session<'_>, ids: &[String]) -> Result<Self, AskError> {
+        session.get(&format!("/eth/v1/beacon/states/head/validators?id={}", ids.join("&id="))).await
+    }
+
+    /// The node leaves out validators that it does not know.
+    fn find(&self, id: &str) -> Option<&Entry> {
+        self.data.iter().find(|of| of.index == id || of.validator.pubkey.eq_ignore_ascii_case(id))
+    }
+
+    fn find_active(&self, id: &str) -> Option<&Entry> {
+        self.find(id).filter(|of| of.status.starts_with("active"))
+    }
+}
+
+/// The index of each of these validators that has to attest.
+pub(super) async fn active_indices(
+    session: &Session<'_>,
+    ids: &[String],
+) -> Result<BTreeMap<String, u64>, AskError> {
+    let mut indices = BTreeMap::new();
+    for ids in ids.chunks(IDS_PER_REQUEST) {
+        let list = List::read(session, ids).await?;
+        let index = |id: &str| list.find_active(id).filter(|of| !of.validator.slashed)?.index.parse::<u64>().ok();
+        indices.extend(ids.iter().filter_map(|id| Some((id.clone(), index(id)?))));
+    }
+    Ok(indices)
+}
+
 impl Validators {
     pub const fn new(ids: Vec<String>) -> Self {
         Self { ids, last: None }
@@ -60,14 +93,10 @@ impl Validators {
         if let Some((status, _)) = self.last.filter(|(_, at)| now.since(*at) < EVERY) {
             return Ok(status);
         }
-        let path = format!("/eth/v1/beacon/states/head/validators?id={}", self.ids.join("&id="));
-        let List { data } = session.get(&path).await?;
-        // The node leaves out validators that it does not know.
-        let find =
-            |id: &String| data.iter().find(|of| of.index == *id || of.validator.pubkey.eq_ignore_ascii_case(id));
+        let list = List::read(session, &self.ids).await?;
         let status = Status {
-            all_active: self.ids.iter().all(|id| find(id).is_some_and(|of| of.status.starts_with("active"))),
-            any_slashed: self.ids.iter().filter_map(find).any(|of| of.validator.slashed),
+            all_active: self.ids.iter().all(|id| list.find_active(id).is_some()),
+            any_slashed: self.ids.iter().filter_map(|id| list.find(id)).any(|of| of.validator.slashed),
         };
         self.last = Some((status, now));
         Ok(status)

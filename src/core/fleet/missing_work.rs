@@ -11,6 +11,8 @@ const MARGIN: i128 = 1_000;
 pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'static str> {
     if target.need_fails && !policy.needs.is_empty() && !policy.votes() {
         Some("a pod that it needs fails")
+    } else if target.misses_with_many {
+        Some("it has stopped voting, and so has at least 5% of the stake: see the announcements of the cluster")
     } else if policy.sources.is_empty() {
         (!target.pod.ready).then_some("its pod is not ready")
     } else if policy.role == Role::Relayer {

@@ -10,10 +10,12 @@ use std::{
     sync::Arc,
 };
 
+use mainstay_resources::policy::Role;
+
 use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
-    policy::{NetworkPlan, Policy, SourceKind},
+    policy::{NetworkPlan, Policy},
     signal::{Mono, Poll, Signal},
 };
 
@@ -22,12 +24,15 @@ mod answers;
 mod attesting;
 mod claims;
 mod decision_context;
+mod duties;
 mod history;
 mod journal;
 mod labelling;
 mod lists;
+mod liveness;
 mod missing_work;
 mod needs;
+mod observers;
 mod peers;
 mod pod;
 mod pod_index;
@@ -46,6 +51,7 @@ mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
+mod validators;
 mod verification;
 mod votes;
 mod watched;
@@ -55,7 +61,11 @@ pub use admission::{Excluded, Memory};
 use answers::{Answers, PolicyAnswers};
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
+pub use duties::{Proposals, ScheduleRequest};
+use liveness::Liveness;
+pub use liveness::{LIVENESS_EVERY, LiveKeys};
 use missing_work::missing_work;
+pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use peers::Peers;
 pub use pod::{Owner, PodView};
 pub use probes::Wanted;
@@ -64,7 +74,10 @@ use relay_lag::RelayLags;
 pub use replicas::{Replica, assign_replicas};
 use seen::seen;
 use signatures::Signatures;
-pub use signatures::{CommitNode, CommitRequest, GroupView, Votes};
+pub use signatures::{
+    CommitRequest, GroupView, Votes,
+    vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
+};
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
 use votes::view;
@@ -131,6 +144,9 @@ struct PolicyEntry {
     sizes: Sizes,
     history: SlotHistory,
     signatures: Signatures,
+    liveness: Liveness,
+    /// Those of its validators, and when they were read.
+    proposals: Option<(Proposals, Mono)>,
 }
 
 /// What is remembered of a policy's slots, across their pods.
@@ -160,6 +176,8 @@ struct TargetEntry {
     chain_has_risen: bool,
     /// For a target without a head: whether a pod that it needs fails.
     need_fails: bool,
+    /// For a Solana validator: whether it has stopped voting with much of the stake.
+    misses_with_many: bool,
     /// Its vote on the network's head and blocks.
     voter: Voter,
     /// The other policies that act on it.
@@ -235,11 +253,6 @@ impl Fleet {
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
         target.state.missing_work = missing_work(&entry.policy, target);
-        if matches!(asked.kind, SourceKind::CometBft { .. }) && entry.policy.reads_commits() {
-            let block_time = self.networks.get(&entry.policy.network).map_or(0, |network| network.plan.block_time);
-            entry.signatures.note_poll(&slot_of(&target.pod), poll, block_time, now);
-            entry.signatures.report(target, block_time, asked.stale_after(), now);
-        }
         if entry.voting == Some(rank) {
             let seen = seen(poll, asked.stale_after());
             if let Ok(height) = seen.head {
@@ -257,6 +270,9 @@ impl Fleet {
                     touched.networks.insert(entry.policy.network.clone());
                 }
             }
+        }
+        if entry.policy.role == Role::Validator {
+            self.note_validator_poll(key, source, poll, now);
         }
     }
 

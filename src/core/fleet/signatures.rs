@@ -1,22 +1,20 @@
-//! Whether the keys of `CometBFT` validators sign, by the commits that the chain has recorded.
-//!
-//! One commit serves all validators of a policy. It is asked from any node of their namespace, so a validator is judged while
-//! its own RPC hangs. Nodes of other namespaces are not asked: their owners could get a validator restarted.
+//! Whether the keys of validators sign, by what the chain has recorded: the commits of `CometBFT`, of which one serves all
+//! validators of a policy, and the vote accounts of Solana.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::{PortName, Role};
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, Touched, slot_of};
+use super::{Fleet, Key, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
     governance::is_shared_miss,
     plan::Pace,
     policy::{Policy, SourceKind},
-    signal::{Mono, Poll, Signal, Unknown, Value},
+    signal::{Mono, Poll, Signal},
 };
 
-/// After the policy's own sources: one that reads `last_signed_age` from a signer is preferred.
-const RANK: u8 = u8::MAX - 1;
+pub(super) mod vote_accounts;
+
 /// Shortest time between two commits while all keys sign (milliseconds).
 const READ_EVERY: u64 = 4_000;
 /// No commit counts as more time without a signature, so that one slow block is not a long outage.
@@ -52,15 +50,7 @@ pub struct Votes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommitRequest<'a> {
     pub height: u64,
-    pub node: CommitNode<'a>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CommitNode<'a> {
-    /// With the port and the path of its RPC.
-    Own(&'a PodView, &'a PortName, &'a str),
-    /// Its URL.
-    Reference(&'a str),
+    pub node: Observer<'a>,
 }
 
 /// The keys of one policy.
@@ -93,6 +83,12 @@ struct KeyRecord {
     usually_absent: usize,
     /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
     is_shared: bool,
+    /// Whether it is a Solana identity that is not known to have stake.
+    is_unstaked: bool,
+    /// Whether it is a Solana identity that has stopped voting with much of the stake.
+    misses_with_many: bool,
+    /// While it signs: a time after which it has signed.
+    signed_at: Option<Mono>,
     polled_at: Mono,
     /// The last poll at which its node was silent, syncing or behind.
     behind_at: Mono,
@@ -146,7 +142,7 @@ impl Signatures {
 
     /// The key of a target, if it is the one that has to sign with it.
     fn duty_of(&self, target: &TargetEntry) -> Option<&KeyRecord> {
-        let key = self.keys.get(&*slot_of(&target.pod))?;
+        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| !key.is_unstaked)?;
         let has_duty =
             self.group.as_ref().map_or(!key.is_shared, |of| of.signer.as_ref() == Some(&target.pod.uid));
         has_duty.then_some(key)
@@ -168,8 +164,8 @@ impl Signatures {
         self.term_began.take_if(|_| has_signed || blocks > FIRST_SIGNATURE_BLOCKS).is_none()
     }
 
-    /// Learns from a poll of its RPC which key a validator has, and whether it follows the chain.
-    pub fn note_poll(&mut self, slot: &str, poll: &Poll, block_time: u64, now: Mono) {
+    /// Learns from a poll of its `CometBFT` RPC which key a validator has.
+    pub fn note_key(&mut self, slot: &str, poll: &Poll) {
         match (poll.whole(Signal::Signing), &poll.reported.address) {
             (Some(0), _) => drop(self.keys.remove(slot)),
             (Some(_), Some(address)) if self.keys.get(slot).is_none_or(|key| key.address != *address) => {
@@ -177,8 +173,12 @@ impl Signatures {
             }
             _ => {}
         }
+    }
+
+    /// Learns from a poll of its RPC whether a validator follows the chain.
+    pub fn note_head(&mut self, slot: &str, poll: &Poll, block_time: u64, now: Mono) {
+        let newest = self.height();
         let Some(key) = self.keys.get_mut(slot) else { return };
-        let newest = self.newest.map_or(0, |newest| newest.height);
         let head = poll.whole(Signal::Head).filter(|_| poll.whole(Signal::Syncing) != Some(1));
         if head.is_none_or(|head| head.saturating_add(spread(block_time)) < newest) {
             key.behind_at = now;
@@ -186,12 +186,27 @@ impl Signatures {
         key.polled_at = now;
     }
 
-    /// Gives a target its `last_signed_age`. Without duties or commits it has none, and is judged by its head.
-    pub fn report(&self, target: &mut TargetEntry, block_time: u64, stale_after: u64, now: Mono) {
-        let key = self.duty_of(target);
-        let age = self.fresh(block_time, now).and(key).map(|key| Value::of_millis(key.unsigned_for));
-        let values = vec![(Signal::LastSignedAge, age.ok_or(Unknown::Unsupported))];
-        target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, RANK, stale_after);
+    /// The newest height that was read; 0 before the first.
+    pub fn height(&self) -> u64 {
+        self.newest.map_or(0, |newest| newest.height)
+    }
+
+    pub fn key_of(&self, target: &TargetEntry) -> Option<&String> {
+        self.duty_of(target).map(|key| &key.address)
+    }
+
+    /// Its `last_signed_age` (milliseconds).
+    pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+        self.fresh(block_time, now).and(self.duty_of(target)).map(|key| key.unsigned_for)
+    }
+
+    /// While it signs: a time after which it has.
+    pub fn signed_at(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Mono> {
+        self.fresh(block_time, now).and(self.duty_of(target))?.signed_at
+    }
+
+    pub fn misses_with_many(&self, target: &TargetEntry) -> bool {
+        self.duty_of(target).is_some_and(|key| key.misses_with_many)
     }
 
     /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.
@@ -215,8 +230,11 @@ impl Fleet {
         let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return };
         let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone()));
         if term(&group) != term(&signatures.group) {
-            signatures.term_began = group.as_ref().map(|_| signatures.newest.map_or(0, |newest| newest.height));
-            signatures.keys.values_mut().for_each(|key| (key.unsigned_for, key.missed_blocks) = (0, 0));
+            signatures.term_began = group.as_ref().map(|_| signatures.height());
+            signatures
+                .keys
+                .values_mut()
+                .for_each(|key| (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None));
         }
         signatures.group = group;
     }
@@ -224,39 +242,21 @@ impl Fleet {
     /// The commit that a policy needs now, with the nodes to ask in turn: own nodes before references, and validators last of
     /// the own. Empty if none is due.
     pub fn commit_requests(&self, key: &Key, now: Mono) -> Vec<CommitRequest<'_>> {
-        let Some(entry) = self.policies.get(key).filter(|entry| !entry.signatures.keys.is_empty()) else {
+        let Some(entry) = self
+            .policies
+            .get(key)
+            .filter(|entry| entry.policy.reads_commits() && !entry.signatures.keys.is_empty())
+        else {
             return Vec::new();
         };
-        let Some(network) = self.networks.get(&entry.policy.network) else { return Vec::new() };
-        let (signatures, block_time) = (&entry.signatures, network.plan.block_time);
+        let (signatures, block_time) = (&entry.signatures, self.block_time(&entry.policy));
         // After a first miss, the next commits are read as soon as they exist.
         let is_in_doubt = signatures.fresh(block_time, now).is_some()
             && signatures.keys.values().any(|key| (1..LONGEST_BLOCK).contains(&key.unsigned_for));
         if !is_in_doubt && signatures.newest.is_some_and(|newest| now.since(newest.read_at) < READ_EVERY) {
             return Vec::new();
         }
-        let mut policies: Vec<_> = self.neighbours(entry).map(|(_, entry)| entry).collect();
-        policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
-        let mut nodes = Vec::new();
-        for (entry, (port, path)) in
-            policies.into_iter().filter_map(|entry| Some((entry, entry.policy.find_rpc()?)))
-        {
-            let follows = |target: &&TargetEntry| {
-                !target.state.health().quarantined() && network.chain.had_recent_block(&target.voter)
-            };
-            for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
-                let head = target.state.latest_values.read(Signal::Head, now).whole();
-                nodes.extend(head.map(|head| (head, CommitNode::Own(&target.pod, port, path))));
-            }
-        }
-        // A reference that claims a far higher head must not displace the own nodes.
-        let highest = nodes.iter().map(|(head, _)| *head).max().max(network.chain.head().map(|head| head.height));
-        for (name, head) in network.chain.references() {
-            let reference = network.plan.references.iter().find(|reference| reference.name == name);
-            let known = head.ok().zip(reference);
-            nodes.extend(known.map(|(head, reference)| (head, CommitNode::Reference(&reference.url))));
-        }
-        let highest = highest.unwrap_or(0);
+        let (highest, nodes) = self.observers(entry, now);
         // A test network may start over.
         let next =
             signatures.newest.filter(|newest| newest.height <= highest).map_or(1, |newest| newest.height + 1);
@@ -270,21 +270,12 @@ impl Fleet {
 
     /// Stores a commit, and evaluates the health of the policy's validators.
     pub fn file_commit(&mut self, key: &Key, votes: &Votes, now: Mono) -> Touched {
-        let mut touched = Touched::default();
-        let Some(entry) = self.policies.get(key) else { return touched };
-        let mut slots = BTreeMap::<&str, BTreeSet<&str>>::new();
-        for (slot, key) in self.neighbours(entry).flat_map(|(_, entry)| &entry.signatures.keys) {
-            slots.entry(&key.address).or_default().insert(slot);
-        }
-        let shared = slots.into_iter().filter(|(_, slots)| slots.len() > 1);
-        let shared: BTreeSet<String> = shared.map(|(address, _)| address.into()).collect();
-        let block_time = self.networks.get(&entry.policy.network).map_or(0, |network| network.plan.block_time);
-        let Some(PolicyEntry { policy, signatures, targets, .. }) = self.policies.get_mut(key) else {
-            return touched;
-        };
+        let Some(entry) = self.policies.get(key) else { return Touched::default() };
+        let (shared, block_time) = (self.shared_keys(entry), self.block_time(&entry.policy));
+        let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return Touched::default() };
         let before = signatures.fresh(block_time, now);
         if before.is_some_and(|before| before.height >= votes.height) {
-            return touched;
+            return Touched::default();
         }
         let since = before.map_or((0, 0), |before| {
             (votes.height - before.height, u64::try_from(votes.time.saturating_sub(before.time)).unwrap_or(0))
@@ -295,24 +286,28 @@ impl Fleet {
         for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
             key.note_votes(votes, since);
+            if votes.voted.contains(&key.address) {
+                key.signed_at = Some(Mono(now.0.saturating_sub(2 * block_time + READ_EVERY)));
+            } else {
+                // A single miss is ordinary.
+                key.signed_at.take_if(|at| key.missed_blocks > 1 || now.since(*at) > latency(block_time));
+            }
         }
         // A failover is due before the health of its target changes.
-        if signatures.group.is_some() && signatures.keys.values().any(|key| key.missed_blocks > 0) {
-            touched.policies.insert(key.clone());
-        }
-        let stale_after = policy.sources.iter().map(crate::policy::Source::stale_after).max().unwrap_or(0);
-        for target in targets.values_mut() {
-            signatures.report(target, block_time, stale_after, now);
-        }
-        for uid in targets.keys().cloned().collect::<Vec<_>>() {
-            self.evaluate(key, &uid, now, &mut touched);
-        }
+        let may_fail_over =
+            signatures.group.is_some() && signatures.keys.values().any(|key| key.missed_blocks > 0);
+        let mut touched = self.report_signatures(key, now);
+        touched.policies.extend(may_fail_over.then(|| key.clone()));
         touched
     }
 
-    /// The policies of the same namespace and network, this one among them.
-    fn neighbours<'a>(&'a self, entry: &'a PolicyEntry) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
-        self.in_namespace(&entry.policy.id.namespace).filter(|(_, of)| of.policy.network == entry.policy.network)
+    /// The keys that several replicas of this namespace and network have.
+    fn shared_keys(&self, entry: &PolicyEntry) -> BTreeSet<String> {
+        let mut slots = BTreeMap::<&str, BTreeSet<&str>>::new();
+        for (slot, key) in self.neighbours(entry).flat_map(|(_, entry)| &entry.signatures.keys) {
+            slots.entry(&key.address).or_default().insert(slot);
+        }
+        slots.into_iter().filter(|(_, slots)| slots.len() > 1).map(|(address, _)| address.into()).collect()
     }
 }
 
@@ -324,10 +319,10 @@ mod tests {
     use super::*;
     use crate::{
         fleet::{
-            TargetKey,
+            PodView, TargetKey,
             testing::{network, pod, policy},
         },
-        signal::{Reading, Reported},
+        signal::{Reading, Reported, Unknown, Value},
     };
 
     /// The signal of the first of two validators with these keys, after a commit without their votes.

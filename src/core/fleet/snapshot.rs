@@ -177,7 +177,7 @@ impl Fleet {
             .map(|(_, target)| TargetSnapshot {
                 facts: TargetFacts {
                     dependency: partners.find_dependency(target),
-                    ..target_facts(entry, target, network, any_cut_off, now, server)
+                    ..target_facts(self, entry, target, network, any_cut_off, now, server)
                 },
                 pod: Arc::clone(&target.pod),
                 peers: target.state.latest_values.read(Signal::Peers, now).whole(),
@@ -285,6 +285,7 @@ fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
 }
 
 fn target_facts(
+    fleet: &Fleet,
     entry: &PolicyEntry,
     target: &TargetEntry,
     network: &NetworkEntry,
@@ -301,8 +302,10 @@ fn target_facts(
     let lags = |finding: &Finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag));
     let pace = if heavy {
         Some(Pace::HeavyBlock)
-    } else if let Some(pace) = entry.signatures.pace(target, network.plan.block_time, now) {
+    } else if let Some(pace) = entry.signatures.pace(target, fleet.block_time(policy), now) {
         Some(pace)
+    } else if fleet.fails_only_to_answer(entry, target, now) {
+        Some(Pace::Signs)
     } else if policy.serves_clients()
         && target.state.health().kind == HealthState::Unhealthy
         && !syncing
@@ -339,7 +342,7 @@ fn target_facts(
         cut_off: target.answers.may_be_cut_off(&target.pod, any_cut_off),
         never_healthy: health.is_none_or(|health| health.until <= target.first_seen)
             || awaits_first_block(policy, target)
-            || awaits_first_attestation(policy, target, now),
+            || awaits_first_attestation(entry, target, now),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),
@@ -348,6 +351,7 @@ fn target_facts(
         follows_failed_standby: false,
         replicas_reset: None,
         dependency: None,
+        duty: fleet.find_duty(entry, target, now),
         withdrawn: Vec::new(),
         triggers: Vec::new(),
         awaits_verification: false,

@@ -7,8 +7,8 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags, Selected,
-    Signatures, Sizes, SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of,
+    Answers, Fleet, Liveness, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags,
+    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of,
     votes::voters,
 };
 use crate::{
@@ -102,6 +102,8 @@ impl Fleet {
                             sizes: Sizes::default(),
                             history: SlotHistory::default(),
                             signatures: Signatures::default(),
+                            liveness: Liveness::default(),
+                            proposals: None,
                         },
                     );
                 }
@@ -135,6 +137,7 @@ impl Fleet {
                         only_suspected: false,
                         chain_has_risen: false,
                         need_fails: false,
+                        misses_with_many: false,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,

@@ -35,8 +35,13 @@ fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
     let pod = target.pod.name.clone();
     let rose = !awaits_first_block(&entry.policy, target);
     match (health.kind, target.state.healthy_since()) {
-        (HealthState::Healthy, _) if awaits_first_attestation(&entry.policy, target, now) => {
+        (HealthState::Healthy, _) if awaits_first_attestation(entry, target, now) => {
             Observation::NotYet(format!("{pod}: it has not attested yet"))
+        }
+        (HealthState::Healthy, _)
+            if entry.policy.reads_vote_accounts() && entry.signatures.awaits_first_vote(target, now) =>
+        {
+            Observation::NotYet(format!("{pod}: it has not voted yet"))
         }
         (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
         (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),

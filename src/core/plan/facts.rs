@@ -90,6 +90,9 @@ pub struct TargetFacts {
     /// The partner that is at fault if this target fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dependency: Option<Dependency>,
+    /// The proposal, its own or that of a validator that needs it, that its restart should wait for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duty: Option<Blocked>,
     /// What shows that something else sets the replicas of a relayer and its standby.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas_reset: Option<String>,
@@ -465,4 +468,6 @@ pub enum Pace {
     HeavyBlock,
     /// It serves clients and keeps up with the chain, so a rising head is no sync that a restart would discard.
     InStep,
+    /// Its answers are late or missing, and other nodes see that it signs.
+    Signs,
 }

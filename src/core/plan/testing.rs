@@ -81,6 +81,7 @@ pub fn facts() -> Given {
             stopped: None,
             follows_failed_standby: false,
             replicas_reset: None,
+            duty: None,
             dependency: None,
             withdrawn: Vec::new(),
             triggers: Vec::new(),

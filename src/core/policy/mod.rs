@@ -1,5 +1,6 @@
 //! PURE. Policies and networks after validation: all defaults and presets are filled in, and no `Option` means "default".
 
+mod duties;
 mod escalation;
 mod network;
 mod preset;
@@ -11,6 +12,7 @@ mod validate_sources;
 mod window;
 pub mod words;
 
+pub use duties::DutyLimits;
 pub use escalation::*;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
 pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
@@ -140,6 +142,9 @@ pub struct Limits {
     pub new_incident_after: u64,
     /// A sync whose head rose within this time makes progress, and is not interrupted.
     pub progress_within: u64,
+    /// For validators whose proposals can be known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duties: Option<DutyLimits>,
     /// Maximum numbers of actions per period.
     pub budget: Vec<BudgetLimit>,
     /// The same for one target.

@@ -271,6 +271,7 @@ fn limits(written: &Guard, base: Limits) -> Result<Limits, Problem> {
         }),
     };
     Ok(Limits {
+        duties: super::duties::validate(written.duties.as_ref(), base.duties)?,
         budget_per_target,
         storm,
         windows: windows.collect::<Result<_, _>>()?,

@@ -240,8 +240,12 @@ impl Options {
             [execution, consensus, op_node, substrate, web3signer, hermes, chainlink].into_iter().flatten();
         let paths = plain.map(|of| &of.path).chain(source.cometbft.iter().map(|of| &of.path));
         let written = paths.chain(source.solana.iter().map(|of| &of.path)).flatten().next();
-        if !validators.is_empty() && consensus.is_none() {
-            return refuse("validators", "validators goes with the source consensus");
+        let is_client = source.scrape.as_ref().is_some_and(|of| of.reads == Some(Exporter::EthereumValidator));
+        if !validators.is_empty() && consensus.is_none() && !is_client {
+            return refuse(
+                "validators",
+                "validators goes with the source consensus, or a scrape that reads EthereumValidator",
+            );
         }
         if !validators.iter().all(|id| is_validator(id)) {
             return refuse("validators", "write indices, or public keys as 0x and 96 hexadecimal digits");

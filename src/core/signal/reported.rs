@@ -22,7 +22,7 @@ pub struct Reported {
     pub fork: u64,
     /// The head that the node's peers claim to have, if it was asked for and is above the node's own.
     pub peers_head: Option<u64>,
-    /// The address of its key in capital digits, if that has voting power.
+    /// The address of its key in capital digits, if that has voting power; for Solana, its identity.
     pub address: Option<String>,
 }
 

@@ -33,7 +33,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         use Guard::*;
         #[rustfmt::skip]
         const EXEMPT: &[Guard] = &[
-            Rollout, NodeUnfit, CrashLoop, Correlated, Dependency, NeverAnswered, Starting, HeavyBlock, Progress,
+            Rollout, NodeUnfit, CrashLoop, Correlated, Dependency, NeverAnswered, Starting, HeavyBlock, Progress, Duty,
             Rerouted, MinHealthy,
         ];
         EXEMPT

@@ -16,7 +16,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         const EXEMPT: &[Guard] = &[
             EmergencyStop, Approval, Paused, NeverTouched, Moved, Rollout, NodeUnfit, CrashLoop, Cause, Window,
             TelemetryLost, Correlated, Growth, Dependency, Upgrading, Diverged, NetworkStalled, Unconfirmed,
-            StaleCache, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Exhausted, Budget, Storm,
+            StaleCache, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Duty, Exhausted, Budget, Storm,
             MinHealthy, MaxConcurrent,
         ];
         EXEMPT

@@ -18,7 +18,7 @@ pub(super) const BASE: StepSpec = StepSpec {
         #[rustfmt::skip]
         const EXEMPT: &[Guard] = &[
             Rollout, NodeUnfit, Cause, Window, TelemetryLost, Correlated, Growth, NetworkStalled, Unconfirmed,
-            WarmUp, HeavyBlock, Progress, Rerouted, Budget, Storm, MinHealthy,
+            WarmUp, HeavyBlock, Progress, Duty, Rerouted, Budget, Storm, MinHealthy,
         ];
         EXEMPT
     },

@@ -21,7 +21,7 @@ pub(super) const REROUTE: StepSpec = StepSpec {
         use Guard::*;
         &[
             Rollout, NodeUnfit, CrashLoop, Cause, Window, Correlated, Growth, Dependency, WarmUp, Starting,
-            HeavyBlock, Progress, Rerouted, Cooldown, Budget, Storm, MinHealthy,
+            HeavyBlock, Progress, Duty, Rerouted, Cooldown, Budget, Storm, MinHealthy,
         ]
     },
     checks: &[
@@ -67,7 +67,7 @@ pub(super) const REJOIN: StepSpec = StepSpec {
         const EXEMPT: &[Guard] = &[
             Approval, Paused, Rollout, NodeUnfit, CrashLoop, Cause, Window, TelemetryLost, Correlated, Growth,
             Dependency, Upgrading, Diverged, NetworkStalled, Unconfirmed, WarmUp, NeverAnswered, Starting,
-            HeavyBlock, Progress, Rerouted, Exhausted, Cooldown, Budget, Storm, MinHealthy,
+            HeavyBlock, Progress, Duty, Rerouted, Exhausted, Cooldown, Budget, Storm, MinHealthy,
         ];
         EXEMPT
     },

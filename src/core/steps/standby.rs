@@ -44,7 +44,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     // The other workload may have another machine, release and RPC provider.
     exempt: {
         use Guard::*;
-        &[Rollout, NodeUnfit, CrashLoop, Cause, Correlated, HeavyBlock, Progress, Rerouted, MinHealthy]
+        &[Rollout, NodeUnfit, CrashLoop, Cause, Correlated, HeavyBlock, Progress, Duty, Rerouted, MinHealthy]
     },
     checks: &[
         (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),

@@ -48,7 +48,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         #[rustfmt::skip]
         const EXEMPT: &[Guard] = &[
             Rollout, CrashLoop, Cause, Window, TelemetryLost, Correlated, Growth, Dependency, Upgrading,
-            NetworkStalled, Unconfirmed, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Rerouted, Budget,
+            NetworkStalled, Unconfirmed, WarmUp, NeverAnswered, Starting, HeavyBlock, Progress, Duty, Rerouted, Budget,
             Storm, MinHealthy, NodeUnfit, Cooldown,
         ];
         EXEMPT

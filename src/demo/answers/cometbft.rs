@@ -30,6 +30,17 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
     let head = node.head;
     Some(match path {
         "/status" => status(node),
+        // The validators of the commits, which propose in turn.
+        "/validators" if query.starts_with("height=") => {
+            let height: usize = query.strip_prefix("height=")?.split('&').next()?.parse().ok()?;
+            let mut all = node.votes.at(head);
+            let next = (height + 1) % all.len();
+            all.rotate_left(next);
+            let set = all.iter().zip(0_i64..).map(|((name, _), turn)| {
+                json!({"address": hash_of(&votes::key(name)), "voting_power": "10", "proposer_priority": (-10 * turn).to_string()})
+            });
+            json!({"total": all.len().to_string(), "validators": set.collect::<Vec<_>>()}).to_string()
+        }
         // The signers' key has so little power that the chain continues without it.
         "/validators" => json!({"total": "2", "validators": [
             {"address": hash_of(&self::key()), "voting_power": "10"}, {"address": "00", "voting_power": "90"}]})

@@ -2,6 +2,7 @@
 //! answers in `tests/integration/telemetry`.
 
 mod beacon;
+mod beacon_duties;
 mod cometbft;
 mod execution;
 pub(crate) mod repairs;
@@ -87,7 +88,9 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
         }
         Software::Besu if path == "/readiness" => Some(execution::readiness(node)),
         Software::Geth | Software::Besu => call(execution::call),
-        Software::Lighthouse => beacon::answer(node, path, query).map(|data| Answer::json(&json!({"data": data}))),
+        Software::Lighthouse => beacon::answer(node, path, query)
+            .or_else(|| beacon_duties::answer(node, path, body))
+            .map(|data| Answer::json(&json!({"data": data}))),
         Software::ValidatorClient(client) => {
             (path == "/metrics").then(|| Answer::text(validator_clients::page(node, client)))
         }

@@ -4,7 +4,7 @@ use super::{Node, beacon::SLOTS_PER_EPOCH};
 use crate::chain::ValidatorClient;
 
 /// The first and the last slot of an epoch follow each other, so that every second pause is the longest possible.
-const fn slot_of_duty(epoch: u64) -> u64 {
+pub(super) const fn slot_of_duty(epoch: u64) -> u64 {
     epoch * SLOTS_PER_EPOCH + (epoch % 2) * (SLOTS_PER_EPOCH - 1)
 }
 

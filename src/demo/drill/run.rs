@@ -12,7 +12,7 @@ use std::{
 };
 
 use mainstay_apiserver::{Object, Refusal};
-use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION};
+use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     DemoError,
-    chain::{Chain, Software},
+    chain::Chain,
     virtual_time::{self, VirtualCluster},
 };
 
@@ -233,8 +233,11 @@ impl<'a> Run<'a> {
                 let key = node.pod.as_ref().map_or_else(|| manifests::host_of(&node.name), |pod| pod.uid.clone());
                 machines.run_script(&key, script);
             }
-            if node.software == (Software::CometBft { signs: true }) {
-                machines.set_voting(&node.name, node.work(at) == Work::Works);
+            if node.workload.is_some_and(|index| self.drill.workloads[index].role == Role::Validator) {
+                let is_only_slow =
+                    matches!(&node.faults[..], [only] if matches!(only.event.fault, Fault::Slow { .. }));
+                let signs = node.work(at) == Work::Works || (is_only_slow && node.keeps_connections(at.now));
+                machines.set_voting(&node.name, signs);
             }
         }
         machines.retain_pods(|uid| pods.iter().any(|pod| pod.uid == uid));

@@ -16,13 +16,14 @@ for: 50m
 name: solana-delinquent-with-many-others
 about: A validator and 5 % of all others are behind and delinquent for 161 minutes. Restarts did not help.
 source: https://github.com/solana-labs/solana/issues/24429
-# Left out: the other delinquent validators. The preset knows no vote account, so it sees only the lag.
+# The other delinquent validators are one that is not watched, with 1/18 of the stake.
 network: {family: Solana, references: 2}
 workloads:
 - {name: validator, role: Validator}
+- {name: others, role: Validator, watched: false}
 events:
 - {fault: {lagging: {speed: 90, syncing: true}}, lasts: 161m}
-- {fault: missesDuties, lasts: 161m}
+- {fault: missesDuties, targets: [validator, others], lasts: 161m}
 expect: wait
 causes: [Behind]
 for: 3h

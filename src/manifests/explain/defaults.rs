@@ -189,6 +189,7 @@ fn guard(limits: &Limits, written: &Guard) -> Value {
         max_concurrent,
         new_incident_after,
         progress_within,
+        duties,
         budget,
         budget_per_target,
         storm,
@@ -211,6 +212,10 @@ fn guard(limits: &Limits, written: &Guard) -> Value {
         "evidenceMaxAge": duration(*evidence_max_age),
         "pause": pause,
     });
+    if let Some(duties) = duties {
+        value["duties"] =
+            json!({"clearFor": duration(duties.clear_for), "waitAtMost": duration(duties.wait_at_most)});
+    }
     if !budget_per_target.is_empty() {
         value["budgetPerTarget"] = json!(limits(budget_per_target));
     }

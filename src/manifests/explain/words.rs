@@ -173,6 +173,11 @@ impl Page {
             written.progress.is_some(),
             "polkadot-k8s restarts after 20 min without progress; a restart loses progress",
         );
+        if let Some(duties) = limits.duties {
+            let (clear, wait) = (duration(duties.clear_for), duration(duties.wait_at_most));
+            let text = format!("while it signs, a restart waits at most {wait} for {clear} without a proposal");
+            self.line(&text, written.duties.is_some());
+        }
         let age = format!("no action on evidence older than {}", duration(limits.evidence_max_age));
         self.line(&age, written.evidence_max_age.is_some());
         if policy.mode == Mode::Approve {

@@ -1,20 +1,28 @@
-//! Reads the commits by which the `CometBFT` validators of a policy are judged.
+//! Reads what other nodes know of the validators of a policy: their signatures, and their next proposals.
 
 use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{CommitNode, GroupView, Key, Votes},
+    fleet::{GroupView, Key, KeyRequest, LIVENESS_EVERY, Observer, Votes},
     policy::Policy,
 };
-use mainstay_resources::{MemberStatus, reported::GroupPhase};
-use mainstay_telemetry::cometbft::commit_at;
+use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
+use mainstay_telemetry::{
+    BeaconReader, Endpoint, VoteReader,
+    cometbft::{self, commit_at},
+    leader_slots,
+};
 
 use super::{context::Context, observation::wake};
 
-/// How often the fleet state is asked whether a commit is due.
+/// How often the fleet state is asked whether a commit or a schedule is due.
 const EVERY: Duration = Duration::from_secs(1);
+/// The pause after a question about vote accounts or a schedule.
+const PAUSE: Duration = Duration::from_secs(5);
+/// For all requests of one question to one node.
+const WITHIN: Duration = Duration::from_secs(8);
 
-/// Members of a failover group are left out, unless the policy fails over first: then it follows which of them signs.
+/// Members of a failover group are left out, unless a `CometBFT` policy fails over first: then it follows which of them signs.
 pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
     let has_group = || {
         let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
@@ -23,7 +31,9 @@ pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
         })
     };
     let escalation = &policy.escalation;
-    policy.reads_commits() && (escalation.fails_over_first() || (escalation.failover.is_none() && !has_group()))
+    let is_observed = policy.reads_commits() || policy.reads_vote_accounts() || policy.reads_liveness();
+    (policy.reads_commits() && escalation.fails_over_first())
+        || (is_observed && escalation.failover.is_none() && !has_group())
 }
 
 /// The status of a group may be late. It only suggests a step, whose guards read the signing record.
@@ -50,27 +60,109 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
 
 /// Runs until it is cancelled.
 pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
+    tokio::join!(
+        watch_commits(&ctx, &policy),
+        watch_vote_accounts(&ctx, &policy),
+        watch_liveness(&ctx, &policy),
+        watch_proposals(&ctx, &policy),
+    );
+}
+
+async fn watch_commits(ctx: &Context, policy: &Key) {
     loop {
         tokio::time::sleep(EVERY).await;
-        for (base, height) in requests(&ctx, &policy) {
+        for (base, height) in commit_requests(ctx, policy) {
             let Some(commit) = commit_at(&ctx.probes, &base, height).await else { continue };
             if commit.is_canonical {
                 let time = commit.time.as_millisecond();
                 let votes = Votes { height, time, voted: commit.voted, absent: commit.absent };
-                let touched = ctx.fleet().file_commit(&policy, &votes, ctx.clock.mono());
-                wake(&ctx, touched);
+                let touched = ctx.fleet().file_commit(policy, &votes, ctx.clock.mono());
+                wake(ctx, touched);
             }
             break;
         }
     }
 }
 
-fn requests(ctx: &Context, policy: &Key) -> Vec<(String, u64)> {
-    let base = |node: CommitNode<'_>| match node {
-        CommitNode::Reference(url) => Some(url.trim_end_matches('/').to_owned()),
-        CommitNode::Own(pod, port, path) => ctx.pod_url(pod, port).ok().map(|base| base + path),
-    };
+async fn watch_vote_accounts(ctx: &Context, policy: &Key) {
+    let mut reader = VoteReader::default();
+    loop {
+        tokio::time::sleep(PAUSE).await;
+        let request = ctx.fleet().vote_request(policy, ctx.clock.mono()).map(|of| resolve(ctx, of));
+        let Some((identities, bases)) = request else { continue };
+        for base in bases {
+            let Some(votes) = reader.read(&endpoint(ctx, base), &identities, ctx.clock.mono()).await else {
+                continue;
+            };
+            let Some(touched) = ctx.fleet().file_votes(policy, &votes, ctx.clock.mono()) else { continue };
+            wake(ctx, touched);
+            break;
+        }
+    }
+}
+
+async fn watch_liveness(ctx: &Context, policy: &Key) {
+    let mut reader = BeaconReader::default();
+    loop {
+        tokio::time::sleep(Duration::from_millis(LIVENESS_EVERY)).await;
+        let request = ctx.fleet().liveness_request(policy, ctx.clock.mono()).map(|of| resolve(ctx, of));
+        let Some((keys, bases)) = request else { continue };
+        let mut answer = None;
+        // A node that has just started has seen no key, so the others are asked too.
+        for base in bases {
+            answer = reader.liveness(&endpoint(ctx, base), &keys).await.or(answer);
+            if answer.is_some_and(|of| of.newest.is_some()) {
+                break;
+            }
+        }
+        let Some(answer) = answer else { continue };
+        let touched = ctx.fleet().file_liveness(policy, answer, ctx.clock.mono());
+        wake(ctx, touched);
+    }
+}
+
+async fn watch_proposals(ctx: &Context, policy: &Key) {
+    let mut reader = BeaconReader::default();
+    loop {
+        tokio::time::sleep(EVERY).await;
+        let request = ctx
+            .fleet()
+            .schedule_request(policy, ctx.clock.mono())
+            .map(|(of, schedule)| (resolve(ctx, of), schedule));
+        let Some(((keys, bases), schedule)) = request else { continue };
+        for base in bases {
+            let proposals = match schedule.family {
+                Family::Solana => leader_slots(&endpoint(ctx, base), &keys, schedule.horizon).await,
+                Family::EthereumConsensus => reader.proposals(&endpoint(ctx, base), &keys).await,
+                _ => cometbft::proposals(&ctx.probes, &base, &keys, schedule).await,
+            };
+            let Some(proposals) = proposals else { continue };
+            let touched = ctx.fleet().file_proposals(policy, proposals, ctx.clock.mono());
+            wake(ctx, touched);
+            break;
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+fn commit_requests(ctx: &Context, policy: &Key) -> Vec<(String, u64)> {
     let fleet = ctx.fleet();
     let requests = fleet.commit_requests(policy, ctx.clock.mono());
-    requests.into_iter().filter_map(|request| Some((base(request.node)?, request.height))).collect()
+    requests.into_iter().filter_map(|request| Some((base_url(ctx, &request.node)?, request.height))).collect()
+}
+
+/// The keys, and the base URLs of the nodes.
+fn resolve(ctx: &Context, request: KeyRequest<'_>) -> (Vec<String>, Vec<String>) {
+    (request.keys, request.nodes.iter().filter_map(|node| base_url(ctx, node)).collect())
+}
+
+fn base_url(ctx: &Context, node: &Observer<'_>) -> Option<String> {
+    match *node {
+        Observer::Reference(url) => Some(url.trim_end_matches('/').to_owned()),
+        Observer::Own(pod, port, path) => ctx.pod_url(pod, port).ok().map(|base| base + path),
+    }
+}
+
+fn endpoint(ctx: &Context, base: String) -> Endpoint {
+    Endpoint::new(ctx.probes.clone(), Ok(base), WITHIN)
 }

@@ -25,6 +25,8 @@ pub struct Guard {
     pub new_incident_after: Option<Duration>,
     /// Blocks actions on a node that catches up.
     pub progress: Option<ProgressGuard>,
+    /// For validators: delays the restart of one that still signs, and of what it needs, past its next proposal.
+    pub duties: Option<DutyGuard>,
     /// Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action.
     #[schemars(length(max = 4))]
     pub budget: Option<Vec<Budget>>,
@@ -65,6 +67,17 @@ pub struct Approvals {
 pub struct ProgressGuard {
     /// No action is taken on the node if its head rose within this time.
     pub within: Duration,
+}
+
+/// How a restart avoids the proposals and leader slots of a validator.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DutyGuard {
+    /// A restart waits until no proposal is due within this time; at most 1h.
+    pub clear_for: Option<Duration>,
+    /// The longest wait, from when the target became unhealthy; at most 1h. `1ms` turns the guard off.
+    pub wait_at_most: Option<Duration>,
 }
 
 /// Many failures in a short time usually have one common cause, which restarts do not remove.

@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use forecast::{Anomalies, Forecast, Level};
-pub use guard::{Approvals, Budget, Guard, ProgressGuard, Schedule, Storm, Window};
+pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, Schedule, Storm, Window};
 pub use needs::{Matching, Need};
 pub use remediation::*;
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};

@@ -74,7 +74,8 @@ pub struct TelemetrySource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub signals: Vec<SignalSource>,
-    /// For `consensus`: indices or public keys of the validators whose status is read.
+    /// Indices or public keys of Ethereum validators, for `consensus` or a `scrape` that reads `EthereumValidator`. The first
+    /// reads their status. A validator client is judged by their liveness; of many keys, name a sample.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 98)))]
     pub validators: Vec<String>,

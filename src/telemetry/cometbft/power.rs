@@ -30,9 +30,11 @@ struct Page {
 }
 
 #[derive(Deserialize)]
-struct Validator {
-    address: String,
-    voting_power: Decimal,
+pub(super) struct Validator {
+    pub address: String,
+    pub voting_power: Decimal,
+    #[serde(default)]
+    pub proposer_priority: serde_json::Value,
 }
 
 /// Reads the validators of the latest height from a node; `None` if the list is incomplete.
@@ -44,6 +46,11 @@ pub async fn power(client: &Client, ip: IpAddr, port: u16, address: &str) -> Opt
 
 /// Addresses in capital digits with their voting power, at a height or the latest one.
 pub async fn validators(client: &Client, base: &str, height: Option<u64>) -> Option<Vec<(String, u128)>> {
+    let set = validator_set(client, base, height).await?;
+    Some(set.iter().map(|of| (of.address.to_uppercase(), u128::from(of.voting_power.0))).collect())
+}
+
+pub(super) async fn validator_set(client: &Client, base: &str, height: Option<u64>) -> Option<Vec<Validator>> {
     let (mut all, height) = (Vec::new(), height.map_or_else(String::new, |height| format!("height={height}&")));
     let deadline = Deadline::within(WITHIN);
     for page in 1..=PAGES {
@@ -53,7 +60,7 @@ pub async fn validators(client: &Client, base: &str, height: Option<u64>) -> Opt
         if validators.is_empty() {
             return None;
         }
-        all.extend(validators.iter().map(|of| (of.address.to_uppercase(), u128::from(of.voting_power.0))));
+        all.extend(validators);
         if u64::try_from(all.len()).ok()? >= total.0 {
             return Some(all);
         }

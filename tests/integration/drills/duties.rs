@@ -133,3 +133,94 @@ fn validator_that_misses_blocks_while_it_syncs_is_paged_as_behind() {
     );
     assert_eq!(report.outcome, Outcome::AlertedWithCause, "{report:#?}");
 }
+
+fn run_solana(references: u32, others: &str, event: &str, rest: &str) -> Report {
+    run_keeping_the_promises(&format!(
+        "network: {{family: Solana, references: {references}}}, workloads: [{{name: voter, role: Validator}}, {others}],
+         events: [{event}], {rest}"
+    ))
+}
+
+#[test]
+fn solana_validator_that_stops_voting_alone_is_restarted_within_two_minutes() {
+    for (references, others, fault) in
+        [(2, "", "missesDuties"), (0, "", "missesDuties"), (0, "{name: rpc}", "hung")]
+    {
+        let event = format!("{{fault: {fault}, endedBy: [restart]}}");
+        let report = run_solana(references, others, &event, "expect: repair, within: {restart: 100s}, for: 6m");
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+    }
+}
+
+#[test]
+fn restart_of_a_solana_validator_is_no_success_without_a_vote() {
+    let report =
+        run_solana(1, "", "{fault: missesDuties, endedBy: [patch]}", "expect: alert, causes: [Stalled], for: 15m");
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
+}
+
+#[test]
+fn solana_validator_that_stops_with_much_of_the_stake_is_paged_and_not_restarted() {
+    let others = "{name: others, role: Validator, watched: false}";
+    let event = "{fault: missesDuties, targets: [voter, others], lasts: 6m}";
+    let report = run_solana(1, others, event, "expect: wait, causes: [Unknown], for: 8m");
+    assert_eq!((report.outcome, report.restarts), (Outcome::Waited, 0), "{report:#?}");
+    assert!(report.pages[0].text.contains("5% of the stake"), "{report:#?}");
+}
+
+#[test]
+fn solana_validator_is_left_alone_in_a_pause_of_a_minute() {
+    let report = run_solana(2, "", "{fault: hung, lasts: 1m}", "expect: wait, for: 5m");
+    assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
+}
+
+#[test]
+fn validator_that_signs_is_paged_and_not_restarted_for_a_slow_rpc() {
+    for family in ["Solana", "CometBFT"] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{family: {family}, references: 2}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: {{slow: {{latency: 4s}}}}}}], expect: alert, causes: [Hung], for: 20m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+    }
+}
+
+const DECLARES_A_KEY: &str =
+    "telemetry: [{name: rpc, scrape: {port: 5064, reads: EthereumValidator}, validators: ['0']}]";
+
+#[test]
+fn restart_of_a_needed_node_waits_for_the_proposal_of_a_validator_that_signs() {
+    // The last column: the seconds from the fault to the proposal. The one key of the client attests during the fault.
+    for (family, client, policy, at, proposal) in [
+        ("CometBFT", "", "", "20s", 220),
+        ("Solana", "", "", "0s", 322),
+        ("EthereumConsensus", "client: teku,", DECLARES_A_KEY, "870s", 234),
+    ] {
+        let restart = |guard: &str| {
+            let report = run_keeping_the_promises(&format!(
+                "network: {{family: {family}, references: 2}},
+                 workloads: [{{name: nodes, pods: 2}},
+                   {{name: signer, role: Validator, {client} policy: {{needs: [{{policy: nodes}}], guard: {{{guard}}}, {policy}}}}}],
+                 events: [{{fault: hung, at: {at}, endedBy: [restart]}}], expect: repair, for: 30m"
+            ));
+            report.times.restart.unwrap()
+        };
+        let (without, with) = (restart("duties: {waitAtMost: 1ms}"), restart(""));
+        assert!(
+            without < proposal && (proposal..proposal + 25).contains(&with),
+            "{family}: {without} s and {with} s"
+        );
+    }
+}
+
+#[test]
+fn declared_keys_do_not_delay_the_repair_of_a_validator_client() {
+    for (fault, within) in [("missesDuties", "14m"), ("hung", "200s")] {
+        let report = run_validator_clients(
+            &format!("client: teku, policy: {{{DECLARES_A_KEY}}}"),
+            &format!("{{fault: {fault}, endedBy: [restart]}}"),
+            &format!("expect: repair, within: {{restart: {within}}}, for: 30m"),
+        );
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+    }
+}

@@ -6,6 +6,7 @@ mod client_variants;
 mod cometbft;
 mod custom_chains;
 mod decode;
+mod duties;
 mod fake_node;
 mod faulty_answers;
 mod fuzz;

@@ -62,6 +62,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::Diverged => Test("chain_split_blocks_a_restart"),
         Guard::Evidence => Test("old_evidence_blocks_a_restart"),
         Guard::HeavyBlock => Test("heavy_block_delays_the_restart"),
+        Guard::Duty => Test("restart_of_a_needed_node_waits_for_the_proposal_of_a_validator_that_signs"),
         Guard::NeverAnswered => Test("pod_whose_port_has_never_answered_is_not_restarted"),
         Guard::Starting => Test("node_that_has_not_opened_its_port_since_its_start_is_not_restarted"),
         Guard::Rerouted => Test("a_re_routed_target_has_time_to_recover_before_a_restart"),

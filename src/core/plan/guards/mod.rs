@@ -112,8 +112,10 @@ guards! {
     Starting { _ => start::node_starts }
     /// The node is stuck at a block that was slow for the whole network.
     HeavyBlock { _ => progress::heavy_block }
-    /// The node is catching up and makes progress.
+    /// The node is catching up and makes progress, or it signs and only fails to answer.
     Progress { _ => progress::progress }
+    /// A validator that still signs is about to propose, and it is the target or needs it.
+    Duty { _ => |facts| facts.target.duty.clone().filter(|_| !facts.target.by_hand) }
     /// The pod left its Services a short time ago, and may recover by itself.
     Rerouted { _ => rotation::settling }
     /// No Service selects the pod, it is the last ready pod of one, or it was moved a short time ago.

@@ -17,7 +17,12 @@ pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
         Some(Pace::CatchesUp(until)) => {
             return Blocked::until(until, "the validator catches up, or just has: its votes may be on their way");
         }
-        Some(Pace::FallsBehind(_) | Pace::HeavyBlock) | None => {}
+        Some(Pace::Signs) if !target.by_hand => {
+            return Blocked::because(
+                "the validator still signs, and only its answers are late or missing: check the load on its port, or request a restart",
+            );
+        }
+        Some(Pace::FallsBehind(_) | Pace::HeavyBlock | Pace::Signs) | None => {}
     }
     if let Some(Pace::FallsBehind(since)) = target.pace
         && !target.syncing

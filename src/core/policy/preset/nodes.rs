@@ -11,7 +11,7 @@ use super::{
     two_epochs,
 };
 use crate::{
-    policy::{Condition, Escalation, Rule, Source, SourceKind},
+    policy::{Condition, DutyLimits, Escalation, Limits, Rule, Source, SourceKind},
     signal::Signal,
 };
 
@@ -118,8 +118,22 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
     }
     if signs {
         rules.extend(identity(family));
+        rules.extend(signatures(family, block_time));
     }
-    if signs && family == Family::CometBFT {
+    Preset {
+        sources: numbers.sources,
+        rules,
+        // Validators serve no clients.
+        escalation: Escalation { reroute: (!signs).then_some(REROUTE), ..boldness.escalation() },
+        limits: Limits { duties: duties(family).filter(|_| signs), ..boldness.limits() },
+        least_grace: numbers.least_grace,
+    }
+}
+
+/// Rules about the work of a validator.
+fn signatures(family: Family, block_time: Option<u64>) -> Vec<(Rule, &'static str)> {
+    let mut rules = Vec::new();
+    if family == Family::CometBFT {
         // The signature that ends a miss shows only in a later commit.
         let hold = (48 * SECOND).max(3 * block_time.unwrap_or(0));
         rules.push((
@@ -127,7 +141,7 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
             "only blocks that it missed alone count; a compaction may take a minute",
         ));
     }
-    if signs && family == Family::EthereumConsensus {
+    if family == Family::EthereumConsensus {
         let longest_pause = (two_epochs(block_time.unwrap_or(0)) / SECOND).cast_signed();
         rules.push((
             rule("unsigned", Signal::LastSignedAge, Condition::Above(longest_pause * ONE), 30 * SECOND),
@@ -138,14 +152,24 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
             "a validator may be without work for 2 min; a restart gives it no beacon node",
         ));
     }
-    Preset {
-        sources: numbers.sources,
-        rules,
-        // Validators serve no clients.
-        escalation: Escalation { reroute: (!signs).then_some(REROUTE), ..boldness.escalation() },
-        limits: boldness.limits(),
-        least_grace: numbers.least_grace,
+    if family == Family::Solana {
+        rules.push((
+            rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), 75 * SECOND),
+            "90 s without a vote, well after it became delinquent: a restart takes many minutes",
+        ));
     }
+    rules
+}
+
+/// The gap is about as long as a start. That of Solana is the one that Agave's `exit` waits for.
+fn duties(family: Family) -> Option<DutyLimits> {
+    let (clear_for, wait_at_most) = match family {
+        Family::CometBFT => (MINUTE, 2 * MINUTE),
+        Family::EthereumConsensus => (3 * MINUTE, 6 * MINUTE),
+        Family::Solana => (10 * MINUTE, 15 * MINUTE),
+        Family::EthereumExecution | Family::Substrate | Family::Other => return None,
+    };
+    Some(DutyLimits { clear_for, wait_at_most })
 }
 
 /// For an Ethereum validator client, whose work shows only in its attestations.

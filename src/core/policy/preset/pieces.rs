@@ -126,6 +126,7 @@ impl Restarts {
             max_concurrent: 1,
             new_incident_after: HOUR,
             progress_within: 20 * MINUTE,
+            duties: None,
             budget: vec![
                 BudgetLimit { actions: self.hourly, per: HOUR },
                 BudgetLimit { actions: self.daily, per: 24 * HOUR },

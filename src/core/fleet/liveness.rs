@@ -1,0 +1,120 @@
+//! Whether the keys that a policy declares attest, as beacon nodes see them. That outranks the counters of the client.
+//!
+//! One missed epoch is ordinary for a single key, and a beacon node may overlook one. So until the second, the counters decide.
+
+use super::{Fleet, Key, KeyRequest, PolicyEntry, TargetEntry, Touched, attesting::may_get_duties};
+use crate::{
+    policy::{Policy, two_epochs},
+    signal::{Mono, Signal},
+};
+
+/// Milliseconds between two questions.
+pub const LIVENESS_EVERY: u64 = 30_000;
+const FRESH_FOR: u64 = 4 * LIVENESS_EVERY;
+/// A beacon node may learn of an attestation only from a block, two slots later (milliseconds).
+const SEEN_WITHIN: u64 = 24_000;
+
+/// What a beacon node has seen of the active keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LiveKeys {
+    pub epoch: u64,
+    /// The later of this epoch and the one before in which any key was live, and how many were.
+    pub newest: Option<(u64, usize)>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Liveness {
+    last: Option<(LiveKeys, Mono)>,
+    /// The highest `newest` so far: nodes differ in what they have seen.
+    highest: Option<(u64, usize)>,
+    /// A key has attested after this time.
+    signed_at: Mono,
+    /// In which epoch, and when, a whole epoch without an attestation was first seen.
+    missing_since: Option<(u64, Mono)>,
+    /// The pod (uid) with the keys. With several that have duties, nothing shows which has which.
+    holder: Option<String>,
+    /// When it last could not attest for a reason that a restart does not remove.
+    excused_at: Mono,
+}
+
+impl Policy {
+    /// The indices and public keys of its validator clients.
+    pub(super) fn declared_keys(&self) -> impl Iterator<Item = &String> {
+        self.sources.iter().flat_map(|source| &source.options.validators)
+    }
+
+    /// Whether its targets are judged by what beacon nodes see of their keys.
+    pub fn reads_liveness(&self) -> bool {
+        self.counts_attestations() && self.declared_keys().next().is_some()
+    }
+}
+
+fn reports_none(target: &TargetEntry, signal: Signal) -> bool {
+    target.state.latest_values.last_known(signal).any(|last| last.micros == 0)
+}
+
+impl Liveness {
+    fn fresh(&self, now: Mono) -> Option<(LiveKeys, Mono)> {
+        self.last.filter(|(_, at)| now.since(*at) <= FRESH_FOR)
+    }
+
+    fn of(&self, target: &TargetEntry, now: Mono) -> Option<LiveKeys> {
+        self.fresh(now).filter(|_| self.holder.as_ref() == Some(&target.pod.uid)).map(|(read, _)| read)
+    }
+
+    /// Its `last_signed_age` (milliseconds); `None` where the client's counters decide.
+    pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+        let read = self.of(target, now)?;
+        let Some((epoch, at)) = self.missing_since else { return Some(0) };
+        let able_for = now.since(self.excused_at.max(target.answers.first?));
+        (read.epoch > epoch).then(|| (two_epochs(block_time) / 2 + now.since(at)).min(able_for))
+    }
+
+    /// While its keys are live: a time after which one has attested.
+    pub fn signed_at(&self, target: &TargetEntry, now: Mono) -> Option<Mono> {
+        self.of(target, now)?.newest.map(|_| self.signed_at)
+    }
+
+    /// Whether no attestation of this pod has been seen; `None` if no beacon node says.
+    pub fn awaits_first(&self, target: &TargetEntry, now: Mono) -> Option<bool> {
+        let (_, read_at) = self.fresh(now)?;
+        // Only the next answer shows whether a new pod has the keys.
+        (read_at < target.first_seen || self.of(target, now).is_some())
+            .then_some(self.signed_at < target.first_seen)
+    }
+}
+
+impl Fleet {
+    pub fn liveness_request(&self, key: &Key, now: Mono) -> Option<KeyRequest<'_>> {
+        let entry = self.policies.get(key).filter(|entry| entry.policy.reads_liveness())?;
+        self.key_request(entry, entry.policy.declared_keys().cloned().collect(), now)
+    }
+
+    /// Stores an answer, and evaluates the health of the policy's validator clients.
+    pub fn file_liveness(&mut self, key: &Key, read: LiveKeys, now: Mono) -> Touched {
+        let Some(PolicyEntry { liveness, targets, .. }) = self.policies.get_mut(key) else {
+            return Touched::default();
+        };
+        let before = liveness.fresh(now);
+        if let Some((_, at)) = before.filter(|_| read.newest > liveness.highest) {
+            liveness.signed_at = Mono(at.0.saturating_sub(SEEN_WITHIN));
+        }
+        liveness.highest = before.and(liveness.highest).max(read.newest);
+        liveness.missing_since =
+            read.newest.is_none().then(|| before.and(liveness.missing_since).unwrap_or((read.epoch, now)));
+        liveness.last = Some((read, now));
+        let mut holders = targets.values().filter(|of| targets.len() == 1 || !reports_none(of, Signal::Signing));
+        let holder = holders.next().filter(|_| holders.next().is_none());
+        let is_excused = holder.is_none_or(|holder| {
+            liveness.holder.as_ref() != Some(&holder.pod.uid)
+                || holder.need_fails
+                || reports_none(holder, Signal::BeaconNodes)
+                || (reports_none(holder, Signal::Signing) && may_get_duties(holder, now))
+        });
+        if is_excused {
+            liveness.excused_at = now;
+        }
+        liveness.holder = holder.map(|holder| holder.pod.uid.clone());
+        self.report_signatures(key, now)
+    }
+}

@@ -1,0 +1,110 @@
+//! The nodes that are asked what the validators of a policy do.
+//!
+//! Any node of their namespace will do, so a validator is judged while its own RPC hangs. Nodes of other namespaces are not
+//! asked: their owners could get a validator restarted.
+
+use mainstay_resources::{
+    Family,
+    policy::{PortName, Role},
+};
+
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry};
+use crate::{
+    policy::{Policy, SourceKind},
+    signal::{Mono, Signal},
+};
+
+/// A slot of Solana (milliseconds).
+pub const SOLANA_SLOT: u64 = 400;
+/// A node that is further behind (milliseconds) says nothing about the present.
+const RECENT: u64 = 30_000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Observer<'a> {
+    /// With the port and the path of its API.
+    Own(&'a PodView, &'a PortName, &'a str),
+    /// Its URL.
+    Reference(&'a str),
+}
+
+/// Validators to ask about, and the nodes to ask in turn.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyRequest<'a> {
+    /// Addresses, identities, indices or public keys.
+    pub keys: Vec<String>,
+    pub nodes: Vec<Observer<'a>>,
+}
+
+impl Policy {
+    /// The port and the path at which its targets know about the validators of their chain.
+    pub(super) fn find_chain_api(&self) -> Option<(&PortName, &str)> {
+        self.sources.iter().find_map(|source| match (&source.kind, self.family) {
+            (SourceKind::CometBft { port, .. }, _)
+            | (SourceKind::Solana { port, .. }, Family::Solana)
+            | (SourceKind::Consensus(port), Family::EthereumConsensus) => {
+                Some((port, source.options.path.as_str()))
+            }
+            _ => None,
+        })
+    }
+}
+
+impl Fleet {
+    /// A Network of Solana may leave its `blockTime` at the default, which is 15 slots.
+    pub(super) fn block_time(&self, policy: &Policy) -> u64 {
+        let declared = || self.networks.get(&policy.network).map_or(0, |network| network.plan.block_time);
+        if policy.family == Family::Solana { SOLANA_SLOT } else { declared() }
+    }
+
+    /// The highest head, and the nodes with theirs: own nodes before references, and validators last of the own.
+    pub(super) fn observers<'a>(&'a self, entry: &'a PolicyEntry, now: Mono) -> (u64, Vec<(u64, Observer<'a>)>) {
+        let Some(network) = self.networks.get(&entry.policy.network) else { return (0, Vec::new()) };
+        let mut policies: Vec<_> = self.neighbours(entry).map(|(_, entry)| entry).collect();
+        policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
+        let mut nodes = Vec::new();
+        for (entry, (port, path)) in
+            policies.into_iter().filter_map(|entry| Some((entry, entry.policy.find_chain_api()?)))
+        {
+            let follows = |target: &&TargetEntry| {
+                !target.state.health().quarantined() && network.chain.had_recent_block(&target.voter)
+            };
+            for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
+                let head = target.state.latest_values.read(Signal::Head, now).whole();
+                nodes.extend(head.map(|head| (head, Observer::Own(&target.pod, port, path))));
+            }
+        }
+        // A reference that claims a far higher head must not displace the own nodes.
+        let highest = nodes.iter().map(|(head, _)| *head).max().max(network.chain.head().map(|head| head.height));
+        for (name, head) in network.chain.references() {
+            let reference = network.plan.references.iter().find(|reference| reference.name == name);
+            let known = head.ok().zip(reference);
+            nodes.extend(known.map(|(head, reference)| (head, Observer::Reference(&reference.url))));
+        }
+        (highest.unwrap_or(0), nodes)
+    }
+
+    /// Unlike a commit, these answers are the view of one node, so the validators themselves are asked last.
+    pub(super) fn key_request<'a>(
+        &'a self,
+        entry: &'a PolicyEntry,
+        keys: Vec<String>,
+        now: Mono,
+    ) -> Option<KeyRequest<'a>> {
+        keys.first()?;
+        let (highest, mut nodes) = self.observers(entry, now);
+        let most_behind = 2 + RECENT / self.block_time(&entry.policy).max(1);
+        nodes.retain(|(head, _)| head.abs_diff(highest) <= most_behind);
+        nodes.sort_by_key(
+            |(_, node)| matches!(node, Observer::Own(pod, ..) if entry.targets.contains_key(&pod.uid)),
+        );
+        Some(KeyRequest { keys, nodes: nodes.into_iter().map(|(_, node)| node).take(3).collect() })
+    }
+
+    /// The policies of the same namespace and network, this one among them.
+    pub(super) fn neighbours<'a>(
+        &'a self,
+        entry: &'a PolicyEntry,
+    ) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
+        self.in_namespace(&entry.policy.id.namespace).filter(|(_, of)| of.policy.network == entry.policy.network)
+    }
+}

@@ -1,0 +1,91 @@
+//! Whether Solana validators vote, by the vote accounts of the identities that they run with.
+
+use std::collections::BTreeMap;
+
+use mainstay_resources::{Family, policy::Role};
+
+use super::{KEPT, KeyRecord, NewestCommit, Signatures};
+use crate::{
+    fleet::{Fleet, Key, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
+    policy::Policy,
+    signal::Mono,
+};
+
+/// A vote may be this many slots old, because of skipped slots and short forks.
+pub const VOTE_LANDS_WITHIN: u64 = 32;
+/// From this share of the stake on (percent), missing votes are the network's. Agave's `exit` waits at the same.
+const SHARED_FROM: u64 = 5;
+
+/// What one node knows at a slot.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LastVotes {
+    pub slot: u64,
+    /// By identity, for those with stake.
+    pub votes: BTreeMap<String, LastVote>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LastVote {
+    pub slot: u64,
+    /// The share of the stake (percent) whose other owners have stopped voting at about that slot, or later.
+    pub stopped_stake: u64,
+}
+
+impl Policy {
+    /// Whether its targets are judged by their vote accounts.
+    pub fn reads_vote_accounts(&self) -> bool {
+        (self.role, self.family) == (Role::Validator, Family::Solana) && self.find_chain_api().is_some()
+    }
+}
+
+impl Signatures {
+    /// Many validators start with a spare identity. That makes a replica a standby only once its former identity votes, or
+    /// another replica has it.
+    pub fn note_identity(&mut self, slot: &str, identity: &str) {
+        let is_taken = |key: &KeyRecord| self.keys.values().filter(|of| of.address == key.address).count() > 1;
+        let is_owed = |key: &KeyRecord| key.unsigned_for > 0 && !key.is_shared && !is_taken(key);
+        if self.keys.get(slot).is_none_or(|key| key.address != identity && !is_owed(key)) {
+            let key = KeyRecord { address: identity.into(), is_unstaked: true, ..KeyRecord::default() };
+            self.keys.insert(slot.into(), key);
+        }
+    }
+
+    /// Whether the identity of a target has not voted since its pod was created. Without answers, only known misses count.
+    pub fn awaits_first_vote(&self, target: &TargetEntry, now: Mono) -> bool {
+        let is_known = |key: &&KeyRecord| key.unsigned_for > 0 || self.fresh(SOLANA_SLOT, now).is_some();
+        self.duty_of(target)
+            .filter(is_known)
+            .is_some_and(|key| key.signed_at.is_none_or(|at| at < target.first_seen))
+    }
+}
+
+impl Fleet {
+    pub fn vote_request(&self, key: &Key, now: Mono) -> Option<KeyRequest<'_>> {
+        let entry = self.policies.get(key).filter(|entry| entry.policy.reads_vote_accounts())?;
+        self.key_request(entry, entry.signatures.keys.values().map(|key| key.address.clone()).collect(), now)
+    }
+
+    /// Stores the votes, and evaluates the health of the policy's validators. `None` if they are no newer than the last.
+    pub fn file_votes(&mut self, key: &Key, read: &LastVotes, now: Mono) -> Option<Touched> {
+        let shared = self.shared_keys(self.policies.get(key)?);
+        let signatures = &mut self.policies.get_mut(key)?.signatures;
+        // A cluster may start again from an earlier slot.
+        if signatures.newest.is_some_and(|newest| newest.height == read.slot)
+            || signatures.fresh(SOLANA_SLOT, now).is_some_and(|newest| newest.height > read.slot)
+        {
+            return None;
+        }
+        signatures.newest = Some(NewestCommit { height: read.slot, time: 0, read_at: now });
+        signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
+        for key in signatures.keys.values_mut() {
+            let vote = read.votes.get(&key.address);
+            let slots = vote.map_or(0, |vote| read.slot.saturating_sub(vote.slot));
+            let (age, misses) = (slots.saturating_mul(SOLANA_SLOT), slots > VOTE_LANDS_WITHIN);
+            (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
+            key.misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
+            key.unsigned_for = if misses && !key.misses_with_many { age } else { 0 };
+            key.signed_at = (!misses).then_some(Mono(now.0.saturating_sub(age)));
+        }
+        Some(self.report_signatures(key, now))
+    }
+}

@@ -1,0 +1,103 @@
+//! What follows for a validator from its signatures as other nodes see them, whatever its chain.
+
+use super::{Fleet, Key, PolicyEntry, TargetEntry, TargetKey, Touched, missing_work, slot_of};
+use crate::{
+    health::Finding,
+    policy::{Source, SourceKind},
+    signal::{Mono, Poll, Signal, Unknown, Value},
+};
+
+#[cfg(test)]
+mod tests;
+
+/// Commits rank after the policy's own sources: one that reads `last_signed_age` from a signer is preferred.
+const AFTER_SOURCES: u8 = u8::MAX - 1;
+/// Vote accounts and liveness rank before them, because those have only the validator's own view.
+const BEFORE_SOURCES: u8 = 0;
+
+impl PolicyEntry {
+    /// Gives a target its `last_signed_age`. Without duties or answers it has none, and is judged by its own sources.
+    fn report_age(&mut self, uid: &str, block_time: u64, now: Mono) {
+        let Self { policy, targets, signatures, liveness, .. } = self;
+        let Some(target) = targets.get_mut(uid) else { return };
+        let (age, rank) = if policy.reads_commits() {
+            (signatures.age(target, block_time, now), AFTER_SOURCES)
+        } else if policy.reads_vote_accounts() {
+            (signatures.age(target, block_time, now), BEFORE_SOURCES)
+        } else if policy.reads_liveness() {
+            (liveness.age(target, block_time, now), BEFORE_SOURCES)
+        } else if target.state.latest_values.rank_of(Signal::LastSignedAge) == Some(BEFORE_SOURCES) {
+            // The policy was edited.
+            (None, BEFORE_SOURCES)
+        } else {
+            return;
+        };
+        let values = vec![(Signal::LastSignedAge, age.map(Value::of_millis).ok_or(Unknown::Unsupported))];
+        let stale_after = policy.sources.iter().map(Source::stale_after).max().unwrap_or(0);
+        target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, rank, stale_after);
+        target.misses_with_many = age.is_some() && signatures.misses_with_many(target);
+        target.state.missing_work = missing_work(policy, target);
+    }
+}
+
+impl Fleet {
+    /// Learns from a poll which key a validator has, and whether it follows the chain.
+    pub(super) fn note_validator_poll(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono) {
+        let block_time = self.policies.get(&key.policy).map_or(0, |entry| self.block_time(&entry.policy));
+        let Some(entry) = self.policies.get_mut(&key.policy) else { return };
+        let Some((target, source)) = entry.targets.get(&key.uid).zip(entry.policy.source(source)) else { return };
+        let slot = slot_of(&target.pod);
+        match (&source.kind, &poll.reported.address) {
+            (SourceKind::CometBft { .. }, _) => entry.signatures.note_key(&slot, poll),
+            (SourceKind::Solana { .. }, Some(identity)) => entry.signatures.note_identity(&slot, identity),
+            _ => {}
+        }
+        if matches!(source.kind, SourceKind::CometBft { .. } | SourceKind::Solana { .. }) {
+            entry.signatures.note_head(&slot, poll, block_time, now);
+        }
+        entry.report_age(&key.uid, block_time, now);
+    }
+
+    /// Evaluates the health of a policy's validators after news of their keys.
+    pub(super) fn report_signatures(&mut self, key: &Key, now: Mono) -> Touched {
+        let mut touched = Touched::default();
+        let Some(entry) = self.policies.get(key) else { return touched };
+        let block_time = self.block_time(&entry.policy);
+        for uid in entry.targets.keys().cloned().collect::<Vec<_>>() {
+            if let Some(entry) = self.policies.get_mut(key) {
+                entry.report_age(&uid, block_time, now);
+            }
+            self.evaluate(key, &uid, now, &mut touched);
+        }
+        touched
+    }
+
+    /// Whether a validator signs in spite of what is wrong with `failing`: itself, or a pod that it needs.
+    pub(super) fn still_signs(
+        &self,
+        entry: &PolicyEntry,
+        validator: &TargetEntry,
+        failing: &TargetEntry,
+        now: Mono,
+    ) -> bool {
+        use Signal::{BeaconNodes, ExecutionOffline, Head, HeadLag, LastSignedAge, Reachable, SignerAnswers};
+        let signed_at = entry.signatures.signed_at(validator, self.block_time(&entry.policy), now);
+        let Some(signed_at) = signed_at.or_else(|| entry.liveness.signed_at(validator, now)) else { return false };
+        // A signature from before such a fault proves nothing.
+        let may_stop_it = |of: &&Finding| {
+            matches!(
+                of.signal,
+                Some(Reachable | Head | HeadLag | LastSignedAge | BeaconNodes | ExecutionOffline | SignerAnswers)
+            )
+        };
+        failing.state.health().firing().filter(may_stop_it).all(|finding| finding.breach_since < signed_at)
+    }
+
+    /// Whether a validator signs, and only its answers are late or missing.
+    pub(super) fn fails_only_to_answer(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+        let mut firing = target.state.health().firing().peekable();
+        firing.peek().is_some()
+            && firing.all(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::RpcLatency)))
+            && self.still_signs(entry, target, target, now)
+    }
+}

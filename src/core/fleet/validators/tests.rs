@@ -1,0 +1,178 @@
+use mainstay_resources::Family;
+use serde_json::{Value as Json, json};
+
+use super::*;
+use crate::{
+    fleet::{
+        LastVote, LastVotes, LiveKeys,
+        testing::{network, pod, policy},
+    },
+    health::HealthState,
+    plan::TargetFacts,
+    remediation::Observation,
+    signal::{Reported, Server, metrics::ATTESTATIONS},
+};
+
+/// One policy of validators, polled every 10 s.
+struct Validators {
+    fleet: Fleet,
+    key: Key,
+    now: Mono,
+}
+
+impl Validators {
+    fn new(family: Family, mut spec: Json, pods: &[&str]) -> Self {
+        spec["role"] = json!("Validator");
+        let (mut fleet, now, policy) = (Fleet::default(), Mono(1_000_000), policy("p", family, &spec));
+        let (key, pods) = (Key::of(&policy), pods.iter().map(|uid| pod("n", uid, "x")).collect::<Vec<_>>());
+        fleet.sync(vec![network("net", &format!("{family:?}"), &["n"])], vec![policy], &pods, now, now);
+        Self { fleet, key, now }
+    }
+
+    /// With a rule that fires at once for a node that says that it syncs.
+    fn of_solana() -> Self {
+        let rules = json!([{"name": "preset/stalled", "disabled": true}, {"name": "preset/behind", "disabled": true},
+            {"name": "own", "signal": "syncing", "above": 0}]);
+        Self::new(Family::Solana, json!({"rules": rules}), &["a"])
+    }
+
+    fn of_ethereum(pods: &[&str]) -> Self {
+        let source =
+            json!({"name": "rpc", "scrape": {"port": 1, "reads": "EthereumValidator"}, "validators": ["7"]});
+        Self::new(Family::EthereumConsensus, json!({"telemetry": [source]}), pods)
+    }
+
+    fn poll(&mut self, identity: Option<&str>, values: &[(Signal, u64)]) {
+        self.now = self.now.plus(10_000);
+        let values = values
+            .iter()
+            .chain(&[(Signal::Reachable, 1)])
+            .map(|(signal, of)| (*signal, Ok(Value::Whole(*of))))
+            .collect();
+        let reported = Reported { address: identity.map(Into::into), ..Reported::default() };
+        let poll = Poll { asked_at: self.now, observed_at: self.now, values, reported, timeout: None };
+        self.fleet.file(&TargetKey { policy: self.key.clone(), uid: "a".into() }, "rpc", &poll, self.now);
+    }
+
+    /// The pod runs with `identity`, while the last vote of the identity "staked" is `behind` slots old.
+    fn vote(&mut self, seconds: u64, identity: &str, behind: u64, syncing: bool) -> TargetFacts {
+        for _ in 0..seconds / 10 {
+            let slot = self.now.0 / 400;
+            self.poll(Some(identity), &[(Signal::Head, slot), (Signal::Syncing, syncing.into())]);
+            let votes = [("staked".into(), LastVote { slot: slot - behind, stopped_stake: 0 })].into();
+            self.fleet.file_votes(&self.key, &LastVotes { slot, votes }, self.now).unwrap();
+        }
+        self.facts()
+    }
+
+    /// `counted_age`: the seconds since the last attestation by the client's counters.
+    fn attest(&mut self, seconds: u64, is_live: bool, counted_age: u64, beacon_nodes: u64) -> HealthState {
+        for _ in 0..seconds / 10 {
+            self.poll(
+                None,
+                &[
+                    (Signal::LastSignedAge, counted_age),
+                    (Signal::BeaconNodes, beacon_nodes),
+                    (Signal::Signing, 1),
+                    (ATTESTATIONS, 5),
+                ],
+            );
+            let epoch = self.now.0 / 384_000;
+            self.fleet.file_liveness(
+                &self.key,
+                LiveKeys { epoch, newest: is_live.then_some((epoch, 1)) },
+                self.now,
+            );
+        }
+        self.facts().health.kind
+    }
+
+    fn facts(&self) -> TargetFacts {
+        self.fleet.snapshot(&self.key, self.now, Server(0)).unwrap().targets.remove(0).facts
+    }
+
+    fn is_verified(&self) -> bool {
+        matches!(self.fleet.observe(&self.key, "a", "a", true, self.now), Observation::Healthy { .. })
+    }
+
+    /// For how many seconds its restart waits, with proposals after these.
+    fn wait(&mut self, seconds: &[u64]) -> Option<u64> {
+        let proposals = [("staked".into(), seconds.iter().map(|of| of * 1000).collect())].into();
+        self.fleet.file_proposals(&self.key, proposals, self.now);
+        Some(self.facts().duty?.until?.since(self.now) / 1000)
+    }
+}
+
+#[test]
+fn unstaked_standby_is_healthy_while_the_primary_does_not_vote() {
+    let mut standby = Validators::of_solana();
+    assert_eq!(standby.vote(200, "spare", 500, false).health.kind, HealthState::Healthy);
+    assert!(standby.is_verified());
+}
+
+#[test]
+fn validator_that_comes_back_with_a_spare_identity_is_down_until_its_own_votes() {
+    let mut validator = Validators::of_solana();
+    assert_eq!(validator.vote(100, "staked", 500, false).health.kind, HealthState::Unhealthy);
+    assert_eq!(validator.vote(100, "spare", 500, false).health.kind, HealthState::Unhealthy);
+    validator.vote(30, "spare", 1, false);
+    assert_eq!(validator.vote(200, "spare", 500, false).health.kind, HealthState::Healthy, "it is a standby now");
+}
+
+#[test]
+fn restart_waits_for_the_first_long_gap_between_proposals_if_there_is_one_in_time() {
+    let mut validator = Validators::of_solana();
+    validator.vote(20, "staked", 1, true);
+    assert_eq!(validator.wait(&[]), None);
+    assert_eq!(validator.wait(&[601]), None);
+    assert_eq!(validator.wait(&[599]), Some(603));
+    assert_eq!(validator.wait(&[200, 30, 900]), Some(204));
+    assert_eq!(validator.wait(&[30, 500, 1_000]), None);
+}
+
+#[test]
+fn unknown_schedule_delays_a_restart_until_the_limit_and_is_asked_for_only_meanwhile() {
+    let mut validator = Validators::of_solana();
+    for (seconds, is_unhealthy, waits) in [(60, false, false), (880, true, true), (40, true, false)] {
+        assert_eq!(validator.vote(seconds, "staked", 1, is_unhealthy).duty.is_some(), waits);
+        assert_eq!(validator.fleet.schedule_request(&validator.key, validator.now).is_some(), waits);
+    }
+}
+
+#[test]
+fn wait_ends_when_the_validator_stops_signing() {
+    let mut validator = Validators::of_solana();
+    validator.vote(20, "staked", 1, true);
+    assert_eq!(validator.wait(&[60]), Some(64));
+    assert_eq!(validator.vote(10, "staked", 33, true).duty, None);
+}
+
+#[test]
+fn liveness_outranks_the_counters_of_a_client_in_both_directions() {
+    let mut client = Validators::of_ethereum(&["a"]);
+    assert_eq!(client.attest(1_000, true, 9_999, 1), HealthState::Healthy);
+    assert_eq!(client.attest(380, false, 0, 1), HealthState::Healthy, "one missed epoch");
+    assert_eq!(client.attest(60, false, 0, 1), HealthState::Unhealthy);
+}
+
+#[test]
+fn counters_decide_if_several_pods_may_have_the_keys() {
+    assert_eq!(Validators::of_ethereum(&["a", "b"]).attest(2_000, false, 0, 1), HealthState::Healthy);
+    assert_eq!(Validators::of_ethereum(&["a", "b"]).attest(100, true, 9_999, 1), HealthState::Unhealthy);
+}
+
+#[test]
+fn client_has_two_epochs_after_its_beacon_node_is_back() {
+    let mut client = Validators::of_ethereum(&["a"]);
+    client.attest(2_000, false, 0, 0);
+    assert_eq!(client.attest(760, false, 0, 1), HealthState::Healthy);
+    assert_eq!(client.attest(60, false, 0, 1), HealthState::Unhealthy);
+}
+
+#[test]
+fn new_client_is_verified_only_when_a_beacon_node_has_seen_its_keys() {
+    let mut client = Validators::of_ethereum(&["a"]);
+    assert_eq!((client.attest(300, false, 0, 1), client.is_verified()), (HealthState::Healthy, false));
+    client.attest(10, true, 0, 1);
+    assert!(client.is_verified());
+}
