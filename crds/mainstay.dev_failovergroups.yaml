@@ -158,12 +158,20 @@ spec:
               members:
                 description: The members, in order of preference.
                 items:
-                  description: 'A member that may sign: a `StatefulSet` with one pod.'
+                  description: 'A member that may sign: a `StatefulSet` with one pod, or a pod of another operator.'
                   properties:
                     name:
                       description: Its name in the group.
                       maxLength: 63
                       minLength: 1
+                      type: string
+                    pod:
+                      description: |-
+                        Instead of `statefulSet`: a pod that another operator recreates under this name. For the handovers `gate`, `label` and
+                        `job`.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       type: string
                     statefulSet:
                       description: The `StatefulSet` whose first pod is the member.
@@ -172,8 +180,10 @@ spec:
                       type: string
                   required:
                   - name
-                  - statefulSet
                   type: object
+                  x-kubernetes-validations:
+                  - message: 'write either statefulSet: NAME or pod: NAME'
+                    rule: has(self.statefulSet) != has(self.pod)
                 maxItems: 8
                 minItems: 1
                 type: array
@@ -224,6 +234,9 @@ spec:
             - fieldPath: .automatic
               message: 'automatic: a group with one member cannot fail over: name another one in members, or write automatic: false'
               rule: '!has(self.automatic) || !self.automatic || self.members.size() > 1'
+            - fieldPath: .members
+              message: 'launcher, keymanager and solanaIdentity prove the end of a signer by a finalizer on its pod, which another operator may omit or remove: write statefulSet for each member'
+              rule: '!(has(self.handover.launcher) || has(self.handover.keymanager) || has(self.handover.solanaIdentity)) || self.members.all(member, !has(member.pod))'
           status:
             description: 'Observed state of a group. For display only: decisions depend on the record of its identity.'
             properties:

@@ -139,6 +139,24 @@ spec:
                         rule: '!self.per.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.per) >= duration(''1m'') && duration(self.per) <= duration(''168h''))'
                     maxItems: 4
                     type: array
+                  duties:
+                    description: 'For validators: delays the restart of one that still signs, and of what it needs, past its next proposal.'
+                    properties:
+                      clearFor:
+                        description: A restart waits until no proposal is due within this time; at most 1h.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      waitAtMost:
+                        description: The longest wait, from when the target became unhealthy; at most 1h. `1ms` turns the guard off.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
                   evidenceMaxAge:
                     description: Mainstay does not act on evidence that is older than this.
                     maxLength: 10
@@ -849,8 +867,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated, preset/unsigned, preset/undelivered, preset/disconnected
-                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated', 'preset/unsigned', 'preset/undelivered', 'preset/disconnected']
+                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated, preset/unsigned, preset/undelivered, preset/disconnected, preset/underived
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated', 'preset/unsigned', 'preset/undelivered', 'preset/disconnected', 'preset/underived']
                     severity:
                       default: Critical
                       description: Effect of a firing rule.
@@ -865,8 +883,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes), or custom/ and a name of a-z, 0-9 and _
-                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes']
+                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age), or custom/ and a name of a-z, 0-9 and _
+                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age']
                     stalled:
                       description: The rule is breached while the head does not rise although the network's head is ahead and rises.
                       type: object
@@ -904,7 +922,7 @@ spec:
                     message: 'inverted hysteresis: clear.above must be at least below, and written in the same unit'
                     rule: '!has(self.below) || !has(self.clear) || !has(self.clear.above) || ((''%s''.format([self.below]).endsWith(''s'') || ''%s''.format([self.below]).endsWith(''m'') || ''%s''.format([self.below]).endsWith(''h'')) ? (''%s''.format([self.clear.above]).endsWith(''s'') || ''%s''.format([self.clear.above]).endsWith(''m'') || ''%s''.format([self.clear.above]).endsWith(''h'')) && duration(self.clear.above) >= duration(self.below) : !(''%s''.format([self.clear.above]).endsWith(''s'') || ''%s''.format([self.clear.above]).endsWith(''m'') || ''%s''.format([self.clear.above]).endsWith(''h'')) && double(self.clear.above) >= double(self.below))'
                   - message: 'this signal is not a time: write a plain number'
-                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age'', ''sync_remaining''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !(''%s''.format([self.above]).endsWith(''s'') || ''%s''.format([self.above]).endsWith(''m'') || ''%s''.format([self.above]).endsWith(''h''))) && (!has(self.below) || !(''%s''.format([self.below]).endsWith(''s'') || ''%s''.format([self.below]).endsWith(''m'') || ''%s''.format([self.below]).endsWith(''h''))))'
+                    rule: '!has(self.signal) || self.signal in [''rpc_latency'', ''head_age'', ''block_time_skew'', ''round_age'', ''block_interval'', ''last_signed_age'', ''clock_offset'', ''relay_backlog_age'', ''relay_events_age'', ''client_expiry'', ''wallet_runway'', ''feed_age'', ''sync_remaining'', ''relay_lag'', ''l1_head_age'', ''derivation_age''] || self.signal.startsWith(''custom/'') || ((!has(self.above) || !(''%s''.format([self.above]).endsWith(''s'') || ''%s''.format([self.above]).endsWith(''m'') || ''%s''.format([self.above]).endsWith(''h''))) && (!has(self.below) || !(''%s''.format([self.below]).endsWith(''s'') || ''%s''.format([self.below]).endsWith(''m'') || ''%s''.format([self.below]).endsWith(''h''))))'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1147,6 +1165,27 @@ spec:
                       x-kubernetes-validations:
                       - message: a lower-case name such as rpc or rpc-2
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    opNode:
+                      description: The JSON-RPC of op-node, the consensus client of an OP Stack rollup.
+                      properties:
+                        path:
+                          description: Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
+                          maxLength: 256
+                          pattern: ^/[^#? ]*$
+                          type: string
+                        port:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: A container port of the target, by name or number.
+                          maxLength: 15
+                          maximum: 65535
+                          minimum: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          x-kubernetes-int-or-string: true
+                      required:
+                      - port
+                      type: object
                     prometheus:
                       description: A query from the operator's configuration, executed once for all targets.
                       properties:
@@ -1263,8 +1302,8 @@ spec:
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes), or custom/ and a name of a-z, 0-9 and _
-                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes']
+                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age), or custom/ and a name of a-z, 0-9 and _
+                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age']
                           unit:
                             description: What a value in a response is.
                             enum:
@@ -1336,7 +1375,9 @@ spec:
                       - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                         rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                     validators:
-                      description: 'For `consensus`: indices or public keys of the validators whose status is read.'
+                      description: |-
+                        Indices or public keys of Ethereum validators, for `consensus` or a `scrape` that reads `EthereumValidator`. The first
+                        reads their status. A validator client is judged by their liveness; of many keys, name a sample.
                       items:
                         maxLength: 98
                         minLength: 1
@@ -1396,8 +1437,8 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: 'exactly one of cometbft, execution, consensus, substrate, solana, web3signer, hermes, chainlink, feed, wallet, scrape, httpJson, prometheus, such as cometbft: {port: rpc}'
-                    rule: '[has(self.cometbft), has(self.execution), has(self.consensus), has(self.substrate), has(self.solana), has(self.web3signer), has(self.hermes), has(self.chainlink), has(self.feed), has(self.wallet), has(self.scrape), has(self.httpJson), has(self.prometheus)].filter(x, x).size() == 1'
+                  - message: 'exactly one of cometbft, execution, consensus, opNode, substrate, solana, web3signer, hermes, chainlink, feed, wallet, scrape, httpJson, prometheus, such as cometbft: {port: rpc}'
+                    rule: '[has(self.cometbft), has(self.execution), has(self.consensus), has(self.opNode), has(self.substrate), has(self.solana), has(self.web3signer), has(self.hermes), has(self.chainlink), has(self.feed), has(self.wallet), has(self.scrape), has(self.httpJson), has(self.prometheus)].filter(x, x).size() == 1'
                   - fieldPath: .every
                     message: 'every: between 500ms and 5m'
                     rule: '!has(self.every) || !self.every.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.every) >= duration(''500ms'') && duration(self.every) <= duration(''5m''))'

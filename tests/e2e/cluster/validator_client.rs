@@ -65,10 +65,10 @@ fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> String {
 /// Waits until a block has an attestation of the client for a slot that has not begun yet. Returns the time.
 fn wait_for_attestation(beacon: &str, genesis: i64) -> i64 {
     let current = (now() / 1000 - genesis) / SLOT_SECONDS;
-    // With eight validators, the committee of a slot has one member.
+    // With eight validators, the committee of a slot has one member. This release mixes up their `slot` and `index`.
     let is_own = |slot: i64| {
-        let committees = read(beacon, &format!("beacon/states/head/committees?epoch={}&slot={slot}", slot / 8));
-        INDICES.iter().any(|index| committees[0]["validators"] == json!([index]))
+        let committees = read(beacon, &format!("beacon/states/head/committees?epoch={}", slot / 8));
+        INDICES.iter().any(|index| committees[usize::try_from(slot % 8).expect("a slot")]["validators"] == json!([index]))
     };
     wait_for("an attestation of the client on the chain", || {
         let attestations = read(beacon, "beacon/blocks/head/attestations");
