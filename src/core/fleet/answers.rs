@@ -27,6 +27,13 @@ pub(super) struct PolicyAnswers {
     pub ever: bool,
 }
 
+impl PolicyAnswers {
+    /// An earlier process's answers show that the port is the right one, and the kubelet that it has been open in this pod.
+    pub const fn has_been_open(self, pod: &PodView) -> bool {
+        self.last.is_some() || (self.ever && pod.was_ready)
+    }
+}
+
 /// What the port of a target that does not answer has done with connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Silence {
@@ -50,7 +57,7 @@ impl Answers {
             *self = Self::new(true);
         }
         // The kubelet may notice the end of a start before the next poll does.
-        self.saw_start |= !before.ready && self.last.is_none();
+        self.saw_start |= !before.ready && !before.was_ready && self.last.is_none();
     }
 
     /// Notes a poll of the source that provides `reachable`, and returns what shows that a failure is the target's fault.
@@ -108,7 +115,10 @@ impl Answers {
     pub fn start(&self, pod: &PodView, fault: Option<Fault>) -> Start {
         if pod.is_pending() {
             Start::Pending
-        } else if self.last.is_none() && fault != Some(Fault::Hung) && (self.saw_start || !pod.ready) {
+        } else if self.last.is_none()
+            && fault != Some(Fault::Hung)
+            && (self.saw_start || !(pod.ready || pod.was_ready))
+        {
             Start::NoAnswerYet
         } else {
             Start::Done

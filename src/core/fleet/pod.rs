@@ -59,6 +59,8 @@ pub struct PodView {
     /// Whether the kubelet reports it ready, or would without Mainstay's own gate: otherwise a rule on `ready` would keep a
     /// pod out of rotation for ever.
     pub ready: bool,
+    /// Whether its containers have been ready since the last of them started, and no longer are.
+    pub was_ready: bool,
     /// Restarts of all its containers.
     pub restarts: u64,
     /// The worst reason for which a container waits, such as `CrashLoopBackOff`; empty if none waits.
@@ -97,7 +99,7 @@ impl PodView {
 
     /// The name of its Deployment, or kind and name of another workload, such as `daemonset-geth`. `None` without a
     /// controller and in a `StatefulSet`.
-    pub(super) fn workload(&self) -> Option<Cow<'_, str>> {
+    pub(crate) fn workload(&self) -> Option<Cow<'_, str>> {
         let owner = self.owner.as_ref()?;
         Some(match owner.kind.as_str() {
             "StatefulSet" => return None,
@@ -111,7 +113,7 @@ impl PodView {
 
     /// Whether its controller numbers its pods, and so gives its replacement the same name. A random suffix has five
     /// characters, which may all be digits.
-    pub(super) fn has_ordinal(&self) -> bool {
+    pub(crate) fn has_ordinal(&self) -> bool {
         let is_ordinal = |suffix: &str| suffix.len() < 5 && suffix.parse::<u16>().is_ok();
         self.owner.as_ref().is_some_and(|owner| match owner.kind.as_str() {
             "StatefulSet" => true,

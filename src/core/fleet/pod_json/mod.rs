@@ -18,6 +18,8 @@ mod raw;
 
 /// The default grace period of Kubernetes (seconds).
 const DEFAULT_GRACE: u64 = 30;
+/// The kubelet may note that a container is not ready only after it has started it again (seconds).
+const UNREADY_WITHIN: i64 = 60;
 /// Limits on the memory per pod.
 const MOST_PORTS: usize = 64;
 const LONGEST_REASON: usize = 64;
@@ -69,6 +71,7 @@ impl From<raw::Pod> for PodView {
             started: status.start_time.map(|time| Server(time.as_millisecond())),
             running_since: running_since(&status),
             ready,
+            was_ready: was_ready(&status),
             restarts: status.containers().map(|container| container.restart_count).sum(),
             waiting_reason: waiting_reason(&status),
             last_exit,
@@ -118,6 +121,20 @@ fn ready(spec: &raw::Spec, gate: Option<Gate>, status: &raw::Status) -> bool {
     }
     let mut others = spec.readiness_gates.iter().map(|gate| &gate.condition_type).filter(|of| *of != IN_ROTATION);
     status.says("ContainersReady") && others.all(|of| status.says(of))
+}
+
+fn was_ready(status: &raw::Status) -> bool {
+    let unready = status.condition("ContainersReady").filter(|condition| condition.status == "False");
+    let Some(until) = unready.and_then(|condition| condition.last_transition_time) else { return false };
+    let ran_before = |container: &raw::ContainerStatus| {
+        let started = container.state.running.as_ref().and_then(|running| running.started_at);
+        started.is_some_and(|at| until.as_second() - at.as_second() > UNREADY_WITHIN)
+    };
+    // Init containers that have not ended are sidecars.
+    let mut sidecars = status.init_container_statuses.iter().filter(|of| of.state.terminated.is_none());
+    !status.container_statuses.is_empty()
+        && status.container_statuses.iter().all(ran_before)
+        && sidecars.all(ran_before)
 }
 
 fn ports(spec: &raw::Spec) -> Vec<(Option<String>, u16)> {

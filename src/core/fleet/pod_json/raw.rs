@@ -104,11 +104,12 @@ pub(super) struct Status {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(rename_all = "camelCase", default)]
 pub(super) struct Condition {
     #[serde(rename = "type")]
     pub type_: String,
     pub status: String,
+    pub last_transition_time: Option<Timestamp>,
     #[serde(deserialize_with = "or_default")]
     pub reason: String,
     #[serde(deserialize_with = "or_default")]
