@@ -13,7 +13,7 @@ use crate::{
     health::{Finding, HealthState},
     plan::Dependency,
     policy::{Policy, reads_op_node, two_epochs},
-    signal::{Fault, Mono, Now, Server, Signal, Value, Wall},
+    signal::{Fault, Mono, Now, Reading, Server, Signal, Unknown, Value, Wall},
 };
 
 #[cfg(test)]
@@ -179,15 +179,18 @@ impl<'a> Partners<'a> {
     /// Some unless one of the partners works, and has for long enough.
     fn blame(&self, own: Member<'_>, link: &Link<'_>, partners: &[Member<'_>]) -> Option<Dependency> {
         let (policy, other) = (&own.entry.policy, &link.other.policy);
-        let is_partner = other.role == Role::Signer || policy.drives(other) || other.drives(policy);
-        let cause = if is_partner { Cause::Partner } else { Cause::Upstream };
+        let is_pair = policy.drives(other) || other.drives(policy);
+        let cause = if is_pair || other.role == Role::Signer { Cause::Partner } else { Cause::Upstream };
         let dependency = |why, until| Some(Dependency { cause, policy: other.id.name.clone(), why, until });
         let now = self.now.mono;
-        let working = partners.iter().filter(|partner| partner.failure(now).is_none());
+        // Errors of a lone node leave its health unknown, but explain why the other of a pair stands.
+        let counts_errors = is_pair && own.answers(now);
+        let failure = |of: &Member<'_>| of.failure(now).or_else(|| of.errors(now).filter(|_| counts_errors));
+        let working = partners.iter().filter(|partner| failure(partner).is_none());
         let Some(best) = working.min_by_key(|partner| partner.healthy_since()) else {
             let why = match partners {
                 [] => format!("it needs a pod of policy {}, which has none for it", other.id.name),
-                [only] => format!("it needs {}, which fails: {}", only.target.pod.name, only.failure(now)?),
+                [only] => format!("it needs {}, which fails: {}", only.target.pod.name, failure(only)?),
                 all => format!("it needs a pod of policy {}, and all {} fail", other.id.name, all.len()),
             };
             return dependency(why, None);
@@ -214,10 +217,13 @@ impl<'a> Partners<'a> {
             && (is_silent || !(is_offline || syncs))
     }
 
-    /// If the restart of the consensus client has failed, the execution client is next, unless it was restarted with it.
+    /// If the restart of the consensus client has failed, the execution client is next, unless it was restarted with it. One
+    /// that answers does not explain why the consensus client does not.
     fn only_follows(&self, execution: Member<'_>, consensus: Member<'_>, matching: Matching) -> bool {
         self.lacks_only_blocks(execution, consensus)
-            && (matching == Matching::SamePod || self.failed_restart_of(consensus).is_none())
+            && (matching == Matching::SamePod
+                || !consensus.answers(self.now.mono)
+                || self.failed_restart_of(consensus).is_none())
     }
 
     /// When the restart of a replica ended as a failure, if it has not worked since.
@@ -313,6 +319,20 @@ impl Member<'_> {
             is_new.then(|| "it has not been seen to work yet".into())
         } else {
             lasting.next().map(|finding| finding.evidence.clone())
+        }
+    }
+
+    fn answers(&self, now: Mono) -> bool {
+        self.target.state.latest_values.read(Signal::Reachable, now).whole() == Some(1)
+    }
+
+    /// None if its policy has never had a usable answer: then the source may be wrong.
+    fn errors(&self, now: Mono) -> Option<String> {
+        match self.target.state.latest_values.read(Signal::Reachable, now) {
+            Reading::Unknown(Unknown::Invalid(why)) if self.entry.answers.ever => {
+                Some(format!("it answers with errors: {why}"))
+            }
+            _ => None,
         }
     }
 
