@@ -36,6 +36,8 @@ pub const LONGEST_PATIENCE: u64 = 10 * MINUTE;
 const STEP_FIRST: u64 = 1_000;
 /// The Kubernetes node or the workload of a replica is read when it has not worked for this long.
 const LOOK_UP_AFTER: u64 = MINUTE / 2;
+/// A standby that has started works after this time.
+const TAKES_OVER_WITHIN: u64 = 3 * MINUTE;
 /// For how long a replica without a pod is remembered if its workload cannot be read, and the same after a repair.
 const ABSENT_FOR: u64 = 2 * MINUTE;
 const ABSENT_AFTER_REPAIR_FOR: u64 = 60 * MINUTE;
@@ -107,6 +109,8 @@ pub enum Handling<'a> {
     Repairing,
     /// A restart has been verified for longer than any outage may last.
     Verifying,
+    /// It is the standby to which a step has just moved the work.
+    TakingOver,
     /// A remediation has an active alert about it.
     Alerted,
     Blocked(&'a Refusal),
@@ -185,7 +189,14 @@ impl Outages {
         let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
-        let chosen = representatives(policy, &snapshot.targets);
+        let mut chosen = representatives(policy, &snapshot.targets);
+        let replaced: BTreeSet<_> = chosen
+            .iter()
+            .filter(|(_, at)| is_replaced(snapshot, &snapshot.targets[**at]))
+            .map(|(replica, _)| *replica)
+            .collect();
+        chosen.retain(|replica, _| !replaced.contains(replica));
+        self.replicas.retain(|replica, _| !replaced.contains(replica.as_str()));
         self.recent.forget_old(now.mono);
         let pods = || snapshot.targets.iter().map(|target| &*target.pod);
         self.replicas.retain(|replica, _| {
@@ -196,7 +207,7 @@ impl Outages {
         for (index, target) in snapshot.targets.iter().enumerate() {
             let slot = &target.facts.slot;
             let stands_for_it = chosen.get(slot.as_str()) == Some(&index);
-            if !self.replicas.contains_key(slot) {
+            if !self.replicas.contains_key(slot) && !replaced.contains(slot.as_str()) {
                 self.replicas.insert(slot.clone(), None);
             }
             let Some(entry) = self.replicas.get_mut(slot) else { continue };
@@ -329,6 +340,14 @@ impl Outages {
                 Handling::Repairing | Handling::Alerted => continue,
                 Handling::Verifying if outage.progresses => continue,
                 Handling::Verifying => false,
+                // The work has stood since its primary failed, and no step is left.
+                Handling::TakingOver => {
+                    let crashes =
+                        target.is_some_and(|of| matches!(&of.live.pod, PodFacts::Present(pod) if pod.crash_loop));
+                    outage.current.cause != Cause::Starting
+                        && outage.in_state(now)
+                            >= if crashes || outage.current.lasting { MINUTE } else { TAKES_OVER_WITHIN }
+                }
                 Handling::Blocked(refusal) => {
                     let is_late = policy.patience().is_some_and(|within| now.since(outage.since) >= within);
                     target.is_some_and(|target| target.facts.health.kind == HealthState::Unhealthy)
@@ -369,6 +388,20 @@ fn works(policy: &Policy, target: &TargetSnapshot) -> bool {
 
 fn is_terminating(target: &TargetSnapshot) -> bool {
     matches!(&target.live.pod, PodFacts::Present(pod) if pod.terminating)
+}
+
+/// Whether a pod that had failed is only left over, as on a lost machine: its workload has created another since. One with a
+/// key stays an outage, because it may still sign.
+fn is_replaced(snapshot: &PolicySnapshot, target: &TargetSnapshot) -> bool {
+    let has_key = matches!(snapshot.policy.role, Role::Validator | Role::Signer);
+    if !is_terminating(target) || has_key || target.pod.has_ordinal() {
+        return false;
+    }
+    let failed_at = target.facts.health.firing().map(|finding| finding.breach_since).min();
+    let Some((failed_at, workload)) = failed_at.zip(target.pod.workload()) else { return false };
+    let siblings = snapshot.targets.iter().filter(|of| of.pod.workload().as_ref() == Some(&workload));
+    let (ending, running): (Vec<_>, Vec<_>) = siblings.partition(|of| is_terminating(of));
+    running.iter().filter(|of| of.facts.first_seen > failed_at).count() >= ending.len()
 }
 
 /// For each replica, the position of the pod that stands for it: not one that it replaces, and else one that fails.
@@ -447,6 +480,7 @@ fn obstacle(handling: Handling<'_>, target: Option<&TargetSnapshot>) -> String {
     match (handling, stopped) {
         (Handling::Repairing | Handling::Alerted, _) => String::new(),
         (Handling::Verifying, _) => "it was restarted, and makes no progress".to_owned(),
+        (Handling::TakingOver, _) => "the work was moved to this workload, which does not do it".to_owned(),
         (_, Some(why)) => format!("the cluster refuses the step: {why}"),
         (Handling::Blocked(refusal), _) => {
             let Some(step) = refusal.step else { return refusal.held.why.clone() };

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{MINUTE, Outage, Outages, patience};
+use super::{MINUTE, Outage, Outages, is_replaced, patience};
 use crate::{
     cause::{Cause, Diagnosis},
     fleet::PolicySnapshot,
@@ -82,7 +82,8 @@ impl Outages {
         }
         let failing = || self.all().map(|(_, outage)| outage).filter(|outage| outage.fails());
         let unexplained = || failing().filter(|outage| !self.chain_covers(&outage.current));
-        let is_several = targets.len().max(failing().count()) > 1;
+        let pods = targets.iter().filter(|target| !is_replaced(snapshot, target)).count();
+        let is_several = pods.max(failing().count()) > 1;
         let count = |kind| targets.iter().filter(|target| target.facts.health.kind == kind).count();
         let is_certain = is_idle || count(HealthState::Unhealthy) == targets.len();
         if working == 0 && (known.is_some() || (is_several && is_certain && unexplained().next().is_some())) {

@@ -1,6 +1,8 @@
 //! `standby` moves a relayer's work to its other workload. The first stops before the second starts: two relayers with one
 //! wallet stall each other. They lose nothing by that, so a lost machine needs no proof that it is off.
 
+use std::sync::Arc;
+
 use mainstay_resources::{
     Action, Duration, NodeRemediation, Phase, StandbyAction, WorkloadKind,
     policy::{Role, Standby},
@@ -119,6 +121,15 @@ fn replica_of(kind: WorkloadKind, workload: &str) -> String {
 /// Whether a pod is of this workload.
 pub fn belongs_to(pod: &PodView, kind: WorkloadKind, workload: &str) -> bool {
     pod.slot().is_some_and(|slot| is_replica_of(&slot, kind, workload))
+}
+
+/// Whether a failover that is being verified has moved the work to this pod. `journal`: the remediations of the policy.
+pub fn is_taking_over(policy: &Policy, pod: &PodView, journal: &[Arc<NodeRemediation>]) -> bool {
+    let verifying = journal.iter().filter(|entry| entry.phase() == Phase::Verifying);
+    policy.escalation.standby.is_some()
+        && verifying
+            .filter_map(|entry| entry.spec.action.standby.as_ref())
+            .any(|of| belongs_to(pod, of.kind, &of.to))
 }
 
 /// After a rollout, the only pod of a Deployment may have a number.

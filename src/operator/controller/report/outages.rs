@@ -8,8 +8,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_core::{
     fleet::{Key, PolicySnapshot},
     outage::{Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
-    plan::Decision,
+    plan::{Decision, Guard},
     signal::{Mono, Now, Server},
+    steps::standby,
 };
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation, Phase,
@@ -38,6 +39,8 @@ const LISTED_AFTER: u64 = 60_000;
 const OUTDATED_AFTER: u64 = 120_000;
 /// A remediation that has not begun to act after this long is no repair (milliseconds).
 const BEGINS_WITHIN: u64 = 60_000;
+/// From the end of a verification to the decision about the next step (milliseconds).
+const NEXT_STEP_WITHIN: u64 = 15_000;
 const PAGE: &str = "page";
 const MESSAGE: &str = "notify";
 
@@ -166,8 +169,11 @@ fn handling<'a>(
     let mut handling = BTreeMap::new();
     for Decided { target, decision, .. } in decided {
         match decision {
-            Decision::Nothing => None,
             Decision::Proposed(_) => handling.insert(target.facts.slot.as_str(), Handling::Repairing),
+            _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => {
+                handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
+            }
+            Decision::Nothing => None,
             Decision::Refused(refusal) => handling.insert(target.facts.slot.as_str(), Handling::Blocked(refusal)),
         };
     }
@@ -177,19 +183,35 @@ fn handling<'a>(
         if alerts::has_active_alert(ctx, snapshot, entry, now) {
             handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
         } else if !entry.phase().is_final() && !is_stuck {
+            // A shorter verification ends by itself now, and the next step may follow.
+            let is_long =
+                entry.spec.action.restart.as_ref().is_some_and(|of| of.within.as_millis() > LONGEST_PATIENCE);
+            let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
             let restarted_at = entry
                 .status
                 .as_ref()
                 .and_then(|status| status.acted_at)
                 .filter(|_| entry.spec.action.restart.is_some());
-            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= LONGEST_PATIENCE);
+            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
             handling.insert(
                 entry.spec.target.slot.as_str(),
                 if is_late { Handling::Verifying } else { Handling::Repairing },
             );
+        } else if has_just_failed(entry, now)
+            && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
+            && matches!(next, Handling::Blocked(refusal) if refusal.guard == Guard::MaxConcurrent)
+        {
+            *next = Handling::Repairing;
         }
     }
     handling
+}
+
+/// Its concurrency lock is released only after its end is written.
+fn has_just_failed(entry: &NodeRemediation, now: Now) -> bool {
+    let ended = entry.status.as_ref().and_then(|status| status.timeline.last());
+    entry.phase() == Phase::Failed
+        && ended.is_some_and(|last| now.server.since(Server(last.at.0.as_millisecond())) < NEXT_STEP_WITHIN)
 }
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {
