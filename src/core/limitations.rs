@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{
     Family,
-    policy::{Mode, Role},
+    policy::{Mode, Role, Severity},
     reported::ConditionReason::{
         self, Asked, Guarded, NeverAnswered, NoBudget, NoPods, NoRerouting, NoSink, NoStep,
     },
@@ -14,8 +14,8 @@ use mainstay_resources::{
 use crate::{
     fleet::{DecisionContext, TargetSnapshot},
     plan::{Guard, Place, PodFacts, Services, Step, all},
-    policy::{NetworkPlan, Policy, required_healthy},
-    signal::Mono,
+    policy::{NetworkPlan, Policy, Rule, SourceKind, required_healthy},
+    signal::{Mono, Signal},
 };
 
 /// A new pod may take this long to be polled (milliseconds).
@@ -68,6 +68,9 @@ pub fn limitations(
                        their work, so add a source";
         add(ConditionReason::NoSource, "spec.telemetry", message);
     }
+    if policy.role == Role::Oracle {
+        feed(policy, network, &mut add);
+    }
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
         for message in cluster.needs {
@@ -106,6 +109,28 @@ pub fn limitations(
 }
 
 type Add<'a> = &'a mut dyn FnMut(ConditionReason, &'static str, &str);
+
+fn feed(policy: &Policy, network: Option<&NetworkPlan>, add: Add<'_>) {
+    // Only its author knows what a custom signal shows.
+    let judges_work = |rule: &Rule| {
+        rule.severity >= Severity::Critical
+            && (matches!(rule.signal, Signal::FeedAge | Signal::FeedOverdue)
+                || (rule.signal.name().starts_with("custom/") && !rule.is_of_the_preset()))
+    };
+    let reads_chain = policy.sources.iter().any(|source| matches!(source.kind, SourceKind::Feed { .. }));
+    if !policy.rules.iter().any(judges_work) {
+        let lacks_source = policy.family == Family::EthereumExecution && !reads_chain;
+        let help = if lacks_source { "add a source `feed`" } else { "add a critical rule on feed_age" };
+        let message = format!(
+            "no rule watches the feed, so an oracle that answers and publishes nothing is healthy: {help}"
+        );
+        add(ConditionReason::NoSource, if lacks_source { "spec.telemetry" } else { "spec.rules" }, &message);
+    } else if reads_chain && network.is_some_and(|network| network.references.is_empty()) {
+        let message =
+            "the feed is read from the references of the Network, which has none: add some to its spec.references";
+        add(ConditionReason::NoReferences, "spec.network", message);
+    }
+}
 
 fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluster<'_>>, add: Add<'_>) {
     let (escalation, limits) = (&policy.escalation, &policy.limits);
@@ -316,6 +341,27 @@ mod tests {
         let policy = testing::policy("p", Family::EthereumConsensus, &spec);
         let found = limitations(&policy, Some(&testing::network("net", "EthereumConsensus", &["n"])), None);
         assert!(found[0].message.contains("unless a policy watches nodes of it"), "{found:?}");
+    }
+
+    #[test]
+    fn oracle_needs_a_rule_on_its_feed() {
+        let oracle = |family, field: &str, value| {
+            testing::policy(
+                "p",
+                family,
+                &json!({"role": "Oracle", "mode": "Enforce", "notify": ["oncall"], field: value}),
+            )
+        };
+        for family in [Family::EthereumExecution, Family::Solana] {
+            assert_eq!(reasons(&limitations(&oracle(family, "rules", json!([])), None, None)), ["NoSource"]);
+        }
+        let rules = json!([{"name": "old", "signal": "feed_age", "above": 120, "for": "1m"}]);
+        assert_eq!(limitations(&oracle(Family::Solana, "rules", rules), None, None), []);
+        let sources = json!([{"name": "feed", "feed": {"contract": format!("0x{:040}", 1), "heartbeat": "1h"}}]);
+        let policy = oracle(Family::EthereumExecution, "telemetry", sources);
+        assert_eq!(limitations(&policy, None, None), []);
+        let found = limitations(&policy, Some(&testing::network("net", "EthereumExecution", &["n"])), None);
+        assert!(found[0].message.starts_with("the feed is read from the references"), "{found:?}");
     }
 
     #[test]

@@ -35,6 +35,7 @@ pub struct Diagnosis {
 
 /// What is known of a target beside its health.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Symptoms {
     pub pod: Arc<PodView>,
     /// Whether this pod has ever answered this process.
@@ -50,6 +51,7 @@ pub struct Symptoms {
     /// The age of its newest block (milliseconds).
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
+    pub has_late_feed: bool,
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.
     pub offline_partner: Option<Signal>,

@@ -54,8 +54,18 @@ const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
 }
 
 fn of_finding(finding: &Finding) -> Option<Diagnosis> {
-    let (cause, meaning) = meaning(finding.signal?)?;
-    Some(Diagnosis::new(cause, format!("{meaning} ({})", finding.evidence)))
+    of_signal(finding.signal?, &finding.evidence)
+}
+
+fn of_signal(signal: Signal, evidence: &str) -> Option<Diagnosis> {
+    let (cause, meaning) = meaning(signal)?;
+    let diagnosis = Diagnosis::new(cause, format!("{meaning} ({evidence})"));
+    Some(if matches!(signal, Signal::FeedAge | Signal::FeedOverdue) {
+        diagnosis
+            .with_advice("read the pod's log, and check the nodes and data sources that it reads, and its wallet")
+    } else {
+        diagnosis
+    })
 }
 
 /// What no restart repairs. A warning is enough, unless it is about the future.
@@ -161,6 +171,11 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
     let Some(finding) = first else {
+        if symptoms.has_late_feed
+            && let Some(late) = of_signal(Signal::FeedOverdue, "its heartbeat has passed")
+        {
+            return late;
+        }
         if case.target.chain.split {
             let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");
             return diagnosis

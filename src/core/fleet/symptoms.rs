@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use mainstay_resources::reported::Cause;
 
-use super::{Fleet, Key, PolicySnapshot, TargetEntry, view};
+use super::{Fleet, Key, PolicySnapshot, TargetEntry, TargetSnapshot, feed, view};
 use crate::{
-    cause::Symptoms,
+    cause::{Case, Symptoms, diagnose},
     chain::NetworkView,
     health::HealthState,
     outage::Observations,
-    signal::{Mono, Reading, Signal, Unknown},
+    policy::Policy,
+    signal::{Mono, Now, Reading, Signal, Unknown},
 };
 
 impl Fleet {
@@ -47,6 +48,26 @@ impl Fleet {
         voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))
     }
 
+    /// The cause that the present state of a target shows; `None` while it is healthy.
+    pub(crate) fn find_cause(&self, policy: &Policy, target: &TargetSnapshot, now: Now) -> Option<Cause> {
+        let (key, health) = (Key::of(policy), &target.facts.health);
+        let entry = self.policies.get(&key)?.targets.get(&target.facts.uid);
+        let entry = entry.filter(|_| health.kind != HealthState::Healthy)?;
+        let case = Case {
+            policy,
+            target,
+            symptoms: &symptoms(policy, entry, &view(&self.networks, policy, &entry.voter, now.mono), now.mono),
+            lost_machine: None,
+            chain_halted: self.networks.get(&policy.network)?.chain.stalled_since(now.mono).is_some(),
+            shared_fault: None,
+            any_answered: self.any_answered(&key),
+            lasted: now.mono.since(health.since),
+            before: None,
+            now,
+        };
+        Some(diagnose(&case).cause)
+    }
+
     /// The part of the observations that needs no request to the API server.
     pub fn observations(&self, snapshot: &PolicySnapshot, now: Mono) -> Observations {
         let policy = &snapshot.policy;
@@ -56,7 +77,7 @@ impl Fleet {
             let target = entry.targets.get(&of.facts.uid)?;
             let is_doubtful = of.facts.health.kind != HealthState::Healthy || target.pod.terminating;
             let view = is_doubtful.then(|| view(&self.networks, policy, &target.voter, now))?;
-            Some((of.facts.uid.clone(), symptoms(target, &view, now)))
+            Some((of.facts.uid.clone(), symptoms(policy, target, &view, now)))
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
         let chain_alert = self.network(&policy.network, now).and_then(|network| {
@@ -85,7 +106,7 @@ fn has_answered(target: &TargetEntry) -> bool {
     values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0) || values.peak(Signal::Head).is_some()
 }
 
-fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
+fn symptoms(policy: &Policy, target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
     let values = &target.state.latest_values;
     let micros = |signal| target.state.read(signal, view, now).known().and_then(|sample| sample.value.micros());
     let problem = |signal| match values.read(signal, now) {
@@ -103,6 +124,7 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
+        has_late_feed: feed::is_late(policy, target),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]
             .into_iter()

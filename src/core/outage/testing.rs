@@ -26,6 +26,8 @@ pub enum Answer {
     OtherChain,
     Behind(u64),
     Stuck(u64),
+    /// It stands at this height.
+    DiskFull(u64),
     /// It has no pod address.
     NotAsked,
 }
@@ -136,6 +138,11 @@ impl Bench {
                 Answer::OtherChain => unusable(Unknown::WrongChain("testnet".into())),
                 Answer::Behind(lag) => poll(Ok(1), Ok(height - lag)),
                 Answer::Stuck(head) => poll(Ok(1), Ok(head)),
+                Answer::DiskFull(head) => {
+                    let mut poll = poll(Ok(1), Ok(head));
+                    poll.values.push((Signal::DiskUsedRatio, Ok(Value::Whole(1))));
+                    poll
+                }
                 Answer::NotAsked => continue,
             };
             let key = TargetKey { policy: Key::of(&self.policy), uid: pod.uid.clone() };
@@ -172,6 +179,11 @@ impl Bench {
     /// The current diagnosis of `node-0`.
     pub fn diagnosis(&self) -> Diagnosis {
         self.snapshot.as_ref().unwrap().targets[0].facts.outage.diagnosis.clone().unwrap()
+    }
+
+    /// Whether a step is due for `node-0` by its trigger.
+    pub fn has_trigger(&self) -> bool {
+        !self.snapshot.as_ref().unwrap().targets[0].facts.triggers.is_empty()
     }
 
     /// Whether the step `page` is left out for `node-0`.

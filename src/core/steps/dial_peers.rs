@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Situation, StepSpec, Words, request};
-use crate::{fleet::TargetSnapshot, policy::Problem, signal::Signal};
+use crate::{cause::Cause, fleet::TargetSnapshot, policy::Problem, signal::Signal};
 
 /// A connection takes a second, and the blocks that the node has missed a few more (milliseconds).
 const WITHIN: u64 = 30_000;
@@ -74,9 +74,31 @@ fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Opt
         match (finding.signal, target.peers) {
             (Some(Signal::Peers), Some(0)) => lasted >= WITHOUT_PEERS_FOR,
             (Some(Signal::Peers), Some(peers)) => finding.firing && peers < others,
-            (Some(Signal::Head), _) => lasted >= STALLED_FOR,
+            (Some(Signal::Head), _) => {
+                lasted >= STALLED_FOR && situation.cause_of(target).is_some_and(may_lack_blocks)
+            }
             _ => false,
         }
     });
     found.map(|finding| finding.evidence.clone())
+}
+
+/// A node also stands with a full disk, without its signer and at an upgrade.
+const fn may_lack_blocks(cause: Cause) -> bool {
+    matches!(cause, Cause::Stalled | Cause::Behind | Cause::Upstream | Cause::ChainHalted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::outage::testing::{Answer, Bench};
+
+    #[test]
+    fn node_that_stands_dials_peers_unless_its_disk_is_full() {
+        for (answer, is_due) in [(Answer::Stuck(10_024), true), (Answer::DiskFull(10_024), false)] {
+            let mut bench = Bench::of(2, &json!({"remediation": {"dialPeers": {"from": "p"}}}));
+            bench.run(60, |_| answer);
+            assert_eq!(bench.has_trigger(), is_due, "{answer:?}");
+        }
+    }
 }

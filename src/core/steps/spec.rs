@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use super::Step;
 use crate::{
-    fleet::{PolicySnapshot, TargetSnapshot},
+    cause::Cause,
+    fleet::{Fleet, PolicySnapshot, TargetSnapshot},
     plan::{Check, Facts, Guard},
     policy::{Escalation, Policy},
     remediation::entry::About,
@@ -113,13 +114,14 @@ pub enum Verification {
     Delivery,
 }
 
-/// What a trigger looks at.
+/// What a trigger looks at. Warnings, and rules on forecasts, are among the findings of each target.
 #[derive(Clone, Copy, Debug)]
 pub struct Situation<'a> {
     pub snapshot: &'a PolicySnapshot,
     /// The remediations of the policy's namespace.
     pub journal: &'a [Arc<NodeRemediation>],
     pub now: Now,
+    pub(crate) fleet: &'a Fleet,
 }
 
 /// A target for which a step is due.
@@ -164,6 +166,12 @@ impl StepLimits {
 }
 
 impl Situation<'_> {
+    /// Why a target does not work; `None` while it is healthy. A lost machine and overload show as `Hung` here: only the
+    /// watch over outages reads machines and compares pods.
+    pub(super) fn cause_of(&self, target: &TargetSnapshot) -> Option<Cause> {
+        self.fleet.find_cause(&self.snapshot.policy, target, self.now)
+    }
+
     /// The targets for which `evidence` finds any.
     pub(super) fn find_due(&self, evidence: impl Fn(&TargetSnapshot) -> Option<String>) -> Vec<Due> {
         let targets = self.snapshot.targets.iter().enumerate();
