@@ -1,6 +1,6 @@
 //! PURE. A simulated chain and its nodes. Times are milliseconds since the start of the demonstration.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 
@@ -54,6 +54,10 @@ pub enum Condition {
 pub(super) struct Chain {
     /// What the nodes report; `None` for the ids of the demonstration.
     pub id: Option<Arc<str>>,
+    /// What the execution clients of beacon nodes report instead.
+    pub execution_id: Option<Arc<str>>,
+    /// When each price feed was last updated (Unix seconds), by contract.
+    pub feeds: Arc<BTreeMap<String, i64>>,
     /// The height at the start.
     pub first_height: u64,
     /// Milliseconds.
@@ -115,6 +119,8 @@ impl Default for Chain {
     fn default() -> Self {
         Self {
             id: None,
+            execution_id: None,
+            feeds: Arc::default(),
             first_height: 1_000,
             block_time: 1_000,
             ethereum_block_time: 2_000,

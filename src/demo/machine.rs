@@ -47,6 +47,15 @@ const MISSED: u64 = 20;
 /// The address before that of the first pod in memory.
 const POD_NETWORK: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 1);
 
+/// The port of the second container of a pod, which is an execution client.
+const SIDECAR_PORT: u16 = 8545;
+const SIDECAR: &str = "/sidecar";
+
+/// The key of the process in the second container of a pod.
+pub(super) fn sidecar_of(uid: &str) -> String {
+    format!("{uid}{SIDECAR}")
+}
+
 /// How the nodes are reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Addressing {
@@ -195,7 +204,7 @@ impl Machines {
     /// Ends the processes of pods that were removed without their kubelet.
     pub(super) fn retain_pods(&self, exists: impl Fn(&str) -> bool) {
         let Running { processes, addresses, .. } = &mut *self.state();
-        processes.retain(|key, _| addresses.contains_key(key) || exists(key));
+        processes.retain(|key, _| addresses.contains_key(key) || exists(key.trim_end_matches(SIDECAR)));
     }
 
     /// Whether a validator signs the following blocks.
@@ -210,11 +219,16 @@ impl Machines {
         self.state().lost = machines;
     }
 
-    /// The height of the `CometBFT` chain, or of a drill's.
+    /// `updated_at`: in Unix seconds.
+    pub(super) fn set_feed(&self, contract: &str, updated_at: i64) {
+        Arc::make_mut(&mut self.state().chain.feeds).insert(contract.to_owned(), updated_at);
+    }
+
     pub(super) fn take_requests(&self) -> Vec<(String, Repair)> {
         std::mem::take(&mut self.state().requests)
     }
 
+    /// The height of the `CometBFT` chain, or of a drill's.
     pub(super) fn height(&self) -> u64 {
         self.state().chain.height(Software::Signer, self.now())
     }
@@ -338,6 +352,8 @@ impl Machines {
         let (uid, faults) = {
             let Running { addresses, processes, script_random, lost, .. } = &mut *self.state();
             let uid = addresses.get(host)?;
+            let sidecar = (uri.port_u16() == Some(SIDECAR_PORT)).then(|| sidecar_of(uid));
+            let uid = sidecar.as_ref().filter(|key| processes.contains_key(*key)).unwrap_or(uid);
             let Process { symptoms, machine, .. } = processes.get(uid)?;
             let faults = script_random.as_mut().map(|random| symptoms.draw_request_faults(random));
             if !lost.contains(machine)

@@ -31,6 +31,8 @@ pub(super) struct Symptoms {
     pub is_in_first_sync: bool,
     /// Its own health check fails.
     pub is_unready: bool,
+    /// It is a beacon node whose execution client has not verified its head.
+    pub is_optimistic: bool,
     /// The height of the chain when its process started.
     pub started_at: u64,
     /// The height of its last vote or publication, if it makes no more.

@@ -25,7 +25,8 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<Value> {
             let slot = u64::try_from(node.now.duration_since(node.genesis).as_millis()).ok()? / slot_time;
             let is_offline = node.symptoms.is_unready;
             json!({"head_slot": node.head.to_string(), "sync_distance": slot.saturating_sub(node.head).to_string(),
-                "is_syncing": node.syncing, "is_optimistic": is_offline, "el_offline": is_offline})
+                "is_syncing": node.syncing, "is_optimistic": is_offline || node.symptoms.is_optimistic,
+                "el_offline": is_offline})
         }
         "beacon/headers/head" => json!({"root": node.hex_hash(node.head), "canonical": true,
             "header": {"message": {"slot": node.head.to_string()}}}),

@@ -34,6 +34,11 @@ pub(super) fn call(node: &Node, method: &str, params: &Value) -> Option<CallResu
             json!({"startingBlock": "0x0", "currentBlock": hex(node.head), "highestBlock": hex(highest)})
         }
         "eth_syncing" => json!(false),
+        // `latestRoundData()`: the round, its answer, when it began and was updated, and the round of the answer.
+        "eth_call" => {
+            let at = *node.chain.feeds.get(params[0]["to"].as_str()?)?;
+            json!(format!("0x{}", [1, 1, at, at, 1].map(|word| format!("{word:064x}")).concat()))
+        }
         "net_peerCount" => hex(node.peers()),
         "txpool_status" if !is_besu => json!({"pending": "0x3", "queued": "0x0"}),
         _ => return None,

@@ -135,7 +135,12 @@ impl Node {
     }
 
     fn chain_id(&self) -> &str {
-        self.chain.id.as_deref().unwrap_or(if self.software.is_execution_client() { "1337" } else { "demo-1" })
+        let of_pair = self.chain.execution_id.as_deref().filter(|_| self.software.is_execution_client());
+        of_pair.or(self.chain.id.as_deref()).unwrap_or(if self.software.is_execution_client() {
+            "1337"
+        } else {
+            "demo-1"
+        })
     }
 
     fn peers(&self) -> u64 {

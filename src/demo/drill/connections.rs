@@ -1,7 +1,5 @@
 //! PURE. The pods of a workload that `uses` another stand still while what they are connected to does not work.
 
-use std::sync::LazyLock;
-
 use super::{
     format::{Drill, Event, Fault},
     node::{Moment, Node, Work},
@@ -11,24 +9,16 @@ use super::{
 const FROM_UPSTREAM: usize = usize::MAX;
 
 /// With a connection to a node that fails, and without any.
-static STALLS: LazyLock<[Event; 2]> = LazyLock::new(|| {
-    [None, Some(0)].map(|peers| Event {
-        fault: Fault::Stalled { syncing: false, peers, at_genesis: false },
-        targets: Vec::new(),
-        at: 0,
-        after_restart: false,
-        lasts: None,
-        every: None,
-        ended_by: Vec::new(),
-        restart_of: Vec::new(),
-        returns_after: None,
-        requests: None,
-        log: None,
-    })
-});
+static STALLS: [Event; 2] = [stall(None), stall(Some(0))];
+
+pub(super) const fn stall(peers: Option<u8>) -> Event {
+    Event::induced(Fault::Stalled { syncing: false, peers, at_genesis: false })
+}
 
 /// A client of an upstream keeps its connection until one of the two processes ends. Any other uses all pods.
 pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
+    // No validator may attest to a block that is not verified.
+    let serves = |node: &Node<'_>| node.work(at) == Work::Works && !node.is_optimistic;
     for client in 0..nodes.len() {
         let used = nodes[client].workload.and_then(|workload| drill.workloads[workload].uses.as_ref());
         let Some(used) = drill.workloads.iter().position(|workload| Some(&workload.name) == used) else {
@@ -40,13 +30,9 @@ pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
             let pair = |node: &Node<'_>| Some((own?.uid.clone(), node.pod.as_ref()?.uid.clone()));
             let kept = open().find(|node| pair(node).is_some() && pair(node) == nodes[client].connection);
             let upstream = kept.or_else(|| open().find(|node| is_upstream(node)));
-            (
-                upstream.and_then(pair),
-                upstream.is_some(),
-                upstream.is_some_and(|node| node.work(at) == Work::Works),
-            )
+            (upstream.and_then(pair), upstream.is_some(), upstream.is_some_and(serves))
         } else {
-            (None, open().next().is_some(), open().any(|node| node.work(at) == Work::Works))
+            (None, open().next().is_some(), open().any(serves))
         };
         let (node, stall) = (&mut nodes[client], &STALLS[usize::from(!is_connected)]);
         node.connection = connection;

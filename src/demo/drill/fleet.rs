@@ -6,9 +6,11 @@ use mainstay_resources::{Duration, policy::Role};
 
 use super::{
     MINUTE, SECOND, connections,
+    feed::{Feed, find_feeds},
     format::{Drill, Event, Fault, Owner, Repair},
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
+    pairs::{Pair, find_pairs},
 };
 
 /// Nothing begins again this long before the end of a drill.
@@ -75,6 +77,8 @@ pub(super) struct Fleet<'a> {
     pub nodes: Vec<Node<'a>>,
     /// Of the chain and the control plane.
     pub shared_faults: Vec<ActiveFault<'a>>,
+    pub feeds: Vec<Feed>,
+    pairs: Vec<Pair>,
     occurrences: Vec<Occurrence>,
     /// The drill's time 0.
     zero: u64,
@@ -87,10 +91,12 @@ impl<'a> Fleet<'a> {
             let software = workload.software(&drill.network);
             nodes.extend(workload.pod_names().into_iter().map(|name| Node::new(name, Some(index), software, at)));
         }
-        for name in drill.network.reference_names() {
-            let mut node = Node::new(name, None, drill.network.software(Role::FullNode), at);
-            node.start(0, true, at);
-            nodes.push(node);
+        for network in drill.networks() {
+            for name in network.reference_names() {
+                let mut node = Node::new(name, None, network.software(Role::FullNode), at);
+                node.start(0, true, at);
+                nodes.push(node);
+            }
         }
         let mut occurrences = Vec::new();
         for (index, event) in drill.events.iter().enumerate() {
@@ -108,11 +114,22 @@ impl<'a> Fleet<'a> {
                 replaces_pod: false,
             }));
         }
-        Self { drill, nodes, shared_faults: Vec::new(), occurrences, zero }
+        let (feeds, pairs) = (find_feeds(drill, zero), find_pairs(drill, &nodes));
+        Self { drill, nodes, shared_faults: Vec::new(), feeds, pairs, occurrences, zero }
     }
 
     pub fn pods_of(&self, workload: usize) -> impl Iterator<Item = (usize, &Node<'a>)> {
         self.nodes.iter().enumerate().filter(move |(_, node)| node.workload == Some(workload))
+    }
+
+    /// The nodes that run in the pod of this one, itself included.
+    pub fn containers_of(&self, node: usize) -> Vec<usize> {
+        let mut shared = self.pairs.iter().filter(|pair| pair.shares_pod).map(|of| vec![of.beacon, of.execution]);
+        shared.find(|both| both.contains(&node)).unwrap_or_else(|| vec![node])
+    }
+
+    pub fn beacon_node_of(&self, execution: usize) -> Option<usize> {
+        self.pairs.iter().find(|pair| pair.execution == execution).map(|pair| pair.beacon)
     }
 
     pub fn has_shared_fault(&self, fault: &Fault) -> bool {
@@ -166,7 +183,13 @@ impl<'a> Fleet<'a> {
         self.begin_faults(at, &mut changes);
         self.share_traffic();
         if at.now >= self.zero {
+            for pair in &self.pairs {
+                pair.follow(&mut self.nodes, at);
+            }
             connections::follow(self.drill, &mut self.nodes, at);
+            for feed in &mut self.feeds {
+                feed.advance(&mut self.nodes, at);
+            }
         }
         for node in &mut self.nodes {
             let Some((pod, workload)) = node.pod.as_ref().zip(node.workload) else { continue };
@@ -211,25 +234,28 @@ impl<'a> Fleet<'a> {
                 (is_deployed || node.name == listed.name) && node.pod.as_ref().is_none_or(|pod| pod.is_deleted)
             };
             let Some(index) = self.nodes.iter().position(fits) else { continue };
-            let node = &mut self.nodes[index];
+            let node = &self.nodes[index];
             let is_lost = node.has(&Fault::MachineLost {});
             let machine = if is_lost { spare_machine_of(&node.name) } else { machine_of(&node.name) };
-            node.faults.retain(|of| !matches!(of.event.fault, Fault::MachineLost {} | Fault::Terminating {}));
-            node.stop();
             let (uid, name) = (listed.uid.to_owned(), listed.name.to_owned());
             let instance = listed.instance.to_owned();
             let pod =
                 Pod { uid, name, machine, is_deleted: false, is_in_service: false, is_upstream: false, instance };
-            let Some(former) = node.pod.replace(pod) else { continue };
-            let ended_a_fault = self.note_restart(index, at.now);
-            changes.push(if former.instance == listed.instance {
-                Change::PodReplaced { node: index, ended_a_fault }
-            } else {
-                Change::FailedOver {
-                    node: index,
-                    ended_a_fault: self.repair(index, Repair::Failover) || ended_a_fault || is_lost,
-                }
-            });
+            for index in self.containers_of(index) {
+                let node = &mut self.nodes[index];
+                node.faults.retain(|of| !matches!(of.event.fault, Fault::MachineLost {} | Fault::Terminating {}));
+                node.stop();
+                let Some(former) = node.pod.replace(pod.clone()) else { continue };
+                let ended_a_fault = self.note_restart(index, at.now);
+                changes.push(if former.instance == listed.instance {
+                    Change::PodReplaced { node: index, ended_a_fault }
+                } else {
+                    Change::FailedOver {
+                        node: index,
+                        ended_a_fault: self.repair(index, Repair::Failover) || ended_a_fault || is_lost,
+                    }
+                });
+            }
         }
     }
 

@@ -9,6 +9,8 @@ use crate::chain::{Software, ValidatorClient};
 
 /// The name of all references as a target.
 pub(super) const REFERENCES: &str = "references";
+/// Begins the names of the execution clients' Network and of its references.
+const EXECUTION: &str = "execution-";
 
 /// A fleet, what happens to it, and what is right.
 #[derive(Clone, Debug, Deserialize)]
@@ -39,6 +41,9 @@ pub(super) struct Network {
     /// Fields of the spec of the user's own Network.
     #[serde(skip)]
     pub own_spec: Map<String, Value>,
+    /// Begins its name and those of its references.
+    #[serde(skip)]
+    pub prefix: String,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -60,6 +65,11 @@ pub(super) struct Workload {
     pub watched: Option<bool>,
     /// The workload without which its pods do not work.
     pub uses: Option<String>,
+    /// The beacon nodes whose execution clients its pods are.
+    pub execution_of: Option<String>,
+    /// Whether it is a second container in their pods.
+    #[serde(default)]
+    pub same_pod: bool,
     #[serde(default)]
     pub policy: Map<String, Value>,
 }
@@ -238,12 +248,41 @@ impl Drill {
     /// The pods and references that an event happens to.
     pub(crate) fn targets_of(&self, event: &Event) -> Vec<String> {
         let first = self.workloads.first();
-        match event.fault.scope() {
+        let mut targets = match event.fault.scope() {
             Scope::Chain | Scope::ControlPlane => Vec::new(),
             _ if !event.targets.is_empty() => self.expand(&event.targets),
             Scope::Workload => first.map(Workload::pod_names).unwrap_or_default(),
             Scope::Pod | Scope::PodOrReference => first.iter().map(|first| format!("{}-0", first.name)).collect(),
+        };
+        if event.fault.hits_all_containers() {
+            for sidecar in self.workloads.iter().filter(|workload| workload.same_pod) {
+                let is_hit = |index: &usize| targets.contains(&format!("{}-{index}", sidecar.owner_name()));
+                let hit: Vec<_> = (0..sidecar.pods).filter(is_hit).collect();
+                targets.extend(hit.iter().map(|index| format!("{}-{index}", sidecar.name)));
+            }
         }
+        targets
+    }
+
+    /// The network of the execution clients, if it has pairs.
+    pub(super) fn execution_network(&self) -> Option<Network> {
+        self.workloads.iter().any(|workload| workload.execution_of.is_some()).then(|| Network {
+            family: Some(Family::EthereumExecution),
+            block_time: Some(self.network.block_time()),
+            references: self.network.references,
+            own_spec: Map::new(),
+            prefix: EXECUTION.into(),
+        })
+    }
+
+    pub(super) fn networks(&self) -> impl Iterator<Item = Network> {
+        std::iter::once(self.network.clone()).chain(self.execution_network())
+    }
+
+    pub(super) fn network_of(&self, workload: &Workload) -> Network {
+        self.execution_network()
+            .filter(|_| workload.execution_of.is_some())
+            .unwrap_or_else(|| self.network.clone())
     }
 
     /// Replaces the names of groups by those of their members.
@@ -282,7 +321,7 @@ impl Network {
     }
 
     pub fn reference_names(&self) -> Vec<String> {
-        (0..self.references).map(|index| format!("reference-{index}")).collect()
+        (0..self.references).map(|index| format!("{}reference-{index}", self.prefix)).collect()
     }
 
     pub fn software(&self, role: Role) -> Software {
@@ -306,8 +345,13 @@ impl Workload {
         (0..self.pods).map(|index| format!("{}-{index}", self.name)).collect()
     }
 
+    /// The workload whose pods it runs in.
+    pub fn owner_name(&self) -> &str {
+        self.execution_of.as_ref().filter(|_| self.same_pod).unwrap_or(&self.name)
+    }
+
     pub fn has_service(&self) -> bool {
-        self.service.unwrap_or(matches!(self.role, Role::FullNode | Role::Sentry))
+        self.service.unwrap_or(!self.same_pod && matches!(self.role, Role::FullNode | Role::Sentry))
     }
 
     fn step(&self, name: &str) -> Option<&Value> {
@@ -334,6 +378,7 @@ impl Workload {
 
     pub fn software(&self, network: &Network) -> Software {
         match self.client {
+            None if self.execution_of.is_some() => Software::Geth,
             None => network.software(self.role),
             Some(Client::Besu) => Software::Besu,
             Some(Client::Lighthouse) => Software::ValidatorClient(ValidatorClient::Lighthouse),
@@ -344,6 +389,23 @@ impl Workload {
 }
 
 impl Event {
+    /// A fault that a node has from another, for as long as that one fails.
+    pub(super) const fn induced(fault: Fault) -> Self {
+        Self {
+            fault,
+            targets: Vec::new(),
+            at: 0,
+            after_restart: false,
+            lasts: None,
+            every: None,
+            ended_by: Vec::new(),
+            restart_of: Vec::new(),
+            returns_after: None,
+            requests: None,
+            log: None,
+        }
+    }
+
     pub fn is_ended_by_restart(&self) -> bool {
         self.ended_by.contains(&Repair::Restart)
     }
@@ -384,6 +446,11 @@ impl Fault {
     /// Whether it is work that ends when it is done, and that a restart would lose.
     pub fn is_progress(&self) -> bool {
         matches!(self, Self::Starting {} | Self::Initializing {} | Self::Syncing { .. })
+    }
+
+    /// Whether it happens to a pod, and not to one of its processes.
+    pub fn hits_all_containers(&self) -> bool {
+        self.deletes_pod() || *self == Self::MachineLost {}
     }
 
     /// Whether it begins with the deletion of the pod.

@@ -6,7 +6,7 @@ use mainstay_apiserver::controllers::node_set_definition;
 use mainstay_resources::{IN_ROTATION, SERVING};
 use serde_json::{Value, json};
 
-use super::format::{Drill, Fault, Owner, Workload};
+use super::format::{Drill, Fault, Network, Owner, Workload};
 use crate::{chain::Software, virtual_time::SINK};
 
 const NAMESPACE: &str = "chain";
@@ -44,21 +44,30 @@ pub(super) fn cluster(drill: &Drill) -> Vec<Value> {
     objects.extend(
         machines.iter().map(|name| json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}})),
     );
-    let network = &drill.network;
+    objects.extend(drill.networks().map(|of| network(&of)));
+    objects
+}
+
+fn name_of(network: &Network) -> String {
+    format!("{}{NETWORK}", network.prefix)
+}
+
+fn network(network: &Network) -> Value {
     let references = network.reference_names().into_iter();
     let mut spec = json!(network.own_spec);
     spec["references"] =
         references.map(|name| json!({"url": format!("http://{}", host_of(&name)), "name": name})).collect();
     (spec["family"], spec["chainId"]) = (json!(network.family()), json!(network.chain_id()));
     (spec["blockTime"], spec["allowedNamespaces"]) = (json!(network.block_time()), json!([NAMESPACE]));
-    objects.push(
-        json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": NETWORK}, "spec": spec}),
-    );
-    objects
+    json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": name_of(network)}, "spec": spec})
 }
 
 /// A workload with its Service and its policy.
 pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
+    let policy = workload.is_watched().then(|| policy(drill, workload));
+    if workload.same_pod {
+        return policy.into_iter().collect();
+    }
     let mut labels = json!({"app": workload.name});
     let mut objects = Vec::new();
     if workload.has_service() {
@@ -72,9 +81,11 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
             "metadata": {"name": workload.name.clone() + UPSTREAM, "namespace": NAMESPACE},
             "spec": {"selector": {"app": workload.name, SERVING: "true"}}}));
     }
-    let container = json!({"name": "node", "image": "simulated", "ports": ports(drill, workload),
-        "terminationMessagePolicy": "FallbackToLogsOnError"});
-    let mut pod = json!({"containers": [container]});
+    let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
+        json!({"name": if of.same_pod { "execution" } else { "node" }, "image": "simulated", "ports": ports(drill, of),
+            "terminationMessagePolicy": "FallbackToLogsOnError"})
+    });
+    let mut pod = json!({"containers": containers.collect::<Vec<_>>()});
     if targets_with(drill, &Fault::Initializing {}).any(|target| workload.pod_names().contains(&target)) {
         pod["initContainers"] = json!([{"name": "download", "image": "simulated"}]);
     }
@@ -94,7 +105,7 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         objects.push(standby);
     }
     objects.push(owner);
-    objects.extend(workload.is_watched().then(|| policy(workload)));
+    objects.extend(policy);
     objects
 }
 
@@ -108,9 +119,10 @@ pub(super) fn owner(workload: &Workload) -> Value {
     json!({"apiVersion": version, "kind": kind, "metadata": metadata(workload)})
 }
 
-pub(super) fn policy(workload: &Workload) -> Value {
-    let mut spec = json!({"network": NETWORK, "role": workload.role, "mode": "Enforce", "notify": [SINK],
-        "selector": {"matchLabels": {"app": workload.name}}});
+pub(super) fn policy(drill: &Drill, workload: &Workload) -> Value {
+    let network = name_of(&drill.network_of(workload));
+    let mut spec = json!({"network": network, "role": workload.role, "mode": "Enforce", "notify": [SINK],
+        "selector": {"matchLabels": {"app": workload.owner_name()}}});
     if workload.is_validator_client() {
         spec["telemetry"] =
             json!([{"name": "rpc", "scrape": {"port": VALIDATOR_METRICS, "reads": "EthereumValidator"}}]);

@@ -2,11 +2,13 @@
 
 mod connections;
 mod control_plane;
+mod feed;
 mod fleet;
 mod format;
 mod manifests;
 mod node;
 mod own_policies;
+mod pairs;
 mod referee;
 mod report;
 mod run;

@@ -98,6 +98,10 @@ pub(super) struct Node<'a> {
     pub excess: u8,
     /// Its own pod and that of its upstream (uids), while they are connected.
     pub connection: Option<(String, String)>,
+    /// Whether it is a beacon node whose execution client has not verified its head.
+    pub is_optimistic: bool,
+    /// For an oracle with a feed, when that is late without a further update; else 0.
+    pub feed_is_late_at: u64,
     /// `None` while it has no pod, or that is not scheduled.
     process: Option<Process>,
     /// `None` at the head of the chain.
@@ -122,6 +126,8 @@ impl<'a> Node<'a> {
             faults,
             excess,
             connection: None,
+            is_optimistic: false,
+            feed_is_late_at: 0,
             process,
             head,
             import_time,
@@ -285,6 +291,13 @@ impl<'a> Node<'a> {
         self.is_open(now) && !self.has(&Fault::Closed {})
     }
 
+    /// Whether any request gets a proper answer.
+    pub fn answers(&self, now: u64) -> bool {
+        self.request_faults(now)
+            .iter()
+            .all(|(fault, percent)| *percent < 100 || matches!(fault, RequestFault::Delay(_)))
+    }
+
     fn request_faults(&self, now: u64) -> Vec<(RequestFault, u8)> {
         let of_event = |active: &ActiveFault<'_>| {
             let fault = match &active.event.fault {
@@ -353,13 +366,13 @@ impl<'a> Node<'a> {
     }
 
     /// When the metrics of a validator client first show that it misses attestations: two epochs after its fault or its start.
-    /// 0 for every other node.
+    /// For an oracle, when its feed does. 0 for every other node.
     pub fn misses_show_at(&self) -> u64 {
         let misses =
             self.faults.iter().find(|of| matches!(of.event.fault, Fault::MissesDuties {} | Fault::Stalled { .. }));
         let (Software::ValidatorClient(_), Some(fault), Some(process)) = (self.software, misses, &self.process)
         else {
-            return 0;
+            return misses.map_or(0, |_| self.feed_is_late_at);
         };
         fault.since.max(process.since + process.starts_in) + two_epochs(self.last.block_time)
     }
@@ -367,8 +380,12 @@ impl<'a> Node<'a> {
     /// What its pod does; `None` while that is not scheduled.
     pub fn script(&self, now: u64) -> Option<Script> {
         let Process { container, since_height: started_at, .. } = self.process.clone()?;
-        let mut symptoms =
-            Symptoms { request_faults: self.request_faults(now), started_at, ..Symptoms::default() };
+        let mut symptoms = Symptoms {
+            request_faults: self.request_faults(now),
+            started_at,
+            is_optimistic: self.is_optimistic,
+            ..Symptoms::default()
+        };
         let mut syncs = self.syncs_after_start;
         for ActiveFault { event, height, .. } in &self.faults {
             match event.fault {

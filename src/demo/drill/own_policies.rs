@@ -43,7 +43,7 @@ impl OwnPolicies {
             left_out.extend(own_spec.remove(field).map(|_| format!("the Network's {field}")));
         }
         let (family, block_time, references) = (Some(spec.family), Some(spec.block_time), spec.references.len());
-        let network = Network { family, block_time, references, own_spec };
+        let network = Network { family, block_time, references, own_spec, ..Network::default() };
         let mut own = Self { network, policies: Vec::new(), left_out };
         for object in policies {
             let role = object.spec.role;
@@ -140,7 +140,9 @@ impl OwnPolicies {
             }
         }
         let has_family = drill.network.family.is_none_or(|family| family == self.network.family());
-        (has_family && is_concerned && validate::check(&own).is_ok()).then_some(own)
+        // A pair takes two Networks, and `needs`.
+        let has_pairs = drill.execution_network().is_some();
+        (has_family && !has_pairs && is_concerned && validate::check(&own).is_ok()).then_some(own)
     }
 }
 
@@ -159,7 +161,7 @@ fn answers(software: Software, source: &TelemetrySource) -> bool {
         Software::Web3Signer => source.web3signer.is_some(),
         Software::Hermes => source.hermes.is_some() || reads(Exporter::Hermes),
         Software::Hyperlane => reads(Exporter::Hyperlane),
-        Software::Chainlink => source.chainlink.is_some(),
+        Software::Chainlink => source.chainlink.is_some() || source.feed.is_some(),
         Software::ValidatorClient(_) => reads(Exporter::EthereumValidator),
         Software::Pyth => reads(Exporter::Pyth),
         Software::Described => false,

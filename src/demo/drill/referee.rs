@@ -10,6 +10,7 @@ use super::{
     fleet::Fleet,
     format::{Drill, Event, Expectation, Fault, Scope},
     node::{Moment, Node, Work},
+    pairs::only_suffers,
     report::{BrokenPromise, Entry, Outcome, Page, Promise, Report, Times},
 };
 
@@ -41,6 +42,17 @@ struct History {
     restart: Option<(u64, bool)>,
     /// Whether its next pod follows from that restart.
     is_being_restarted: bool,
+    /// When its pod was last restarted, or its standby took over.
+    repair_began: Option<u64>,
+    /// Whether all its faults are those of its partner.
+    only_suffers: bool,
+}
+
+impl History {
+    fn was_restarted_in_vain(&self) -> bool {
+        self.restart
+            .is_some_and(|(at, was_needed)| !was_needed && self.down_since.is_some_and(|since| since <= at))
+    }
 }
 
 /// For how long a Service has had too few pods (milliseconds).
@@ -64,6 +76,8 @@ pub(super) struct Referee<'a> {
     /// The node of each pod that Mainstay has removed and whose restart has not been judged, by uid.
     restarted: BTreeMap<String, usize>,
     rerouted: BTreeSet<String>,
+    /// By workload, the node that was last the only upstream.
+    upstreams: BTreeMap<usize, usize>,
     firing: BTreeSet<String>,
     /// The health state and the blocking guard that each pod had last.
     statuses: BTreeMap<String, String>,
@@ -108,6 +122,7 @@ impl<'a> Referee<'a> {
             last_outage: None,
             restarted: BTreeMap::new(),
             rerouted: BTreeSet::new(),
+            upstreams: BTreeMap::new(),
             firing: BTreeSet::new(),
             statuses: BTreeMap::new(),
             has_repaired: false,
@@ -148,17 +163,31 @@ impl<'a> Referee<'a> {
         now.saturating_sub(self.last_outage.unwrap_or(self.origin).max(self.last_obstructed))
     }
 
-    /// Mainstay has removed the pod `uid` of this node. `is_needed`: that is a part of what ends a fault.
-    pub fn note_restart(&mut self, index: usize, name: &str, uid: String, is_needed: bool, now: u64) {
+    /// Mainstay has removed the pod `uid` of this node. `needed`: for each node, whether its restart is a part of what ends a
+    /// fault.
+    pub fn note_restart(&mut self, fleet: &Fleet<'_>, node: usize, uid: String, needed: &[bool], now: u64) {
+        let containers = fleet.containers_of(node);
+        for container in &containers {
+            self.histories[*container].repair_began = Some(now);
+        }
+        // Of two containers, the one that the restart helps is judged; else one that loses by it, else the one at fault.
+        let relevance = |index: &usize| {
+            let History { work, only_suffers, down_since, .. } = self.histories[*index];
+            (needed[*index], work == Some(Work::Progresses), down_since.is_some() && !only_suffers)
+        };
+        let index = containers.into_iter().max_by_key(relevance).unwrap_or(node);
+        let (name, is_needed) = (&fleet.nodes[index].name, needed[index]);
         let history = &self.histories[index];
-        let was_in_vain = history
-            .restart
-            .is_some_and(|(at, was_needed)| !was_needed && history.down_since.is_some_and(|since| since <= at));
+        // Nothing shows which is at fault if both answer and stand.
+        let is_next = fleet.beacon_node_of(index).is_some_and(|beacon| {
+            self.histories[beacon].was_restarted_in_vain() && fleet.nodes[beacon].answers(now)
+        });
         let harm = match history.work {
             _ if is_needed => None,
             Some(Work::Progresses) => Some("while it started or synced"),
             _ if history.down_since.is_none() => Some("although it worked"),
-            _ if was_in_vain => Some("again, after a restart that changed nothing"),
+            _ if history.only_suffers && !is_next => Some("although its partner was at fault"),
+            _ if history.was_restarted_in_vain() => Some("again, after a restart that changed nothing"),
             _ => None,
         };
         if let Some(harm) = harm {
@@ -175,6 +204,11 @@ impl<'a> Referee<'a> {
         self.has_repaired |= std::mem::take(&mut self.histories[index].is_being_restarted) && ended_a_fault;
     }
 
+    pub fn note_failover(&mut self, index: usize, name: &str, ended_a_fault: bool, now: u64) {
+        self.histories[index].repair_began = Some(now);
+        self.note_repair(now, format!("the other workload takes over {name}"), ended_a_fault);
+    }
+
     /// Another repair than a restart.
     pub fn note_repair(&mut self, now: u64, what: String, ended_a_fault: bool) {
         self.has_repaired |= ended_a_fault;
@@ -183,7 +217,10 @@ impl<'a> Referee<'a> {
 
     /// The uids of the pods that are out of rotation now.
     pub fn note_rerouted(&mut self, rerouted: BTreeSet<String>, fleet: &Fleet<'_>, now: u64) {
-        for (node, pod) in fleet.nodes.iter().filter_map(|node| Some((&node.name, node.pod.as_ref()?))) {
+        let drill = self.drill;
+        let owners =
+            fleet.nodes.iter().filter(|node| node.workload.is_some_and(|of| !drill.workloads[of].same_pod));
+        for (node, pod) in owners.filter_map(|node| Some((&node.name, node.pod.as_ref()?))) {
             match (self.rerouted.contains(&pod.uid), rerouted.contains(&pod.uid)) {
                 (false, true) => {
                     self.report.reroutings += 1;
@@ -233,7 +270,7 @@ impl<'a> Referee<'a> {
         for (index, node) in fleet.nodes.iter().enumerate().filter(|(_, node)| node.workload.is_some()) {
             let (work, history) = (node.work(at), &mut self.histories[index]);
             let before = history.work.replace(work);
-            history.shows_at = node.misses_show_at();
+            (history.shows_at, history.only_suffers) = (node.misses_show_at(), only_suffers(node));
             if work == Work::Works {
                 history.last_worked = now;
                 history.down_since.take_if(|_| now - history.last_down >= OUTAGE_ENDS_AFTER);
@@ -252,8 +289,20 @@ impl<'a> Referee<'a> {
             }
         }
         for workload in 0..self.drill.workloads.len() {
+            self.watch_upstream(fleet, workload, now);
             self.watch_service(fleet, workload, at);
             self.watch_silence(fleet, workload, now);
+        }
+    }
+
+    fn watch_upstream(&mut self, fleet: &Fleet<'_>, workload: usize, now: u64) {
+        let mut serving =
+            fleet.pods_of(workload).filter(|(_, of)| of.pod.as_ref().is_some_and(|pod| pod.is_upstream));
+        if let (Some((index, node)), None) = (serving.next(), serving.next())
+            && self.drill.workloads[workload].has_upstream()
+            && let Some(former) = self.upstreams.insert(workload, index).filter(|former| *former != index)
+        {
+            self.note(now, format!("the upstream switches from {} to {}", fleet.nodes[former].name, node.name));
         }
     }
 
@@ -310,11 +359,11 @@ impl<'a> Referee<'a> {
             Role::Signer => 3 * MINUTE + SLACK,
             _ => SILENT_FOR,
         };
-        let is_restarting =
-            |node: usize| self.histories[node].restart.is_some_and(|(at, _)| now - at < SILENT_FOR);
+        let is_being_repaired =
+            |node: usize| self.histories[node].repair_began.is_some_and(|at| now - at < SILENT_FOR);
         if !workload.is_watched()
             || !self.firing.is_empty()
-            || fleet.pods_of(index).any(|(node, _)| is_restarting(node))
+            || fleet.pods_of(index).any(|(node, _)| is_being_repaired(node))
         {
             return;
         }
@@ -337,10 +386,12 @@ impl<'a> Referee<'a> {
         for target in status["targets"].as_array().into_iter().flatten() {
             let (pod, health, guard) = (text(&target["pod"]), text(&target["verdict"]), text(&target["guard"]));
             let state = format!("{health} {guard}");
-            if self.statuses.insert(pod.to_owned(), state.clone()) != Some(state) {
+            if self.statuses.insert(format!("{name}/{pod}"), state.clone()) != Some(state) {
                 let blocked = format!("; blocked by {guard}: {}", text(&target["guardMessage"]));
                 let blocked = if guard.is_empty() { "" } else { &blocked };
-                self.note(now, format!("status of {pod}: {health}: {}{blocked}", text(&target["evidence"])));
+                let part =
+                    if self.drill.workloads[index].same_pod { format!("{name} in ") } else { String::new() };
+                self.note(now, format!("status of {part}{pod}: {health}: {}{blocked}", text(&target["evidence"])));
             }
         }
         let is_overdue = |(node, _): &(usize, &Node<'_>)| {

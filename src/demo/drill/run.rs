@@ -29,6 +29,7 @@ use super::{
 use crate::{
     DemoError,
     chain::Chain,
+    machine::sidecar_of,
     virtual_time::{self, VirtualCluster},
 };
 
@@ -114,6 +115,7 @@ impl<'a> Run<'a> {
         let (cluster, network) = (VirtualCluster::new(seed)?, &drill.network);
         let chain = Chain {
             id: Some(network.chain_id().into()),
+            execution_id: drill.execution_network().map(|of| of.chain_id().into()),
             first_height: FIRST_HEIGHT,
             block_time: network.block_time().as_millis(),
             ethereum_block_time: network.block_time().as_millis(),
@@ -121,7 +123,9 @@ impl<'a> Run<'a> {
             ..Chain::default()
         };
         cluster.machines.require_scripts(chain, seed);
-        network.reference_names().iter().for_each(|name| cluster.machines.add_host(&manifests::host_of(name)));
+        for name in drill.networks().flat_map(|of| of.reference_names()) {
+            cluster.machines.add_host(&manifests::host_of(&name));
+        }
         manifests::cluster(drill).into_iter().try_for_each(|object| cluster.create(object))?;
         let fleet = Fleet::new(drill, ZERO, moment(drill, &cluster, 0));
         let referee = Referee::new(drill, ZERO, fleet.nodes.len());
@@ -196,13 +200,12 @@ impl<'a> Run<'a> {
                 }
             }
             Change::PodDeleted { node, pod, uid } if self.control_plane.has_removed(&pod) => {
-                self.referee.note_restart(node, &self.fleet.nodes[node].name, uid, needed[node], now);
+                self.referee.note_restart(&self.fleet, node, uid, needed, now);
             }
             Change::PodDeleted { .. } => {}
             Change::PodReplaced { node, ended_a_fault } => self.referee.note_replacement(node, ended_a_fault),
             Change::FailedOver { node, ended_a_fault } => {
-                let text = format!("the other workload takes over {}", self.fleet.nodes[node].name);
-                self.referee.note_repair(now, text, ended_a_fault);
+                self.referee.note_failover(node, &self.fleet.nodes[node].name, ended_a_fault, now);
             }
             Change::DeletePod(name) => {
                 let named = pods.iter().filter(|pod| pod["metadata"]["name"] == *name);
@@ -231,7 +234,8 @@ impl<'a> Run<'a> {
         for node in &self.fleet.nodes {
             if let Some(script) = node.script(at.now) {
                 let key = node.pod.as_ref().map_or_else(|| manifests::host_of(&node.name), |pod| pod.uid.clone());
-                machines.run_script(&key, script);
+                let is_sidecar = node.workload.is_some_and(|of| self.drill.workloads[of].same_pod);
+                machines.run_script(&if is_sidecar { sidecar_of(&key) } else { key }, script);
             }
             if node.workload.is_some_and(|index| self.drill.workloads[index].role == Role::Validator) {
                 let is_only_slow =
@@ -239,6 +243,9 @@ impl<'a> Run<'a> {
                 let signs = node.work(at) == Work::Works || (is_only_slow && node.keeps_connections(at.now));
                 machines.set_voting(&node.name, signs);
             }
+        }
+        for feed in &self.fleet.feeds {
+            machines.set_feed(&feed.contract, feed.updated_at(at));
         }
         machines.retain_pods(|uid| pods.iter().any(|pod| pod.uid == uid));
     }

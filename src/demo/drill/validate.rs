@@ -43,7 +43,8 @@ pub(super) fn check(drill: &Drill) -> Result<(), String> {
         drill.expect != Expectation::Alert || !drill.causes.is_empty(),
         "causes: with `expect: alert`, name the causes that are right",
     )?;
-    let mut names: BTreeSet<_> = network.reference_names().into_iter().chain([REFERENCES.to_owned()]).collect();
+    let mut names: BTreeSet<_> =
+        drill.networks().flat_map(|of| of.reference_names()).chain([REFERENCES.to_owned()]).collect();
     for (index, workload) in drill.workloads.iter().enumerate() {
         check_workload(drill, workload, &mut names).map_err(|problem| format!("workloads[{index}].{problem}"))?;
     }
@@ -61,10 +62,12 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
     for name in workload.pod_names().into_iter().chain([workload.name.clone()]) {
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
     }
+    check_pair(drill, workload)?;
+    let network = drill.network_of(workload);
     match workload.client {
         None => {}
         Some(Client::Besu) => require(
-            drill.network.software(workload.role).is_execution_client(),
+            network.software(workload.role).is_execution_client(),
             "client: besu is a node of the family EthereumExecution",
         )?,
         Some(Client::Lighthouse | Client::Prysm | Client::Teku) => require(
@@ -95,11 +98,27 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
     if !workload.is_watched() {
         return require(workload.policy.is_empty(), "policy: the workload is not watched: leave one of them out");
     }
-    let object = NodeHealthPolicy::decode_strictly(manifests::policy(workload));
-    let chain =
-        ChainKind { family: drill.network.family(), block_time: Some(drill.network.block_time().as_millis()) };
+    let object = NodeHealthPolicy::decode_strictly(manifests::policy(drill, workload));
+    let chain = ChainKind { family: network.family(), block_time: Some(network.block_time().as_millis()) };
     let validated = object.and_then(|object| policy::validate(&object, chain).map_err(|error| error.to_string()));
     validated.map(drop).map_err(|problem| format!("policy: {problem}"))
+}
+
+fn check_pair(drill: &Drill, execution: &Workload) -> Result<(), String> {
+    let Some(name) = &execution.execution_of else {
+        return require(!execution.same_pod, "samePod: name the beacon nodes in `executionOf`");
+    };
+    let is_beacon = |of: &&Workload| of.name == *name && of.software(&drill.network) == Software::Lighthouse;
+    let beacon = drill.workloads.iter().find(is_beacon);
+    let beacon = beacon.ok_or("executionOf: name a workload of beacon nodes, in the family EthereumConsensus")?;
+    let rivals = drill.workloads.iter().filter(|of| of.execution_of == execution.execution_of);
+    require(rivals.count() == 1, "executionOf: a beacon node has one execution client: name other beacon nodes")?;
+    require(execution.role == Role::FullNode, "role: an execution client is a FullNode")?;
+    require(execution.pods == beacon.pods, &format!("pods: write {}, as for {name}", beacon.pods))?;
+    require(
+        !execution.same_pod || !(execution.has_service() || execution.has_upstream()),
+        &format!("samePod: only {name} can have a Service: leave out `service` and `switchUpstream`"),
+    )
 }
 
 fn check_times(drill: &Drill, event: &Event) -> Result<(), String> {
@@ -139,6 +158,16 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
         &format!("targets: {name} happens to whole workloads: write their names"),
     )?;
     let targets = drill.targets_of(event);
+    if scope == Scope::Workload || event.fault.hits_all_containers() {
+        for (target, of) in targets.iter().filter_map(|target| Some((target, workload_of(target)?))) {
+            let pod = target.replacen(&of.name, of.owner_name(), 1);
+            let is_named = !of.same_pod || (scope != Scope::Workload && targets.contains(&pod));
+            require(
+                is_named,
+                &format!("targets: {name} happens to whole pods: name those of {}", of.owner_name()),
+            )?;
+        }
+    }
     require(!targets.is_empty(), "targets: the network has no references")?;
     for target in &targets {
         let Some(workload) = workload_of(target) else {

@@ -131,6 +131,7 @@ name: horcrux-invalid-combined-signature
 about: A validator with a threshold signer misses hundreds of blocks in a row, until two of three cosigners are restarted.
 source: https://github.com/amygdala-labs/horcrux/issues/255
 # Left out: horcrux's metrics. The log line is a cosigner's.
+# Its repair takes `needs`, and a larger budget than the preset's one restart of a signer in an hour.
 network: {family: CometBFT, references: 2}
 workloads:
 - {name: validator, role: Validator}

@@ -50,10 +50,14 @@ causes: [Configuration, Wallet]
 name: youves-oracle-reads-stuck-node
 about: One of the nodes that an oracle reads is stuck and still answers, so that the oracle delivers no prices.
 source: https://docs.youves.com/postmortems/postmortem_incident_3
-# Chainlink stands in for this Tezos oracle. Left out: the feed. The stuck node is another party's, so it has no policy.
+# Chainlink stands in for this Tezos oracle. The stuck node is another party's, so it has no policy.
+# Assumed: a price every 15 minutes, and an owner who watches it. The real contract has no `latestRoundData`.
 network: {family: EthereumExecution, blockTime: 30s, references: 2}
 workloads:
-- {name: oracle, role: Oracle}
+- name: oracle
+  role: Oracle
+  policy:
+    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 15m}}]
 events:
 - {fault: missesDuties, endedBy: [upstream, patch]}
 expect: alert
@@ -75,10 +79,14 @@ for: 80m
 name: lido-oracle-report-late
 about: An oracle cannot handle a missed slot, and its report waits six hours for a patch.
 source: https://blog.lido.fi/post-mortem-delayed-oracle-report/
-# Chainlink stands in for this oracle. Left out: the overdue report, which was the only sign outside the process.
+# Chainlink stands in for this oracle, and a price feed for its daily report, which its owners did watch: their alert came
+# after 15 minutes. Assumed: the `feed` source can read the time of that report.
 network: {family: EthereumExecution, references: 2}
 workloads:
-- {name: oracle, role: Oracle}
+- name: oracle
+  role: Oracle
+  policy:
+    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 24h}}]
 events:
 - {fault: missesDuties, endedBy: [patch]}
 expect: alert

@@ -66,3 +66,23 @@ events:
 expect: repair
 causes: [MachineLost]
 within: {recovery: 4m}
+---
+name: oracle-upstream-stalls
+about: The node that an oracle reads answers and gets no blocks, and there is another.
+network: {family: EthereumExecution, references: 2}
+workloads:
+- name: nodes
+  pods: 2
+  policy:
+    remediation: {switchUpstream: {prefer: [{statefulset.kubernetes.io/pod-name: nodes-0}]}, restart: {}, page: {}}
+- name: oracle
+  role: Oracle
+  uses: nodes
+  policy:
+    needs: [{policy: nodes, match: Serving}]
+    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 15m}}]
+events:
+- {fault: stalled, targets: [nodes-0], endedBy: [restart]}
+expect: repair
+causes: [Stalled]
+within: {restart: 1m}

@@ -5,15 +5,16 @@ use std::{
     net::{IpAddr, Ipv4Addr, TcpListener},
 };
 
-use mainstay_apiserver::controllers::{Container, Runtime};
+use mainstay_apiserver::controllers::{Container, ContainerState, Runtime};
 use mainstay_signing::Pod;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::{Addressing, MISSED, Machines, POD_NETWORK, Process};
+use super::{Addressing, MISSED, Machines, POD_NETWORK, Process, Running, sidecar_of};
 use crate::{
     chain::{Condition, Software},
     described,
+    symptoms::RequestFault,
 };
 
 fn text(value: &Value) -> String {
@@ -22,6 +23,12 @@ fn text(value: &Value) -> String {
 
 fn uid(pod: &Value) -> String {
     text(&pod["metadata"]["uid"])
+}
+
+impl Running {
+    fn processes_of(&self, uid: &str) -> impl Iterator<Item = &Process> + use<'_> {
+        self.processes.get(uid).into_iter().chain(self.processes.get(&sidecar_of(uid)))
+    }
 }
 
 impl Runtime for Machines {
@@ -88,20 +95,26 @@ impl Runtime for Machines {
 
     /// Like a probe of the port: a hung node is ready, because it accepts connections.
     fn is_ready(&self, pod: &Value) -> bool {
-        self.state().processes.get(&uid(pod)).is_some_and(|process| process.is_ready(Instant::now()))
+        let (state, uid) = (self.state(), uid(pod));
+        state.processes.get(&uid).is_some_and(|process| process.is_ready(Instant::now()))
+            && !state.processes.get(&sidecar_of(&uid)).is_some_and(|of| of.symptoms.always(&RequestFault::Refuse))
     }
 
+    /// The kubelet in memory has one state for all containers of a pod, so it gets the worst.
     fn container(&self, pod: &Value) -> Option<Container> {
-        self.state().processes.get(&uid(pod))?.container.clone()
+        let state = self.state();
+        let containers = state.processes_of(&uid(pod)).filter_map(|process| process.container.as_ref());
+        containers.max_by_key(|of| (of.state != ContainerState::Running, of.restarts)).cloned()
     }
 
     /// A hung node must be killed.
     fn stop(&self, pod: &Value, by_force: bool) -> bool {
         let (mut state, uid, now) = (self.state(), uid(pod), self.now());
-        let process = state.processes.get(&uid);
-        let ends =
-            process.is_none_or(|process| (by_force || !process.is_hung()) && !process.symptoms.cannot_be_removed);
+        let ends = state
+            .processes_of(&uid)
+            .all(|process| (by_force || !process.is_hung()) && !process.symptoms.cannot_be_removed);
         if ends && let Some(process) = state.processes.remove(&uid) {
+            state.processes.remove(&sidecar_of(&uid));
             let height = state.chain.height(process.software, now);
             state.votes.set(&process.name, false, height);
         }

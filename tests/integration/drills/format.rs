@@ -63,3 +63,17 @@ fn wrong_files_are_refused() {
     assert_refused(&valid.replace("pods: 2", "policy: {rule: []}"), "workloads[0].policy: spec.rule");
     assert_refused(&format!("{valid}network: {{family: Other}}"), "network.family");
 }
+
+#[test]
+fn wrong_pairs_are_refused() {
+    for (geth, fault, problem) in [
+        ("samePod: true", "hung", "name the beacon nodes in `executionOf`"),
+        ("executionOf: geth", "hung", "name a workload of beacon nodes"),
+        ("executionOf: nodes", "hung", "pods: write 2, as for nodes"),
+        ("executionOf: nodes, pods: 2, samePod: true", "machineLost", "whole pods: name those of nodes"),
+    ] {
+        let drill = with_event(&format!("{{fault: {fault}, targets: [geth-0]}}"))
+            .replace("pods: 2}", &format!("pods: 2}}, {{name: geth, {geth}}}"));
+        assert_refused(&format!("{drill}network: {{family: EthereumConsensus}}"), problem);
+    }
+}

@@ -9,7 +9,9 @@ mod duties;
 mod format;
 mod hard_faults;
 mod noise;
+mod oracles;
 mod outcomes;
+mod pairs;
 mod partners;
 mod random_drill;
 mod random_fleets;
@@ -28,6 +30,11 @@ fn number(variable: &str, usual: u64) -> u64 {
 /// `fields` are those after `name` and `about`.
 fn run(fields: &str) -> drill::Report {
     drill::run(&drill::parse("test", &format!("{{name: test, about: test, {fields}}}")).unwrap()[0], 1).unwrap()
+}
+
+/// The seconds at which the timeline has these words.
+fn times_of(report: &drill::Report, words: &str) -> Vec<u64> {
+    report.timeline.iter().filter(|entry| entry.text.contains(words)).map(|entry| entry.at).collect()
 }
 
 fn run_keeping_the_promises(fields: &str) -> drill::Report {

@@ -1,8 +1,8 @@
 //! Relayers and validators with their upstream, sentries, signer and standby.
 
-use mainstay_demo::drill::{Outcome, Report};
+use mainstay_demo::drill::Outcome;
 
-use super::{run, run_keeping_the_promises};
+use super::{run, run_keeping_the_promises, times_of};
 
 const CHAIN: &str = "network: {family: CometBFT, references: 2}";
 const FIRST: &str = "{statefulset.kubernetes.io/pod-name: nodes-0}";
@@ -23,16 +23,12 @@ fn with_standby(settings: &str) -> String {
     )
 }
 
-/// The seconds at which the timeline has these words.
-fn times_of(report: &Report, words: &str) -> Vec<u64> {
-    report.timeline.iter().filter(|entry| entry.text.contains(words)).map(|entry| entry.at).collect()
-}
-
 #[test]
 fn relayer_works_through_another_node_within_a_minute() {
     for (fault, restarts) in [("stalled", 1), ("hung", 1), ("machineLost", 1), ("closed", 0), ("crashLoop", 0)] {
         let events = format!("events: [{{fault: {fault}, targets: [nodes-0]}}], expect: wait, for: 100s");
         let report = run(&format!("{}, {events}", with_upstream("")));
+        assert_eq!(times_of(&report, "switches from nodes-0 to nodes-1").len(), 1, "{fault}: {report:#?}");
         assert_eq!(times_of(&report, "restarts relayer-0").len(), restarts, "{fault}: {report:#?}");
         assert!(times_of(&report, "relayer-0 works").iter().all(|at| *at <= 60), "{fault}: {report:#?}");
         assert_eq!(times_of(&report, "relayer-0 works").len(), 1, "{fault}: {report:#?}");
@@ -97,7 +93,7 @@ fn standby_takes_over_when_the_restart_has_not_helped_and_hands_back() {
     let report = run(&format!("{}, {events}, expect: repair, for: 30m", with_standby(", returnAfter: 10m")));
     assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
     let [away, back] = times_of(&report, "workload takes over")[..] else { panic!("{report:#?}") };
-    assert!(back - away >= 600, "{report:#?}");
+    assert!(back - away >= 600 && report.pages.is_empty(), "{report:#?}");
 }
 
 #[test]
@@ -177,12 +173,70 @@ fn relayer_that_crashes_without_its_node_waits_for_the_repair_of_that_node() {
 
 #[test]
 fn standby_that_fails_like_its_primary_is_paged_and_stays() {
-    let report = run(&format!(
-        "{}, events: [{{fault: crashLoop}}], expect: alert, causes: [Unknown], for: 25m",
-        with_standby("")
+    for (fault, cause, restarts, paged_within) in
+        [("crashLoop", "Unknown", 0, 120), ("backlog", "Stalled", 1, 240)]
+    {
+        let events = format!("events: [{{fault: {fault}}}], expect: alert, causes: [{cause}], for: 25m");
+        let report = run_keeping_the_promises(&format!("{}, {events}", with_standby("")));
+        let [moved] = times_of(&report, "workload takes over")[..] else { panic!("{report:#?}") };
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, restarts), "{report:#?}");
+        assert!(report.times.page.is_some_and(|at| (moved..moved + paged_within).contains(&at)), "{report:#?}");
+    }
+}
+
+#[test]
+fn standby_that_starts_slowly_is_not_paged() {
+    let fleet = with_standby("").replace("owner:", "startsIn: 9m, owner:");
+    let report =
+        run_keeping_the_promises(&format!("{fleet}, events: [{{fault: machineLost}}], expect: repair, for: 14m"));
+    assert_eq!((report.outcome, report.times.page), (Outcome::Repaired, None), "{report:#?}");
+}
+
+#[test]
+fn pod_that_is_left_on_a_lost_machine_is_not_paged_while_its_replacement_works() {
+    for (next, outcome) in [("{slow: {latency: 1ms}}", Outcome::Waited), ("crashLoop", Outcome::AlertedWithCause)]
+    {
+        let report = run_keeping_the_promises(&format!(
+            "{CHAIN}, workloads: [{{name: relayer, role: Relayer, owner: Deployment}}], expect: wait, for: 12m,
+             events: [{{fault: machineLost}}, {{fault: {next}, afterRestart: true}}], causes: [MachineLost, Unknown]"
+        ));
+        assert_eq!(
+            (report.outcome, report.pages.is_empty()),
+            (outcome, outcome == Outcome::Waited),
+            "{report:#?}"
+        );
+    }
+}
+
+#[test]
+fn new_operator_restarts_the_only_sentry_with_one_reference() {
+    for fault in ["hung", "stalled", "closed"] {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: 1}}, expect: repair, for: 7m, workloads: [{{name: sentry, role: Sentry}},
+             {{name: validator, role: Validator, uses: sentry, policy: {{needs: [{{policy: sentry}}]}}}}],
+             events: [{{fault: {fault}, endedBy: [restart]}}, {{fault: operatorDown, at: 100s, lasts: 10s}}]"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{fault}: {report:#?}");
+    }
+}
+
+#[test]
+fn new_operator_lets_a_node_start_that_was_ready_before_its_crash() {
+    let report = run_keeping_the_promises(&format!(
+        "{CHAIN}, workloads: [{{name: node}}], expect: wait, for: 10m,
+         events: [{{fault: starting, lasts: 8m}}, {{fault: operatorDown, at: 100s, lasts: 10s}}]"
     ));
-    assert_eq!((times_of(&report, "workload takes over").len(), report.restarts), (1, 0), "{report:#?}");
-    assert!(report.times.page.is_some_and(|at| at < 14 * 60), "{report:#?}");
+    assert_eq!(report.restarts, 0, "{report:#?}");
+}
+
+#[test]
+fn cosigners_are_restarted_until_their_validator_signs_if_the_budget_allows() {
+    let report = run_keeping_the_promises(&format!(
+        "{CHAIN}, workloads: [{{name: validator, role: Validator, policy: {{needs: [{{policy: cosigners}}]}}}},
+         {{name: cosigners, role: Signer, pods: 3, policy: {{guard: {{budget: [{{actions: 3, per: 1h}}]}}}}}}], expect: repair,
+         events: [{{fault: missesDuties, endedBy: [restart], restartOf: [cosigners-0, cosigners-1]}}], for: 14m"
+    ));
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 3), "{report:#?}");
 }
 
 #[test]

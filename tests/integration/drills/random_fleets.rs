@@ -2,7 +2,12 @@
 
 use serde_json::Value;
 
-use super::{binary::run_drills, number, random_drill::random_drill, random_partners::random_partners};
+use super::{
+    binary::run_drills,
+    number,
+    random_drill::random_drill,
+    random_partners::{random_pairs, random_partners},
+};
 
 /// Failing drills that are printed in full.
 const SHOWN: usize = 5;
@@ -30,6 +35,12 @@ fn promises_hold_on_random_fleets() {
 #[ignore = "simulates hours"]
 fn promises_hold_on_random_validators_and_relayers_with_their_partners() {
     check_promises(random_partners, number("RUNS", 300) / 3);
+}
+
+#[test]
+#[ignore = "simulates hours"]
+fn promises_hold_on_random_beacon_nodes_with_their_execution_clients() {
+    check_promises(random_pairs, number("RUNS", 300) / 6);
 }
 
 fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
