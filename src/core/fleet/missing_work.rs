@@ -2,7 +2,7 @@
 
 use mainstay_resources::policy::{Role, Severity};
 
-use super::TargetEntry;
+use super::{TargetEntry, feed};
 use crate::{policy::Policy, signal::Signal};
 
 /// A source and its poll note the time a moment apart (milliseconds).
@@ -18,7 +18,7 @@ pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'st
     } else if policy.role == Role::Relayer {
         missing_relaying(policy, target)
     } else {
-        None
+        (policy.role == Role::Oracle && feed::is_late(policy, target)).then_some("its feed is overdue")
     }
 }
 

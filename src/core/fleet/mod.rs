@@ -25,6 +25,7 @@ mod attesting;
 mod claims;
 mod decision_context;
 mod duties;
+mod feed;
 mod history;
 mod journal;
 mod labelling;

@@ -99,9 +99,9 @@ impl TargetSnapshot {
 }
 
 impl PolicySnapshot {
-    fn note_triggers(&mut self, journal: &[Arc<NodeRemediation>], now: Now) {
+    fn note_triggers(&mut self, fleet: &Fleet, journal: &[Arc<NodeRemediation>], now: Now) {
         if self.policy.escalation.standby.is_some() {
-            let situation = Situation { snapshot: self, journal, now };
+            let situation = Situation { snapshot: self, journal, now, fleet };
             let (reset, has_failed) = (standby::find_reset(&situation), standby::has_failed(&situation));
             for target in &mut self.targets {
                 (target.facts.replicas_reset, target.facts.follows_failed_standby) = (reset.clone(), has_failed);
@@ -110,7 +110,7 @@ impl PolicySnapshot {
         }
         for step in Arc::clone(&self.policy).escalation.steps() {
             let Some(trigger) = step.spec().trigger else { continue };
-            for Due { target, evidence } in trigger(&Situation { snapshot: self, journal, now }) {
+            for Due { target, evidence } in trigger(&Situation { snapshot: self, journal, now, fleet }) {
                 self.targets[target].facts.triggers.push(Trigger { step, evidence });
             }
         }
@@ -200,7 +200,7 @@ impl Fleet {
             peers: self.find_peers(&entry.policy),
             replicas_reset: None,
         };
-        snapshot.note_triggers(journal, at);
+        snapshot.note_triggers(self, journal, at);
         Some(snapshot)
     }
 
@@ -330,8 +330,10 @@ fn target_facts(
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.first_seen),
-        // An earlier process's answers show that the port is the right one, but not that a closed one has been open.
-        start: if entry.answers.last.is_none() && values.fault != Some(Fault::Hung) && !target.pod.is_pending() {
+        start: if !entry.answers.has_been_open(&target.pod)
+            && values.fault != Some(Fault::Hung)
+            && !target.pod.is_pending()
+        {
             Start::NoPodHasAnswered
         } else {
             target.answers.start(&target.pod, values.fault)
