@@ -14,6 +14,7 @@ pub(super) enum Software {
     Signer,
     Geth,
     Besu,
+    OpNode,
     Lighthouse,
     ValidatorClient(ValidatorClient),
     Polkadot,

@@ -39,6 +39,8 @@ pub(super) struct Symptoms {
     pub last_duty: Option<u64>,
     /// The height since which it has relayed no packet.
     pub backlog_since: Option<u64>,
+    /// The height since which op-node has got no block of L1.
+    pub lost_l1_at: Option<u64>,
     /// Its kubelet does not finish the deletion of its pod.
     pub cannot_be_removed: bool,
 }

@@ -5,6 +5,7 @@ mod beacon;
 mod beacon_duties;
 mod cometbft;
 mod execution;
+mod op_node;
 pub(crate) mod repairs;
 mod services;
 pub(crate) mod solana;
@@ -94,6 +95,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
         Software::ValidatorClient(client) => {
             (path == "/metrics").then(|| Answer::text(validator_clients::page(node, client)))
         }
+        Software::OpNode => call(op_node::call),
         Software::Polkadot => call(substrate::call),
         Software::Agave => call(solana::call),
         Software::Web3Signer | Software::Hermes | Software::Hyperlane | Software::Chainlink | Software::Pyth => {

@@ -86,6 +86,7 @@ pub(super) enum Owner {
 #[serde(rename_all = "camelCase")]
 pub(super) enum Client {
     Besu,
+    OpNode,
     Lighthouse,
     Prysm,
     Teku,
@@ -148,6 +149,7 @@ pub(crate) enum Fault {
     WrongState {},
     MissesDuties {},
     Backlog {},
+    LosesL1 {},
     Unready {},
     Crash(Crash),
     CrashLoop(Crash),
@@ -264,9 +266,10 @@ impl Drill {
         targets
     }
 
-    /// The network of the execution clients, if it has pairs.
+    /// The network of the execution clients of beacon nodes. Those of op-node share the rollup's.
     pub(super) fn execution_network(&self) -> Option<Network> {
-        self.workloads.iter().any(|workload| workload.execution_of.is_some()).then(|| Network {
+        let has_pairs = self.workloads.iter().any(|workload| workload.execution_of.is_some());
+        (has_pairs && self.network.family() == Family::EthereumConsensus).then(|| Network {
             family: Some(Family::EthereumExecution),
             block_time: Some(self.network.block_time()),
             references: self.network.references,
@@ -369,7 +372,7 @@ impl Workload {
     }
 
     pub fn is_validator_client(&self) -> bool {
-        self.client.is_some_and(|client| client != Client::Besu)
+        self.client.is_some_and(|client| !matches!(client, Client::Besu | Client::OpNode))
     }
 
     pub fn is_watched(&self) -> bool {
@@ -381,6 +384,7 @@ impl Workload {
             None if self.execution_of.is_some() => Software::Geth,
             None => network.software(self.role),
             Some(Client::Besu) => Software::Besu,
+            Some(Client::OpNode) => Software::OpNode,
             Some(Client::Lighthouse) => Software::ValidatorClient(ValidatorClient::Lighthouse),
             Some(Client::Prysm) => Software::ValidatorClient(ValidatorClient::Prysm),
             Some(Client::Teku) => Software::ValidatorClient(ValidatorClient::Teku),

@@ -10,6 +10,7 @@ use super::format::{Drill, Fault, Network, Owner, Workload};
 use crate::{chain::Software, virtual_time::SINK};
 
 const NAMESPACE: &str = "chain";
+const OP_NODE_RPC: u64 = 9545;
 const NETWORK: &str = "drill";
 /// The label that distinguishes the pods of a standby from those of its primary.
 pub(super) const INSTANCE: &str = "instance";
@@ -123,6 +124,9 @@ pub(super) fn policy(drill: &Drill, workload: &Workload) -> Value {
     let network = name_of(&drill.network_of(workload));
     let mut spec = json!({"network": network, "role": workload.role, "mode": "Enforce", "notify": [SINK],
         "selector": {"matchLabels": {"app": workload.owner_name()}}});
+    if workload.software(&drill.network) == Software::OpNode {
+        spec["telemetry"] = json!([{"name": "rpc", "opNode": {"port": OP_NODE_RPC}}]);
+    }
     if workload.is_validator_client() {
         spec["telemetry"] =
             json!([{"name": "rpc", "scrape": {"port": VALIDATOR_METRICS, "reads": "EthereumValidator"}}]);
@@ -147,6 +151,7 @@ fn ports(drill: &Drill, workload: &Workload) -> Vec<Value> {
         Software::CometBft { .. } | Software::Signer | Software::Described => 26657,
         Software::Geth | Software::Besu => 8545,
         Software::Lighthouse => 5052,
+        Software::OpNode => OP_NODE_RPC,
         Software::ValidatorClient(_) => VALIDATOR_METRICS,
         Software::Polkadot => 9944,
         Software::Agave => 8899,

@@ -333,6 +333,7 @@ impl<'a> Node<'a> {
                     | Fault::WrongState {}
                     | Fault::MissesDuties {}
                     | Fault::Backlog {}
+                    | Fault::LosesL1 {}
                     | Fault::Unready {}
             )
         })
@@ -399,6 +400,7 @@ impl<'a> Node<'a> {
                 Fault::WrongState {} => (syncs, symptoms.forked_at) = (false, Some(*height)),
                 Fault::MissesDuties {} => symptoms.last_duty = Some(*height),
                 Fault::Backlog {} => symptoms.backlog_since = Some(*height),
+                Fault::LosesL1 {} => symptoms.lost_l1_at = Some(*height),
                 Fault::Unready {} => symptoms.is_unready = true,
                 Fault::Terminating {} | Fault::MachineLost {} => symptoms.cannot_be_removed = true,
                 _ => {}

@@ -86,7 +86,7 @@ impl OwnPolicies {
                 [&mut source.execution, &mut source.consensus, &mut source.substrate, &mut source.web3signer];
             ports
                 .into_iter()
-                .chain([&mut source.hermes, &mut source.chainlink])
+                .chain([&mut source.op_node, &mut source.hermes, &mut source.chainlink])
                 .flatten()
                 .for_each(|of| of.path = None);
             source.solana.iter_mut().for_each(|of| of.path = None);
@@ -140,8 +140,8 @@ impl OwnPolicies {
             }
         }
         let has_family = drill.network.family.is_none_or(|family| family == self.network.family());
-        // A pair takes two Networks, and `needs`.
-        let has_pairs = drill.execution_network().is_some();
+        // A pair takes two policies of one role, and `needs`.
+        let has_pairs = drill.workloads.iter().any(|workload| workload.execution_of.is_some());
         (has_family && !has_pairs && is_concerned && validate::check(&own).is_ok()).then_some(own)
     }
 }
@@ -156,6 +156,7 @@ fn answers(software: Software, source: &TelemetrySource) -> bool {
         Software::CometBft { .. } | Software::Signer => source.cometbft.is_some(),
         Software::Geth | Software::Besu => source.execution.is_some(),
         Software::Lighthouse => source.consensus.is_some(),
+        Software::OpNode => source.op_node.is_some(),
         Software::Polkadot => source.substrate.is_some(),
         Software::Agave => source.solana.is_some(),
         Software::Web3Signer => source.web3signer.is_some(),

@@ -66,9 +66,9 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
     let network = drill.network_of(workload);
     match workload.client {
         None => {}
-        Some(Client::Besu) => require(
+        Some(Client::Besu | Client::OpNode) => require(
             network.software(workload.role).is_execution_client(),
-            "client: besu is a node of the family EthereumExecution",
+            "client: besu and opNode are nodes of the family EthereumExecution",
         )?,
         Some(Client::Lighthouse | Client::Prysm | Client::Teku) => require(
             (drill.network.family(), workload.role) == (Family::EthereumConsensus, Role::Validator),
@@ -108,9 +108,11 @@ fn check_pair(drill: &Drill, execution: &Workload) -> Result<(), String> {
     let Some(name) = &execution.execution_of else {
         return require(!execution.same_pod, "samePod: name the beacon nodes in `executionOf`");
     };
-    let is_beacon = |of: &&Workload| of.name == *name && of.software(&drill.network) == Software::Lighthouse;
+    let is_beacon = |of: &&Workload| {
+        of.name == *name && matches!(of.software(&drill.network), Software::Lighthouse | Software::OpNode)
+    };
     let beacon = drill.workloads.iter().find(is_beacon);
-    let beacon = beacon.ok_or("executionOf: name a workload of beacon nodes, in the family EthereumConsensus")?;
+    let beacon = beacon.ok_or("executionOf: name a workload of beacon nodes, in the family EthereumConsensus, or one with `client: opNode`")?;
     let rivals = drill.workloads.iter().filter(|of| of.execution_of == execution.execution_of);
     require(rivals.count() == 1, "executionOf: a beacon node has one execution client: name other beacon nodes")?;
     require(execution.role == Role::FullNode, "role: an execution client is a FullNode")?;
@@ -179,6 +181,7 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
         let software = workload.software(&drill.network);
         let (fits, needed) = match event.fault {
             Fault::Backlog {} => (matches!(software, Software::Hermes | Software::Hyperlane), "a relayer"),
+            Fault::LosesL1 {} => (software == Software::OpNode, "`client: opNode`"),
             Fault::Syncing { first: true } => (software.is_execution_client(), "an execution client for `first`"),
             Fault::Unready {} => (
                 matches!(

@@ -68,7 +68,9 @@ fn wait_for_attestation(beacon: &str, genesis: i64) -> i64 {
     // With eight validators, the committee of a slot has one member. This release mixes up their `slot` and `index`.
     let is_own = |slot: i64| {
         let committees = read(beacon, &format!("beacon/states/head/committees?epoch={}", slot / 8));
-        INDICES.iter().any(|index| committees[usize::try_from(slot % 8).expect("a slot")]["validators"] == json!([index]))
+        INDICES
+            .iter()
+            .any(|index| committees[usize::try_from(slot % 8).expect("a slot")]["validators"] == json!([index]))
     };
     wait_for("an attestation of the client on the chain", || {
         let attestations = read(beacon, "beacon/blocks/head/attestations");

@@ -1,14 +1,10 @@
 //! A relayer is judged for each chain and channel.
 
-use mainstay_demo::drill::{Outcome, Report};
+use mainstay_demo::drill::Outcome;
 
-use super::{run, run_keeping_the_promises};
+use super::{run, run_keeping_the_promises, times_of};
 
 const FLEET: &str = "network: {family: CometBFT, references: 2}, workloads: [{name: relayer, role: Relayer}]";
-
-fn mentions(report: &Report, words: &str) -> bool {
-    report.timeline.iter().any(|entry| entry.text.contains(words))
-}
 
 #[test]
 fn relayer_whose_events_end_is_not_healthy_until_its_restart() {
@@ -24,12 +20,12 @@ fn relayer_behind_a_slow_provider_is_restarted_once_and_paged_with_the_chain() {
         "{FLEET}, events: [{{fault: lagging, endedBy: [upstream]}}], expect: alert, causes: [Upstream], for: 25m"
     ));
     assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
-    assert!(mentions(&report, " on chain "), "{report:#?}");
+    assert!(!times_of(&report, " on chain ").is_empty(), "{report:#?}");
 }
 
 #[test]
 fn page_about_a_backlog_names_the_channel() {
     let report =
         run(&format!("{FLEET}, events: [{{fault: backlog}}], expect: alert, causes: [Stalled], for: 25m"));
-    assert!(mentions(&report, " on channel-0 of chain "), "{report:#?}");
+    assert!(!times_of(&report, " on channel-0 of chain ").is_empty(), "{report:#?}");
 }
