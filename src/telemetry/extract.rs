@@ -15,11 +15,12 @@ use mainstay_resources::policy::{Combine, Exporter};
 use super::{
     attestations::Attestations,
     exposition::{Series, Sink},
+    hermes_backlog::{BacklogPage, Backlogs},
     source::Expected,
 };
 
 /// The most series of one metric.
-const MOST_SERIES: usize = 4096;
+pub(super) const MOST_SERIES: usize = 4096;
 /// A series with an older timestamp (milliseconds) is invalid.
 const OLDEST: i64 = 300_000;
 /// A series with a timestamp further in the future (milliseconds) is invalid.
@@ -78,6 +79,7 @@ pub(super) struct Kept {
     /// For the few wants that need it: for each series its value, and since when it has that value.
     series: HashMap<usize, HashMap<u64, (f64, Mono)>>,
     attestations: Attestations,
+    backlogs: Backlogs,
 }
 
 /// The wanted series of one page.
@@ -85,6 +87,7 @@ pub(super) struct Page<'a> {
     extract: &'a Extract,
     wall: Wall,
     found: Vec<Found>,
+    backlog: BacklogPage,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -150,7 +153,7 @@ impl Extract {
 
     pub fn page(&self, wall: Wall) -> Page<'_> {
         let found = vec![Found::default(); self.wants.len()];
-        Page { extract: self, wall, found }
+        Page { extract: self, wall, found, backlog: BacklogPage::default() }
     }
 
     #[inline]
@@ -173,6 +176,9 @@ impl Sink for Page<'_> {
     #[inline]
     fn series(&mut self, series: &Series<'_>) {
         let name = series.plain_name();
+        if self.extract.reads == Some(Exporter::Hermes) {
+            self.backlog.note(series);
+        }
         if name.is_empty() || self.extract.may_want(name) {
             self.wanted(series);
         }
@@ -271,8 +277,9 @@ impl Page<'_> {
             if before.is_some() && want.how != How::Progress {
                 continue;
             }
+            let waits_since = |channel, since| kept.backlogs.waits_since(&self.backlog, channel, since, now);
             let value = found
-                .value(want, kept.series.entry(index).or_default(), now, wall)
+                .value(want, kept.series.entry(index).or_default(), waits_since, now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
             let value = value.and_then(|(value, worst)| {
                 let value = convert(want, value, wall)?;
@@ -288,6 +295,7 @@ impl Page<'_> {
         }
         kept.series.retain(|_, series| !series.is_empty());
         kept.series.shrink_to_fit();
+        kept.backlogs.forget_closed_channels(&self.backlog);
         if self.extract.reads == Some(Exporter::EthereumValidator) {
             kept.attestations.add_age(&mut values, now);
         }
@@ -325,12 +333,17 @@ impl Found {
         &self,
         want: &Want,
         kept: &mut HashMap<u64, (f64, Mono)>,
+        mut waits_since: impl FnMut(u64, Mono) -> Mono,
         now: Mono,
         wall: Wall,
     ) -> Result<(f64, Option<usize>), String> {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
+        // Exact: a float holds the milliseconds of any uptime.
+        #[expect(clippy::cast_precision_loss)]
+        let age = |since: Mono| now.since(since) as f64 / 1000.0;
+        let is_same = |one: f64, other: f64| one.to_bits() == other.to_bits();
         let values: Vec<f64> = match want.how {
             How::UsedOf(whole) => {
                 let used = self.series.iter().filter_map(|(key, left)| {
@@ -343,10 +356,13 @@ impl Found {
                 }
                 used
             }
-            How::Unchanged => self.ages(kept, now, |before, value| before.to_bits() == value.to_bits()),
-            How::NotZero => self.ages(kept, now, |before, value| before > 0.0 && value > 0.0),
+            How::Unchanged => self.last_changes(kept, now, is_same).map(age).collect(),
+            How::NotZero => {
+                self.last_changes(kept, now, |before, value| before > 0.0 && value > 0.0).map(age).collect()
+            }
             How::Pending => {
-                self.ages(kept, now, |before, value| value > 0.0 && before.to_bits() == value.to_bits())
+                let changes = self.last_changes(kept, now, |before, value| value > 0.0 && is_same(before, value));
+                changes.zip(&self.series).map(|(since, (key, _))| age(waits_since(*key, since))).collect()
             }
             How::PendingSince => {
                 let age = |since: f64| if since > 0.0 { (unix(wall) - since).max(0.0) } else { 0.0 };
@@ -368,8 +384,7 @@ impl Found {
             | How::EventsOfChain
             | How::Progress => self.series.iter().map(|(_, value)| *value).collect(),
         };
-        let with_position =
-            |worst: f64| (worst, values.iter().position(|value| value.to_bits() == worst.to_bits()));
+        let with_position = |worst: f64| (worst, values.iter().position(|value| is_same(*value, worst)));
         match want.combine {
             None if values.len() > 1 => {
                 Err(format!("{} series, but one expected: select one by labels, or set `combine`", values.len()))
@@ -380,22 +395,19 @@ impl Found {
         }
     }
 
-    /// For how many seconds each series has been unchanged (by `goes_on`). A series that left the page is forgotten.
-    fn ages(
+    /// Since when each series has been unchanged (by `goes_on`). A series that left the page is forgotten.
+    fn last_changes(
         &self,
         kept: &mut HashMap<u64, (f64, Mono)>,
         now: Mono,
         goes_on: impl Fn(f64, f64) -> bool,
-    ) -> Vec<f64> {
+    ) -> impl Iterator<Item = Mono> {
         let series = self.series.iter().map(|(key, value)| {
             let before = kept.get(key).filter(|(before, _)| goes_on(*before, *value));
             (*key, (*value, before.map_or(now, |(_, since)| *since)))
         });
         *kept = series.collect();
-        // Exact: a float holds the milliseconds of any uptime.
-        #[expect(clippy::cast_precision_loss)]
-        let seconds = |since: Mono| now.since(since) as f64 / 1000.0;
-        self.series.iter().map(|(key, _)| seconds(kept[key].1)).collect()
+        self.series.iter().map(|(key, _)| kept[key].1)
     }
 }
 
@@ -438,7 +450,7 @@ fn out_of_time(time: Option<i64>, wall: Wall) -> Option<String> {
 }
 
 /// FNV-1a. An exporter writes the labels of a series in the same order on every page.
-fn hash(labels: &str) -> u64 {
+pub(super) fn hash(labels: &str) -> u64 {
     labels
         .bytes()
         .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3))

@@ -18,6 +18,7 @@ pub mod exposition;
 mod extract;
 mod forks;
 mod heights;
+mod hermes_backlog;
 mod http_json;
 mod number;
 mod onchain;

@@ -259,3 +259,23 @@ fn worst_chain_and_channel_of_a_relayer_are_named() {
     assert_eq!(rly.positions, [("cosmoshub-4".into(), Position::Height(21_000_000))]);
     assert_eq!(rly.subjects[0], (Signal::RelayBacklogAge, "channel-141 of chain cosmoshub-4".into()));
 }
+
+/// As seen on Hermes 1.10.4: packet 9 arrives, and a clearing puts it back before its acknowledgement has returned.
+#[test]
+fn delivered_packet_in_the_backlog_of_hermes_does_not_wait() {
+    let page = |oldest: u64, size: u64, delivered: u64| {
+        let path = r#"{chain="a",channel="channel-1",counterparty="b"}"#;
+        format!(
+            "acknowledgement_events_total{{chain=\"b\",channel=\"channel-7\",counterparty=\"a\"}} {delivered}\n\
+             backlog_oldest_sequence{path} {oldest}\nbacklog_size{path} {size}\n"
+        )
+    };
+    let age = |first: String, later: String, minutes: usize| {
+        let pages = [vec![page(0, 0, 8), first], vec![later; minutes]].concat();
+        known(&last(Exporter::Hermes, &pages), Signal::RelayBacklogAge).unwrap().to_string()
+    };
+    assert_eq!(age(page(9, 1, 9), page(9, 1, 9), 10), "0");
+    assert_eq!(age(page(9, 1, 8), page(9, 1, 8), 10), "600", "it was not delivered");
+    assert_eq!(age(page(9, 1, 9), page(9, 2, 9), 10), "600", "the next one waits");
+    assert_eq!(age(page(9, 1, 9), page(9, 1, 9), 25), "300", "a clearing would have removed it");
+}
