@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::{
     Duration, Family,
-    policy::{Exporter, HttpJsonSource, Role, SignalSource, TelemetrySource, ValueUnit},
+    policy::{Exporter, HttpJsonSource, PortSource, Role, SignalSource, TelemetrySource, ValueUnit},
 };
 
 use super::{Call, Conversion, Options, Pick, Problem, Source, SourceKind};
@@ -79,13 +79,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     }
     kinds.extend(execution.as_ref().map(|of| SourceKind::Execution(of.port.clone())));
     kinds.extend(consensus.as_ref().map(|of| SourceKind::Consensus(of.port.clone())));
-    if let Some(of) = op_node {
-        if family != Family::EthereumExecution {
-            let help = "op-node belongs to the Network of its execution client, of the family EthereumExecution";
-            return Err(Problem::new(format!("{place}.opNode"), help));
-        }
-        kinds.push(SourceKind::OpNode(of.port.clone()));
-    }
+    kinds.extend(op_node.as_ref().map(|of| op_node_kind(of, family, place)).transpose()?);
     kinds.extend(substrate.as_ref().map(|of| SourceKind::Substrate(of.port.clone())));
     if let Some(of) = solana {
         kinds.push(SourceKind::Solana { port: of.port.clone(), vote_account: of.vote_account.clone() });
@@ -157,6 +151,14 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         (Some(kind), None) => Ok(kind),
         _ => Err(Problem::new(place, "name exactly one source, such as cometbft: {port: rpc}")),
     }
+}
+
+fn op_node_kind(written: &PortSource, family: Family, place: &str) -> Result<SourceKind, Problem> {
+    if family != Family::EthereumExecution {
+        let help = "op-node belongs to the Network of its execution client, of the family EthereumExecution";
+        return Err(Problem::new(format!("{place}.opNode"), help));
+    }
+    Ok(SourceKind::OpNode(written.port.clone()))
 }
 
 fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {
