@@ -123,6 +123,7 @@ pub struct Fleet {
     excluded: BTreeMap<Key, Excluded>,
     /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
     selecting: BTreeMap<String, Vec<Key>>,
+    changed_upstreams: BTreeSet<Key>,
     memory: Memory,
 }
 

@@ -8,8 +8,8 @@ use std::{
 
 use super::{
     Answers, Fleet, Liveness, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags,
-    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Wanted, claims::Claims, missing_work, probes, slot_of,
-    votes::voters,
+    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work, probes,
+    slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -47,6 +47,12 @@ impl Fleet {
         self.sync_targets(&selected, seen_at, now);
         self.forget_changes(now);
         self.wanted()
+    }
+
+    /// The policies whose upstream may have changed in a sync, although no health has. Their clients cannot wait for the next
+    /// regular evaluation.
+    pub fn take_changed_upstreams(&mut self) -> Touched {
+        Touched { policies: std::mem::take(&mut self.changed_upstreams), ..Touched::default() }
     }
 
     fn sync_networks(&mut self, networks: Vec<NetworkPlan>) {
@@ -144,6 +150,10 @@ impl Fleet {
                         due: now,
                     })
                 });
+                let serving = |pod: &PodView| (pod.is_serving(), pod.ready, pod.terminating);
+                if policy.escalation.switch_upstream.is_some() && serving(&target.pod) != serving(pod) {
+                    self.changed_upstreams.insert(key.clone());
+                }
                 target.answers.follow(&target.pod, pod);
                 (target.pod, target.slot, target.due) = (Arc::clone(pod), slot, now);
                 if target.voter.policy != votes_for {

@@ -140,12 +140,13 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
     let pods = assign_replicas(ctx.stores.pods.list(), &ctx.stores.remediations.list());
-    let (wanted, policies) = {
+    let (wanted, policies, touched) = {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, &pods, seen_at, now);
         stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
-        (wanted, fleet.evaluated())
+        (wanted, fleet.evaluated(), fleet.take_changed_upstreams())
     };
+    wake(ctx, touched);
     super::labelling::wake(ctx);
     for policy in &policies {
         commits::note_group(ctx, policy);

@@ -28,5 +28,6 @@ mod selectors;
 mod small_fleets;
 mod stages;
 mod starts;
+mod upstream;
 mod witnesses;
 mod workloads;
