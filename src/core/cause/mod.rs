@@ -35,7 +35,6 @@ pub struct Diagnosis {
 
 /// What is known of a target beside its health.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Symptoms {
     pub pod: Arc<PodView>,
     /// Whether this pod has ever answered this process.
@@ -51,7 +50,8 @@ pub struct Symptoms {
     /// The age of its newest block (milliseconds).
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
-    pub has_late_feed: bool,
+    /// What a relayer or an oracle has not done although no rule breaches yet.
+    pub missing_delivery: Option<(Cause, &'static str)>,
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.
     pub offline_partner: Option<Signal>,

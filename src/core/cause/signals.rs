@@ -11,6 +11,8 @@ use crate::{
 
 /// A shorter breach (milliseconds) may be a pause between two blocks of a slow node.
 const BRIEF: u64 = 60_000;
+const ORACLE_ADVICE: &str =
+    "read the pod's log, and check the nodes and data sources that it reads, and its wallet";
 
 /// What the breach of a rule on a signal means.
 const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
@@ -54,18 +56,10 @@ const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
 }
 
 fn of_finding(finding: &Finding) -> Option<Diagnosis> {
-    of_signal(finding.signal?, &finding.evidence)
-}
-
-fn of_signal(signal: Signal, evidence: &str) -> Option<Diagnosis> {
-    let (cause, meaning) = meaning(signal)?;
-    let diagnosis = Diagnosis::new(cause, format!("{meaning} ({evidence})"));
-    Some(if matches!(signal, Signal::FeedAge | Signal::FeedOverdue) {
-        diagnosis
-            .with_advice("read the pod's log, and check the nodes and data sources that it reads, and its wallet")
-    } else {
-        diagnosis
-    })
+    let (cause, meaning) = meaning(finding.signal?)?;
+    let diagnosis = Diagnosis::new(cause, format!("{meaning} ({})", finding.evidence));
+    let is_of_feed = matches!(finding.signal, Some(Signal::FeedAge | Signal::FeedOverdue));
+    Some(if is_of_feed { diagnosis.with_advice(ORACLE_ADVICE) } else { diagnosis })
 }
 
 /// What no restart repairs. A warning is enough, unless it is about the future.
@@ -171,10 +165,15 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
     let Some(finding) = first else {
-        if symptoms.has_late_feed
-            && let Some(late) = of_signal(Signal::FeedOverdue, "its heartbeat has passed")
-        {
-            return late;
+        if let Some((cause, what)) = symptoms.missing_delivery {
+            let diagnosis = Diagnosis::new(cause, what);
+            return match case.policy.role {
+                Role::Oracle => diagnosis.with_advice(ORACLE_ADVICE),
+                Role::Validator => {
+                    diagnosis.with_advice("check the latency of its signer, its peers and its disk, and its clock")
+                }
+                _ => diagnosis,
+            };
         }
         if case.target.chain.split {
             let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");

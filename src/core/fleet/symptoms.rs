@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use mainstay_resources::reported::Cause;
 
-use super::{Fleet, Key, PolicySnapshot, TargetEntry, TargetSnapshot, feed, view};
+use super::{
+    Fleet, Key, PolicySnapshot, TargetEntry, TargetSnapshot, missing_work::explain_missing_delivery, view,
+};
 use crate::{
     cause::{Case, Symptoms, diagnose},
     chain::NetworkView,
@@ -124,7 +126,7 @@ fn symptoms(policy: &Policy, target: &TargetEntry, view: &NetworkView, now: Mono
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
-        has_late_feed: feed::is_late(policy, target),
+        missing_delivery: explain_missing_delivery(policy, target, now),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]
             .into_iter()

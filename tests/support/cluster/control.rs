@@ -103,18 +103,25 @@ pub fn component_pid(name: &str) -> u32 {
 
 /// Drops packets that arrive at a pod with this TCP port on one side (`--dport`, `--sport`), or accepts them again.
 pub fn block(namespace: &str, pod: &str, side: &str, port: &str, blocked: bool) -> Result<(), String> {
-    filter(namespace, pod, "INPUT", blocked, &[side, port])
+    filter(namespace, pod, "INPUT", blocked, &[side, port, "-j", "DROP"])
 }
 
 /// The same for packets from a pod to this port of any address.
 pub fn block_to(namespace: &str, pod: &str, port: &str, blocked: bool) -> Result<(), String> {
-    filter(namespace, pod, "OUTPUT", blocked, &["--dport", port])
+    filter(namespace, pod, "OUTPUT", blocked, &["--dport", port, "-j", "DROP"])
+}
+
+/// Resets the connections of a pod that have this port on either side. Unlike with dropped packets, the other end notices.
+pub fn reset_connections(namespace: &str, pod: &str, port: &str) -> Result<(), String> {
+    let reject =
+        |side| filter(namespace, pod, "INPUT", true, &[side, port, "-j", "REJECT", "--reject-with", "tcp-reset"]);
+    ["--dport", "--sport"].into_iter().try_for_each(reject)
 }
 
 fn filter(namespace: &str, pod: &str, chain: &str, blocked: bool, what: &[&str]) -> Result<(), String> {
     let pid = pid(namespace, pod)?.to_string();
     let action = if blocked { "-A" } else { "-D" };
-    let rule = [&[chain, "-p", "tcp"], what, &["-j", "DROP"]].concat();
+    let rule = [&[chain, "-p", "tcp"], what].concat();
     run(Command::new("nsenter").args(["-t", &pid, "-n", "iptables", action]).args(rule), None).map(drop)
 }
 

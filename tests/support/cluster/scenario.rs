@@ -9,8 +9,8 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::cluster::control::{
-    all_healthy, apply, block, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals,
-    signal, uninstall, wait_at_most, wait_for,
+    all_healthy, apply, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals,
+    reset_connections, signal, uninstall, wait_at_most, wait_for,
 };
 
 /// Enough for the longest wait of a preset that a test uses, and the repair after it.
@@ -122,9 +122,8 @@ spec:
     /// Cuts a `CometBFT` node off from its peers until its pod is replaced. Its RPC still answers. Returns the time.
     pub fn stall(&self, pod: &str) -> i64 {
         let at = now();
-        for side in ["--dport", "--sport"] {
-            block(&self.namespace, pod, side, "26656", true).expect("a packet filter");
-        }
+        // Peers that keep a dead connection refuse the next pod as a duplicate.
+        reset_connections(&self.namespace, pod, "26656").expect("a packet filter");
         at
     }
 

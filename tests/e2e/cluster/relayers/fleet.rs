@@ -70,6 +70,7 @@ impl Fleet {
             (Vec::new(), Vec::new()),
             "before the fault"
         );
+        assert_eq!(scenario.journal("hermes"), Vec::<Value>::new(), "a relayer that works needs no step");
         (fleet, transfers, sync)
     }
 
