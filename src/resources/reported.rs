@@ -73,6 +73,7 @@ words! {
         SinksReady,
         MemoryExhausted,
         ReplicasReset,
+        Backlog,
         // Forecasts and anomalies, of policies and networks.
         RunningOut,
         Forecast,
@@ -156,6 +157,7 @@ words! {
         LimitNear,
         LimitForecast,
         UnusualValues,
+        PacketsWait,
         // The states of a failover group.
         OldSchema,
         BrokenRecord,

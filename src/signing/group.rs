@@ -72,7 +72,7 @@ pub fn mismatch(
 }
 
 /// Why a member of the group cannot be one.
-fn invalid_member(group: &FailoverGroupSpec) -> Option<String> {
+pub fn invalid_member(group: &FailoverGroupSpec) -> Option<String> {
     group.members.iter().enumerate().find_map(|(index, member)| {
         let (name, pod) = (&member.name, member.pod_name());
         let why = if pod.is_none() {

@@ -30,7 +30,7 @@ mod wire;
 
 pub use decide::{Decision, External, HolderPod, Next, Observed, Part, Run, decide};
 pub use floor::above_head;
-pub use group::mismatch;
+pub use group::{invalid_member, mismatch};
 pub use launcher_timing::{ANSWER, LONGEST, PAUSE, SHORTEST, STOP, Timing};
 pub use name::{identity_name, plain_name, split};
 pub use record::{

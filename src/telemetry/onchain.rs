@@ -7,7 +7,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use mainstay_core::{
     policy::{FEED, Reference, WALLET},
-    signal::{Mono, Poll, Signal, Unknown, Value},
+    signal::{Mono, Poll, Signal, Unknown, Value, Wall},
 };
 use mainstay_net::{Client, Clock};
 use mainstay_resources::Family;
@@ -29,6 +29,8 @@ const SPENDING: u64 = 24 * 3_600_000;
 const LEAST_SPENDING: u64 = 600_000;
 /// The interval for recording the balance (milliseconds).
 const NOTED_EVERY: u64 = 300_000;
+/// A reference whose latest block is older (seconds) may have stalled, and would hide that a feed is late.
+const RECENT_BLOCK: u64 = 30;
 
 #[derive(Clone, Debug)]
 pub enum OnChainQuery {
@@ -60,6 +62,12 @@ pub struct OnChain {
     balances: VecDeque<(Mono, i64)>,
 }
 
+struct Answer {
+    values: Vec<(Signal, Value)>,
+    /// Of the block that they are about (Unix seconds).
+    block_time: Option<u64>,
+}
+
 #[derive(Deserialize)]
 struct ByDenom {
     balance: Balance,
@@ -89,8 +97,10 @@ impl OnChain {
         Self { family, references, chain, matter, balances: VecDeque::new() }
     }
 
-    /// The answer of the first reference that has one.
-    async fn ask(&self) -> Result<Vec<(Signal, Value)>, Unknown> {
+    /// The answer of the first reference that has a recent one, or else the newest.
+    async fn ask(&self, now: Wall) -> Result<Answer, Unknown> {
+        let recent_from = u64::try_from(now.0 / 1000).unwrap_or(0).saturating_sub(RECENT_BLOCK);
+        let mut old = Vec::new();
         let mut why = Unknown::OurSide("the network has no reference: add one to its spec".into());
         for (rpc, rest) in &self.references {
             let endpoint = if self.family == Family::CometBFT { rest.as_ref() } else { Some(rpc) };
@@ -103,14 +113,15 @@ impl OnChain {
                 Err(why) => Err(AskError::Unusable(why)),
             };
             match reported {
-                Ok(values) => return Ok(values),
+                Ok(answer) if answer.block_time.is_some_and(|time| time < recent_from) => old.push(answer),
+                Ok(answer) => return Ok(answer),
                 Err(error) => why = error.unknown(),
             }
         }
-        Err(why)
+        old.into_iter().max_by_key(|answer| answer.block_time).ok_or(why)
     }
 
-    async fn reported(&self, session: &Session<'_>) -> Result<Vec<(Signal, Value)>, AskError> {
+    async fn reported(&self, session: &Session<'_>) -> Result<Answer, AskError> {
         self.verify(session).await?;
         match &self.matter {
             OnChainQuery::Feed { contract, heartbeat } => feed(session, contract, *heartbeat).await,
@@ -118,7 +129,7 @@ impl OnChain {
                 let smallest = self.balance(session, address, denom).await?;
                 let coins = number::coins(smallest, *decimals);
                 let coins = coins.ok_or_else(|| AskError::invalid("the balance is out of range"))?;
-                Ok(vec![(Signal::WalletBalance, coins)])
+                Ok(Answer { values: vec![(Signal::WalletBalance, coins)], block_time: None })
             }
         }
     }
@@ -187,8 +198,8 @@ impl Source for OnChain {
             OnChainQuery::Wallet { .. } => WALLET,
         };
         let mut report = Report::begin(signals, clock);
-        match self.ask().await {
-            Ok(values) => {
+        match self.ask(clock.wall()).await {
+            Ok(Answer { values, .. }) => {
                 for (signal, value) in values {
                     if let (Signal::WalletBalance, Value::Micros(balance)) = (signal, &value) {
                         report.put(Signal::WalletRunway, self.runway(*balance, clock.mono()));
@@ -205,7 +216,7 @@ impl Source for OnChain {
 
 /// The age of a feed at the time of the latest block. By our own clock, a stalled reference node would make the oracle look
 /// stale.
-async fn feed(session: &Session<'_>, at: &str, heartbeat: u64) -> Result<Vec<(Signal, Value)>, AskError> {
+async fn feed(session: &Session<'_>, at: &str, heartbeat: u64) -> Result<Answer, AskError> {
     /// The first four bytes of the Keccak hash of `latestRoundData()`.
     const LATEST_ROUND_DATA: &str = "0xfeaf968c";
     let latest = session.call::<Option<Header>>("eth_getBlockByNumber", json!(["latest", false])).await?;
@@ -223,7 +234,10 @@ async fn feed(session: &Session<'_>, at: &str, heartbeat: u64) -> Result<Vec<(Si
     let age = latest.timestamp.0.saturating_sub(updated_at);
     let micros = i64::try_from(age).ok().and_then(|age| age.checked_mul(1_000_000)).unwrap_or(i64::MAX);
     let overdue = ratio(age.saturating_mul(1000), heartbeat);
-    Ok(vec![(Signal::FeedAge, Value::Micros(micros)), (Signal::FeedOverdue, overdue)])
+    Ok(Answer {
+        values: vec![(Signal::FeedAge, Value::Micros(micros)), (Signal::FeedOverdue, overdue)],
+        block_time: Some(latest.timestamp.0),
+    })
 }
 
 #[cfg(test)]

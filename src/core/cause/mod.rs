@@ -50,7 +50,7 @@ pub struct Symptoms {
     /// The age of its newest block (milliseconds).
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
-    /// What a relayer or an oracle has not done although no rule breaches yet.
+    /// What a validator, a relayer or an oracle has not done although no rule breaches yet.
     pub missing_delivery: Option<(Cause, &'static str)>,
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.

@@ -81,6 +81,10 @@ pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
 /// During a halt or an upgrade, every node of the chain stands.
 pub(super) fn dependency(case: &Case<'_>) -> Option<Diagnosis> {
     let dependency = case.target.facts.dependency.as_ref().filter(|_| chain(case).is_none())?;
+    // Its partner may recover a moment later.
+    if case.target.facts.health.critical().map(|finding| finding.clearing).min() == Some(true) {
+        return None;
+    }
     let advice =
         format!("see the status of policy {}: this pod should recover with that one's", dependency.policy);
     Some(Diagnosis::new(dependency.cause, &dependency.why).with_advice(&advice))

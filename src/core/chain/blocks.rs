@@ -183,11 +183,11 @@ impl Blocks {
         known.blocks.iter().rev().find_map(compare)
     }
 
-    /// Whether a reference has a block that an own node has too.
-    pub fn shares_block_with_own_node(&self, who: &Who) -> bool {
+    /// Whether a reference has a block that another voter has too.
+    pub fn shares_block(&self, who: &Who) -> bool {
         let known = self.known.get(who).filter(|_| matches!(who, Who::Reference(_)));
         let side = |block: &Block| self.hashes.0.get(&block.height)?.get(&block.hash);
-        known.is_some_and(|known| known.blocks.iter().filter_map(side).any(Side::has_own_nodes))
+        known.is_some_and(|known| known.blocks.iter().filter_map(side).any(|side| side.voters() > 1))
     }
 
     /// Compares the application state of `who` with the hash in the others' next header.

@@ -28,7 +28,7 @@ pub(super) fn missing_work(policy: &Policy, target: &TargetEntry) -> Option<&'st
     }
 }
 
-/// What a relayer or an oracle has not done, with the likely cause.
+/// What a validator, a relayer or an oracle has not done, with the likely cause.
 pub(super) fn explain_missing_delivery(
     policy: &Policy,
     target: &TargetEntry,
@@ -43,6 +43,7 @@ fn missing_delivery(policy: &Policy, target: &TargetEntry) -> Option<(Cause, &'s
     match policy.role {
         Role::Relayer => missing_relaying(policy, target),
         Role::Oracle => feed::is_late(policy, target).then_some((Cause::Stalled, "its feed is overdue")),
+        Role::Validator => target.misses_often.then_some((Cause::Stalled, "it misses half of the blocks or more")),
         _ => None,
     }
 }
@@ -56,6 +57,15 @@ fn missing_relaying(policy: &Policy, target: &TargetEntry) -> Option<(Cause, &'s
     ];
     let is_judged_by =
         |signal| policy.rules.iter().any(|rule| rule.signal == signal && rule.severity == Severity::Critical);
+    let silence = target.state.latest_values.last_known(Signal::RelayEventsAge).next();
+    let is_silent =
+        silence.zip(target.relay_lags.longest_pause).is_some_and(|(age, most)| age.micros / 1000 > most.into());
+    if is_silent && is_judged_by(Signal::RelayEventsAge) {
+        return Some((
+            Cause::Upstream,
+            "it gets no events from a chain, and no reference shows whether that has halted",
+        ));
+    }
     let missing = ages.into_iter().find(|(signal, _)| is_judged_by(*signal) && has_only_grown(*signal, target));
     let lags = is_judged_by(Signal::RelayLag) && !target.relay_lags.has_kept_up();
     missing

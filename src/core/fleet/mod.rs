@@ -180,6 +180,8 @@ struct TargetEntry {
     need_fails: bool,
     /// For a Solana validator: whether it has stopped voting with much of the stake.
     misses_with_many: bool,
+    /// Whether it is a `CometBFT` validator that signs only now and then.
+    misses_often: bool,
     /// Its vote on the network's head and blocks.
     voter: Voter,
     /// The other policies that act on it.

@@ -121,6 +121,21 @@ impl Fleet {
         }
     }
 
+    /// Whether the only other vote on the head of a policy's network is that of its one pod's partner, which stands with it.
+    pub(super) fn is_lone_pair(&self, entry: &PolicyEntry) -> bool {
+        let own = &entry.policy;
+        let is_partner = |link: &Link<'_>| {
+            let other = &link.other.policy;
+            other.network == own.network
+                && link.other.targets.len() == 1
+                && (own.drives(other) || other.drives(own))
+        };
+        entry.targets.len() == 1
+            && self.networks.get(&own.network).is_some_and(|network| network.plan.references.is_empty())
+            && self.links(entry).iter().any(is_partner)
+            && self.nodes_of(&own.network).count() == 2
+    }
+
     fn links<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Link<'a>> {
         let link = |(_, other): (&Key, &'a PolicyEntry)| {
             let needed = entry.policy.need_for(&other.policy).filter(|_| !other.policy.drives(&entry.policy));
@@ -247,6 +262,8 @@ impl<'a> Partners<'a> {
         let (started, now) = (target.pod.running_since?, self.now.mono);
         let mut all = link.other.targets.values().map(|target| Member { entry: link.other, target });
         let serving = all.clone().find(|of| of.target.pod.is_serving() && of.failure(now).is_none())?;
+        let is_back = self.upstream_at(&link.other.policy, started.plus(SECOND)) == Some(&serving.target.pod.uid)
+            && serving.target.pod.running_since.is_some_and(|at| at < started);
         let former = all.find(|of| {
             let pod = &of.target.pod;
             let was_left =
@@ -254,10 +271,22 @@ impl<'a> Partners<'a> {
             !pod.is_serving()
                 && pod.serving_until.is_some_and(was_left)
                 && !of.target.answers.is_refused()
-                && (self.entry.policy.role == Role::Relayer || of.is_failing())
+                && ((self.entry.policy.role == Role::Relayer && !is_back) || of.is_failing())
         })?;
         let (former, serving) = (&former.target.pod.name, &serving.target.pod.name);
         Some(format!("its upstream is {serving} now, and it keeps its connections to {former}"))
+    }
+
+    /// The pod (uid) to which the upstream was last switched before this time.
+    fn upstream_at(&self, nodes: &Policy, time: Server) -> Option<&String> {
+        let switches = self.journal.iter().filter(|entry| {
+            entry.serves(&nodes.id)
+                && entry.spec.action.switch_upstream.is_some()
+                && entry.phase() == Phase::Succeeded
+        });
+        let times =
+            switches.filter_map(|entry| Some((Server(entry.status.as_ref()?.acted_at?), &entry.spec.target.uid)));
+        times.filter(|(at, _)| *at < time).max().map(|(_, pod)| pod)
     }
 
     /// A signer shows no error when its connection to the validator has died.

@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use mainstay_resources::Family;
+
 use super::NetworkEntry;
 use crate::{
     policy::Policy,
@@ -14,10 +16,15 @@ use crate::{
 const PERIOD: u64 = 20_000;
 /// An hour of the presets' polls. A longer lag is understated.
 const MOST_HEADS: usize = 720;
+/// No ordinary block of a `CometBFT` chain takes longer than this (milliseconds) and five block times.
+const SLOW_BLOCK: u64 = 45_000;
 
-/// By the name of the network.
 #[derive(Debug, Default)]
-pub(super) struct RelayLags(BTreeMap<String, ChainLag>);
+pub(super) struct RelayLags {
+    by_network: BTreeMap<String, ChainLag>,
+    /// Where no head is known to compare with: the longest time (milliseconds) without events that is no reason for doubt.
+    pub longest_pause: Option<u64>,
+}
 
 #[derive(Debug, Default)]
 struct ChainLag {
@@ -45,14 +52,18 @@ impl RelayLags {
         networks: &BTreeMap<String, NetworkEntry>,
     ) -> Option<Poll> {
         poll.reported.positions.first()?;
-        let mut before = std::mem::take(&mut self.0);
-        let lags = std::iter::once(&policy.network).chain(&policy.joins).filter_map(|name| {
+        let names = || std::iter::once(&policy.network).chain(&policy.joins);
+        let all = || names().filter_map(|name| networks.get(name));
+        let lacks_head = policy.family == Family::CometBFT && all().any(|network| network.chain.head().is_none());
+        self.longest_pause = all().map(|of| (5 * of.plan.block_time).max(SLOW_BLOCK)).max().filter(|_| lacks_head);
+        let mut before = std::mem::take(&mut self.by_network);
+        let lags = names().filter_map(|name| {
             let NetworkEntry { plan, chain, .. } = networks.get(name)?;
             // Hyperlane has names for chains, where the others have ids.
             let (label, position) =
                 poll.reported.positions.iter().find(|(label, _)| *label == plan.chain_id || label == name)?;
             let head = chain.head()?.height;
-            let lag = self.0.entry(name.clone()).or_insert(before.remove(name).unwrap_or_default());
+            let lag = self.by_network.entry(name.clone()).or_insert(before.remove(name).unwrap_or_default());
             Some((lag.measure(*position, head, poll.observed_at), label))
         });
         let (lag, label) = lags.max()?;
@@ -68,7 +79,7 @@ impl RelayLags {
 
     /// Whether it has ever kept up with each network. The lag of a new pod begins at zero, however slow its node is.
     pub fn has_kept_up(&self) -> bool {
-        self.0.values().all(|lag| lag.has_kept_up)
+        self.by_network.values().all(|lag| lag.has_kept_up)
     }
 }
 

@@ -184,7 +184,7 @@ impl Fleet {
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
-                chain: chain_facts(network, &entry.policy, target, now),
+                chain: chain_facts(self, network, entry, target, now),
                 joined: joined(&self.networks, &entry.policy, target, now),
                 node: target.pod.node.clone().unwrap_or_default(),
                 claimed_by: target.rivals.acting.clone(),
@@ -237,14 +237,22 @@ fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
         && head.is_none_or(|head| *head.value != Err(Unknown::Unsupported))
 }
 
-fn chain_facts(network: &NetworkEntry, policy: &Policy, target: &TargetEntry, now: Mono) -> ChainFacts {
+fn chain_facts(
+    fleet: &Fleet,
+    network: &NetworkEntry,
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    now: Mono,
+) -> ChainFacts {
+    let policy = &entry.policy;
+    let stops_the_other_voter = target.state.latest_values.fault == Some(Fault::Hung) && fleet.is_lone_pair(entry);
     let view = network.chain.view_without_blocks(&target.voter, now);
     let every = policy.sources.iter().map(|source| source.every).max().unwrap_or(0);
     let own = || target.state.latest_values.peak(Signal::Head).map_or(0, |(height, _)| height);
     let head = view.reference.map_or_else(own, |head| head.height);
     let near = |upgrade: &Upgrade| is_near(upgrade, head, &network.plan);
     ChainFacts {
-        known: view.reference.is_some(),
+        known: view.reference.is_some() && !stops_the_other_voter,
         risen_at: view.reference.map_or(Mono(0), |head| head.risen_at),
         patience: (5 * network.plan.block_time).max(3 * every).max(5_000),
         upgrade: view.upgrade.filter(near).map(|upgrade| (upgrade.name, upgrade.height)),

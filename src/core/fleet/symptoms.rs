@@ -44,7 +44,7 @@ impl Fleet {
             .max()
     }
 
-    fn nodes_of(&self, network: &str) -> impl Iterator<Item = &TargetEntry> {
+    pub(super) fn nodes_of(&self, network: &str) -> impl Iterator<Item = &TargetEntry> {
         let voting =
             self.policies.values().filter(move |entry| entry.policy.network == network && entry.voting.is_some());
         voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))

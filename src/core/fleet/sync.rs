@@ -144,6 +144,7 @@ impl Fleet {
                         chain_has_risen: false,
                         need_fails: false,
                         misses_with_many: false,
+                        misses_often: false,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,

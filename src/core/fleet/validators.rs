@@ -36,6 +36,7 @@ impl PolicyEntry {
         let stale_after = policy.sources.iter().map(Source::stale_after).max().unwrap_or(0);
         target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, rank, stale_after);
         target.misses_with_many = age.is_some() && signatures.misses_with_many(target);
+        target.misses_often = age.is_some() && signatures.misses_often(target);
         target.state.missing_work = missing_work(policy, target);
     }
 }

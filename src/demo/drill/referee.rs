@@ -238,6 +238,13 @@ impl<'a> Referee<'a> {
 
     /// The body of a request to the webhook.
     pub fn note_notice(&mut self, at: u64, body: &Value) {
+        let message = format!("message: {}", text(&body["title"]));
+        if body["severity"] == "notify"
+            && body["state"] == "firing"
+            && self.report.timeline.iter().all(|entry| entry.text != message)
+        {
+            self.note(at, message);
+        }
         if body["severity"] != "page" {
             return;
         }

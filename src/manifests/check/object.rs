@@ -129,8 +129,11 @@ impl Object {
                 },
                 Err(error) => return Some(self.error("", error.to_string())),
             },
-            "FailoverGroup" => match serde_json::from_value(value) {
-                Ok(object) => self.group = Some(object),
+            "FailoverGroup" => match serde_json::from_value::<FailoverGroup>(value) {
+                Ok(object) => match mainstay_signing::invalid_member(&object.spec) {
+                    Some(why) => return Some(self.error("spec.members", why)),
+                    None => self.group = Some(object),
+                },
                 Err(error) => return Some(self.error("", error.to_string())),
             },
             "SigningIdentity" => match serde_json::from_value::<SigningIdentity>(value) {
@@ -171,6 +174,18 @@ fn is_label(label: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::check::check;
+
+    #[test]
+    fn two_members_in_one_pod_are_refused() {
+        let text = format!(
+            "apiVersion: mainstay.dev/v1alpha1\nkind: FailoverGroup\nmetadata: {{name: val, namespace: cosmos}}\n\
+             spec: {{network: hub, identity: hub-4.{}, handover: {{gate: {{}}}}, \
+             members: [{{name: a, statefulSet: val}}, {{name: b, pod: val-0}}]}}\n",
+            "0a".repeat(32)
+        );
+        let said = check(&[("g.yaml".into(), text)], None).to_string();
+        assert!(said.contains("spec.members: the member b has the name or the pod of another one"), "{said}");
+    }
 
     #[test]
     fn identity_name_must_match_its_key() {

@@ -224,3 +224,14 @@ fn declared_keys_do_not_delay_the_repair_of_a_validator_client() {
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
     }
 }
+
+#[test]
+fn validator_that_misses_most_blocks_in_short_runs_is_paged() {
+    for (every, is_paged) in [("18s", true), ("72s", false)] {
+        let report = super::run(&format!(
+            "network: {{family: CometBFT, references: 2}}, workloads: [{{name: validator, role: Validator}}],
+             events: [{{fault: missesDuties, lasts: 12s, every: {every}}}], expect: wait, for: 16m"
+        ));
+        assert_eq!((report.times.page.is_some(), report.restarts), (is_paged, 0), "{report:#?}");
+    }
+}

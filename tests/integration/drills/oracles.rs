@@ -38,3 +38,13 @@ fn halt_of_the_chain_is_no_fault_of_the_oracle() {
     let report = run_oracle("1m", &format!("{events}, expect: wait, causes: [ChainHalted]"));
     assert_eq!((report.outcome, report.restarts), (Outcome::Waited, 0), "{report:#?}");
 }
+
+#[test]
+fn stalled_first_reference_does_not_hide_a_late_feed() {
+    let report = run_keeping_the_promises(
+        "network: {family: EthereumExecution, references: 3}, workloads: [{name: oracle, role: Oracle, policy: {telemetry:
+         [{name: feed, feed: {contract: '0x00000000000000000000000000000000000000fe', heartbeat: 1m}}]}}], expect: repair, for: 10m,
+         events: [{fault: stalled, targets: [reference-0]}, {fault: missesDuties, at: 1m, endedBy: [restart]}]",
+    );
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}

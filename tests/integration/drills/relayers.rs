@@ -29,3 +29,26 @@ fn page_about_a_backlog_names_the_channel() {
         run(&format!("{FLEET}, events: [{{fault: backlog}}], expect: alert, causes: [Stalled], for: 25m"));
     assert!(!times_of(&report, " on channel-0 of chain ").is_empty(), "{report:#?}");
 }
+
+#[test]
+fn relayer_without_references_is_paged_in_time_when_its_events_end() {
+    let fleet = FLEET.replace("references: 2", "references: 0");
+    let report = run_keeping_the_promises(&format!(
+        "{fleet}, events: [{{fault: stalled}}], expect: alert, causes: [Upstream], for: 12m"
+    ));
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
+
+#[test]
+fn one_stalled_reference_of_two_does_not_keep_a_relayer_from_its_restart() {
+    let events = "events: [{fault: stalled, targets: [reference-1]}, {fault: hung, at: 3m, endedBy: [restart]}]";
+    let report = run_keeping_the_promises(&format!("{FLEET}, {events}, expect: repair, for: 8m"));
+    assert_eq!((report.restarts, report.times.page), (1, None), "{report:#?}");
+}
+
+#[test]
+fn backlog_of_hyperlane_reaches_the_sink() {
+    let fleet = FLEET.replace("CometBFT", "EthereumExecution");
+    let report = run(&format!("{fleet}, events: [{{fault: backlog}}], expect: wait, for: 17m"));
+    assert_eq!((times_of(&report, "backlog does not clear").len(), report.restarts), (1, 0), "{report:#?}");
+}

@@ -35,3 +35,13 @@ fn restart_after_which_nothing_is_derived_is_no_success() {
     ));
     assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
 }
+
+#[test]
+fn hung_client_of_the_only_pair_is_restarted_without_references() {
+    for pod in ["op-node-0", "op-geth-0"] {
+        let fleet = FLEET.replace("references: 1", "references: 0");
+        let events = format!("events: [{{fault: hung, targets: [{pod}], endedBy: [restart]}}]");
+        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 6m"));
+        assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+    }
+}

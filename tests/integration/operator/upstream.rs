@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mainstay_resources::{SERVING, SERVING_SINCE, SERVING_UNTIL};
-use mainstay_test_support::fleet::stateful_set;
+use mainstay_test_support::fleet::{NAMESPACE, stateful_set};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -16,6 +16,10 @@ async fn relayer_is_restarted_as_soon_as_the_labels_show_another_upstream() {
         let mut scenario = Scenario::empty();
         let step = json!({"prefer": [{"statefulset.kubernetes.io/pod-name": "full-nodes-0"}]});
         scenario.add_full_nodes(2, &json!({"remediation": {"switchUpstream": step}}));
+        scenario.fleet.create(
+            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "upstream", "namespace": NAMESPACE},
+            "spec": {"selector": {SERVING: "true"}, "ports": [{"port": 26657}]}}),
+        );
         scenario.fleet.create(stateful_set("hermes", 1));
         let fields = json!({"telemetry": [{"name": "metrics", "scrape": {"port": "rpc"}}],
             "needs": [{"policy": "full-nodes", "match": "Serving"}]});
@@ -29,13 +33,12 @@ async fn relayer_is_restarted_as_soon_as_the_labels_show_another_upstream() {
 
         let former = scenario.pod("full-nodes-0");
         let since: u64 = text(&former["metadata"]["annotations"][SERVING_SINCE]).parse().unwrap();
-        let (now, namespace) =
-            ((since + after_warm_up * 1000).to_string(), text(&former["metadata"]["namespace"]));
+        let now = (since + after_warm_up * 1000).to_string();
         for (pod, serves, time) in
             [("full-nodes-1", "true", SERVING_SINCE), ("full-nodes-0", "false", SERVING_UNTIL)]
         {
             let change = json!({"metadata": {"labels": {SERVING: serves}, "annotations": {time: now}}});
-            scenario.patch(&format!("/api/v1/namespaces/{namespace}/pods/{pod}"), &change).await;
+            scenario.patch(&format!("/api/v1/namespaces/{NAMESPACE}/pods/{pod}"), &change).await;
         }
         sleep(Duration::from_secs(3)).await;
         scenario.assert_removed(&["hermes-0"]);

@@ -23,8 +23,8 @@ impl Chain {
                     Some(Comparison::Same { .. }) if self.split.is_none() => {
                         verified = verified.max(vote.fresh(now));
                     }
-                    // A comparison takes two others, and the only other may be the node that stands.
-                    None if self.split.is_none() && self.blocks.shares_block_with_own_node(&who) => {
+                    // A comparison takes two others, and the only other may be the one that stands.
+                    None if self.split.is_none() && self.blocks.shares_block(&who) => {
                         verified = verified.max(vote.fresh(now));
                     }
                     Some(Comparison::Differs { .. }) => {}

@@ -12,7 +12,7 @@ use super::{
 use crate::notify::{Alert, Notice, Severity};
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 6] = [
     // A pod is gone for a moment when it is replaced.
     ConditionAlert {
         after: 60_000,
@@ -23,6 +23,7 @@ pub(super) const POLICY: [ConditionAlert<'static>; 5] = [
         )
     },
     warning(ConditionType::RunningOut, "has a target that reaches a limit soon"),
+    warning(ConditionType::Backlog, "has a relayer whose backlog does not clear"),
     warning(ConditionType::Anomalous, "has a target with unusual values"),
     lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),
     ConditionAlert {

@@ -7,7 +7,7 @@ use mainstay_core::{
     health::HealthState,
     plan::{self, Blocked, Decision, Guard, Step},
     policy::Policy,
-    signal::Now,
+    signal::{Now, Signal},
 };
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
@@ -190,6 +190,24 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     }
 }
 
+/// Exists while a relayer counts as healthy despite a warning about its backlog. Any other has an outage with its own alert.
+fn backlog(snapshot: &PolicySnapshot) -> Option<NewCondition> {
+    let healthy =
+        snapshot.targets.iter().map(|target| &target.facts).filter(|of| of.health.kind == HealthState::Healthy);
+    let message = listed(healthy.filter_map(|target| {
+        let mut warnings = target.health.findings.iter().filter(|finding| finding.firing && !finding.clearing);
+        let warning =
+            warnings.find(|of| matches!(of.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge)))?;
+        Some(format!("{}: {}; its log says why", target.pod, warning.evidence))
+    }))?;
+    Some(NewCondition {
+        kind: ConditionType::Backlog,
+        holds: Some(true),
+        reason: ConditionReason::PacketsWait,
+        message,
+    })
+}
+
 fn healthy(policy: &Policy, status: &NodeHealthPolicyStatus, had_pods: bool) -> NewCondition {
     let counts = status.counts;
     let causes = status.targets.iter().filter(|target| !target.cause.is_empty());
@@ -281,7 +299,7 @@ fn conditions(
             message: String::new(),
         },
     ];
-    always.into_iter().chain(reset).collect()
+    always.into_iter().chain(reset).chain(backlog(snapshot)).collect()
 }
 
 /// Whether the health of most targets has been unknown for longer than `evidenceMaxAge`, which excludes new policies.
