@@ -246,7 +246,7 @@ impl Fleet {
         if term(&group) != term(&signatures.group) {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
             signatures.keys.values_mut().for_each(|key| {
-                (key.unsigned_for, key.missed_blocks, key.recent_misses, key.signed_at) = (0, 0, 0, None)
+                (key.unsigned_for, key.missed_blocks, key.recent_misses, key.signed_at) = (0, 0, 0, None);
             });
         }
         signatures.group = group;

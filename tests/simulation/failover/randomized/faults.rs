@@ -226,7 +226,10 @@ impl Cluster {
         }
         self.log(|_| format!("{actor:?} continues"));
         if let Actor::Process(which) = actor {
-            self.members[self.processes[which].member].still = false;
+            // Two pauses of a machine may overlap.
+            let member = self.processes[which].member;
+            self.members[member].still &=
+                self.living_of(member).iter().any(|of| self.processes[*of].client.paused);
         }
         self.release(actor);
     }

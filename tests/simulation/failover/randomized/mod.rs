@@ -142,6 +142,13 @@ fn randomised_failovers_sign_nothing_twice_and_signing_resumes() {
     assert!(report.failovers > runs && report.signatures > runs * 50, "too few events");
 }
 
+// In this run, one of two overlapping pauses ends. A launcher that is still paused must not become an orphan too: no proof
+// covers both at once.
+#[test]
+fn machine_is_paused_until_its_last_process_continues() {
+    assert_eq!(run(47_739, Scenario::All(Flaw::NONE), false).0.oracle.violations, [""; 0]);
+}
+
 #[test]
 fn failover_duration_with_a_single_fault() {
     let runs = runs(500).div_ceil(50);
