@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::chart::grants::{Grant, grants};
 
 /// Permissions that a run of all scenarios may not use, and why they are needed.
-const RARE: [(&str, &str); 6] = [
+const RARE: [(&str, &str); 8] = [
     ("watched: patch events.events.k8s.io", "only for an Event that repeats within six minutes"),
     (
         "watched: delete noderemediations.mainstay.dev",
@@ -23,6 +23,8 @@ const RARE: [(&str, &str); 6] = [
         "watched: get leases.coordination.k8s.io",
         "to check that the kubelet which reports the end of a launcher's pod is alive",
     ),
+    ("watched: get statefulsets.apps/scale", "for a relayer in a StatefulSet; those of the tests are Deployments"),
+    ("watched: update statefulsets.apps/scale", "the same"),
     // The audit log does not distinguish them from the same permissions in a namespace.
     ("*: get noderemediations.mainstay.dev", "when a namespace is deleted, its Role may be deleted first"),
     ("*: patch noderemediations.mainstay.dev", "the same: to remove finalizers"),
@@ -75,7 +77,7 @@ fn needed(line: &Value, granted: &BTreeSet<Grant>) -> Option<Grant> {
 /// The chart's permissions, with all options that any scenario enables.
 fn granted() -> BTreeSet<Grant> {
     let values = json!({"namespaces": ["watched"], "jobs": {"enabled": true}, "rotation": {"readinessGate": true},
-        "failover": {"enabled": true}});
+        "failover": {"enabled": true}, "standby": {"enabled": true}});
     grants(&render::manifests(&values)).into_iter().map(in_general).collect()
 }
 
