@@ -28,6 +28,8 @@ const STARTS_WITHIN: u64 = 120_000;
 const RECOVERS_WITHIN: u64 = 60_000;
 /// For this long (milliseconds) after the restart of a validator has failed, that of its signer is due.
 const SIGNER_IS_NEXT_FOR: u64 = 900_000;
+/// Within this time (milliseconds) a poll shows whether the port of a pod that is no longer ready has closed.
+const POLLED_WITHIN: u64 = 10_000;
 /// The kubelet reports the start of a container in whole seconds.
 const SECOND: u64 = 1_000;
 
@@ -268,10 +270,14 @@ impl<'a> Partners<'a> {
             let pod = &of.target.pod;
             let was_left =
                 |until: Server| started.plus(SECOND) <= until && pod.running_since.is_some_and(|at| at < until);
+            // A closed port has ended the connections, and the kubelet may notice it before a poll does.
+            let is_open = |until: Server| pod.ready || self.now.server.since(until) >= POLLED_WITHIN;
+            let mixes_nodes = self.entry.policy.role == Role::Relayer && !is_back;
             !pod.is_serving()
-                && pod.serving_until.is_some_and(was_left)
                 && !of.target.answers.is_refused()
-                && ((self.entry.policy.role == Role::Relayer && !is_back) || of.is_failing())
+                && pod
+                    .serving_until
+                    .is_some_and(|until| was_left(until) && (of.is_failing() || (mixes_nodes && is_open(until))))
         })?;
         let (former, serving) = (&former.target.pod.name, &serving.target.pod.name);
         Some(format!("its upstream is {serving} now, and it keeps its connections to {former}"))
