@@ -173,6 +173,15 @@ impl<'a> Fleet<'a> {
         self.nodes.iter().filter(is_lost).filter_map(|node| Some(node.pod.as_ref()?.machine.clone())).collect()
     }
 
+    /// Notes which of these pods the Services list.
+    pub fn follow_services(&mut self, pods: &[ListedPod<'_>]) {
+        for pod in self.nodes.iter_mut().filter_map(|node| node.pod.as_mut()) {
+            let listed = pods.iter().find(|listed| listed.uid == pod.uid);
+            pod.is_in_service = listed.is_some_and(|listed| listed.is_in_service);
+            pod.is_upstream = listed.is_some_and(|listed| listed.is_upstream);
+        }
+    }
+
     /// Lets the time pass until `at`, when the cluster has these pods.
     pub fn advance(&mut self, pods: &[ListedPod<'_>], at: Moment) -> Vec<Change> {
         let mut changes = Vec::new();
@@ -209,8 +218,6 @@ impl<'a> Fleet<'a> {
         for (index, node) in self.nodes.iter_mut().enumerate() {
             let Some(pod) = &mut node.pod else { continue };
             let listed = pods.iter().find(|listed| listed.uid == pod.uid);
-            pod.is_in_service = listed.is_some_and(|listed| listed.is_in_service);
-            pod.is_upstream = listed.is_some_and(|listed| listed.is_upstream);
             if !pod.is_deleted && listed.is_none_or(|listed| listed.is_deleted) {
                 pod.is_deleted = true;
                 changes.push(Change::PodDeleted { node: index, pod: pod.name.clone(), uid: pod.uid.clone() });

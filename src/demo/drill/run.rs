@@ -144,6 +144,8 @@ impl<'a> Run<'a> {
         let pods = self.cluster.api.list("", "v1", "pods");
         let slices = self.cluster.api.list("discovery.k8s.io", "v1", "endpointslices");
         let listed = list_pods(&pods, &slices);
+        // First, because the restart of a client may follow the switch of its upstream within one step.
+        self.fleet.follow_services(&listed);
         // Before the fleet advances: a new pod may have ended the fault by then.
         let before: Vec<_> = (0..self.fleet.nodes.len()).map(|node| self.fleet.needs_restart(node)).collect();
         for change in self.fleet.advance(&listed, at) {
