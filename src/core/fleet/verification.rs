@@ -45,6 +45,10 @@ fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
         }
         (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
         (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
+        // An unverified step is the last, and this pod is a reason to fail over.
+        (HealthState::Unknown, _) if target.pod.is_pending() && entry.policy.escalation.standby.is_some() => {
+            Observation::NotYet(format!("{pod}: it is still Pending"))
+        }
         (HealthState::Unknown, _) => Observation::Unknown(format!("{pod}: {}", health.unknown)),
         (HealthState::Suspect | HealthState::Unhealthy, _) => {
             let evidence = health.findings.first().map(|finding| finding.evidence.clone());

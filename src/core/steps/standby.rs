@@ -50,7 +50,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     checks: &[
         (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),
-        (Guard::WarmUp, start::pod_warms_up),
+        (Guard::WarmUp, |facts| start::pod_warms_up(facts).filter(|_| !is_triggered(facts))),
         (Guard::Starting, starts_in_time),
         (Guard::Standby, may_scale),
     ],
@@ -60,7 +60,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     is_left: Some(|facts, record| escalation::has_attempt_left(facts, record, Step::Standby)),
     gives_way: |guard, _| guard == Guard::Standby,
-    trigger: Some(find_return),
+    trigger: Some(|situation| find_pending(situation).into_iter().chain(find_return(situation)).collect()),
     moves_the_work: true,
     action: |policy, slot, _| {
         let step = policy.escalation.standby.as_ref()?;
@@ -168,7 +168,21 @@ fn may_scale(facts: &Facts<'_>) -> Option<Blocked> {
 fn starts_in_time(facts: &Facts<'_>) -> Option<Blocked> {
     let PodFacts::Present(pod) = &facts.live.pod else { return None };
     let age = facts.target.running_for.unwrap_or(pod.age);
-    start::node_starts(facts).filter(|_| !pod.crash_loop && age < WITHIN)
+    start::node_starts(facts).filter(|_| !pod.crash_loop && age < WITHIN && !is_triggered(facts))
+}
+
+/// Each trigger has a wait of its own. A pod without a machine has no age.
+fn is_triggered(facts: &Facts<'_>) -> bool {
+    facts.target.triggers.iter().any(|trigger| trigger.step == Step::Standby)
+}
+
+/// A pod without an address is never polled, so no rule fires for it.
+fn find_pending(situation: &Situation<'_>) -> Vec<Due> {
+    situation.find_due(|target| {
+        let pod = &target.pod;
+        let is_late = pod.created.is_some_and(|created| situation.now.server.since(created) + TOLERANCE >= WITHIN);
+        (pod.is_pending() && !pod.terminating && is_late).then(|| "its pod has been Pending for 10 minutes".into())
+    })
 }
 
 /// Whether the last failover was taken for a fault, and has failed. A return has no rules.

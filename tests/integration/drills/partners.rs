@@ -273,3 +273,27 @@ fn relayer_is_not_restarted_when_its_own_node_is_the_upstream_again() {
     let report = run_keeping_the_promises(&format!("{}, {events}, expect: wait, for: 12m", with_upstream("")));
     assert_eq!((times_of(&report, "the upstream switches").len(), report.restarts), (3, 1), "{report:#?}");
 }
+
+#[test]
+fn standby_takes_over_from_a_pod_that_is_never_scheduled() {
+    for events in [
+        "{fault: pending, endedBy: [failover]}",
+        "{fault: hung, endedBy: [restart]}, {fault: pending, afterRestart: true, endedBy: [failover]}",
+    ] {
+        let report = run_keeping_the_promises(&format!(
+            "{}, events: [{events}], expect: repair, for: 17m",
+            with_standby("")
+        ));
+        assert_eq!(times_of(&report, "workload takes over").len(), 1, "{report:#?}");
+        assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
+    }
+}
+
+#[test]
+fn clearing_of_packets_does_not_delay_the_standby_after_a_failed_restart() {
+    let fleet = with_standby("").replace("restart: {}", "clearPackets: {}, restart: {}");
+    let report = run_keeping_the_promises(&format!(
+        "{fleet}, events: [{{fault: backlog, endedBy: [failover]}}], expect: repair, for: 22m"
+    ));
+    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
+}
