@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_core::{
     fleet::{Key, PolicySnapshot},
-    outage::{Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
-    plan::{Decision, Guard},
+    outage::{self, Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
+    plan::{Decision, Guard, Pace},
     signal::{Mono, Now, Server},
     steps::standby,
 };
@@ -192,6 +192,13 @@ fn handling<'a>(
                 .as_ref()
                 .and_then(|status| status.acted_at)
                 .filter(|_| entry.spec.action.restart.is_some());
+            // A validator that has caught up and still misses blocks will not recover by more waiting.
+            let is_idle = snapshot.targets.iter().any(|target| {
+                target.facts.slot == entry.spec.target.slot
+                    && target.facts.uid != entry.spec.target.uid
+                    && target.facts.pace == Some(Pace::InStepWithoutSigning)
+            });
+            let patience = if is_idle { outage::patience(snapshot.policy.role) } else { patience };
             let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
             handling.insert(
                 entry.spec.target.slot.as_str(),
