@@ -39,6 +39,8 @@ pub struct Chain {
     /// Address and vote of each reference, by name.
     references: BTreeMap<String, (String, Vote)>,
     own: BTreeMap<Voter, OwnNode>,
+    /// By uid, the policy whose pods have the same heads as those of a policy.
+    partners: BTreeMap<String, String>,
     blocks: Blocks,
     /// History of the head with all votes.
     whole: Record,
@@ -92,6 +94,7 @@ impl Chain {
             reference_stale_after: 0,
             references: BTreeMap::new(),
             own: BTreeMap::new(),
+            partners: BTreeMap::new(),
             blocks: Blocks::default(),
             whole: Record::default(),
             left: false,
@@ -175,6 +178,11 @@ impl Chain {
         }
     }
 
+    pub fn set_partners(&mut self, partners: BTreeMap<String, String>) {
+        self.left |= self.partners != partners;
+        self.partners = partners;
+    }
+
     /// Removes all own nodes except these.
     pub fn retain(&mut self, voters: &BTreeSet<Voter>) {
         let gone = |voter: &Voter| !voters.contains(voter);
@@ -211,7 +219,8 @@ impl Chain {
             record.note(height, height.is_some() && highest >= height, look);
         };
         for (voter, OwnNode { vote, others, .. }) in &mut self.own {
-            let quorum = ballot.count(vote.counted.map(|head| (&*voter.policy, head)));
+            let partner = self.partners.get(&*voter.policy).map(String::as_str);
+            let quorum = ballot.count_for(&voter.policy, vote.counted, partner);
             // Without a vote of its own so far, its history is that of all votes.
             note(others.get_or_insert_with(|| self.whole.clone()), quorum);
         }
@@ -370,7 +379,8 @@ impl Chain {
         let node = self.own.get(subject);
         let own = node.map(|own| &own.vote);
         let its = own.and_then(|vote| vote.counted);
-        let quorum = self.ballot.count(its.map(|head| (&*subject.policy, head)));
+        let partner = self.partners.get(&*subject.policy).map(String::as_str);
+        let quorum = self.ballot.count_for(&subject.policy, its, partner);
         let record = node.and_then(|own| own.others.as_ref()).unwrap_or(&self.whole);
         let witness = self.witnesses.iter().flatten().find(|witness| witness.who.as_ref() != Some(subject));
         // Nodes that share an old head do not vouch for each other while another claims a recent block.

@@ -52,7 +52,20 @@ impl Ballot {
 
     /// The outcome without the vote of a subject, given as its policy and head; `None`: with all votes.
     pub fn count(&self, subject: Option<(&str, u64)>) -> Option<Quorum> {
+        self.count_without(subject, None)
+    }
+
+    /// The outcome for a target of `policy`. A pod of the policy `partner` stands whenever the target does, so that policy
+    /// has no vote while the target has a sibling with one.
+    pub fn count_for(&self, policy: &str, head: Option<u64>, partner: Option<&str>) -> Option<Quorum> {
+        let has_sibling =
+            |_: &&str| self.policies.get(policy).is_some_and(|of| of.len() > usize::from(head.is_some()));
+        self.count_without(head.map(|head| (policy, head)), partner.filter(has_sibling))
+    }
+
+    fn count_without(&self, subject: Option<(&str, u64)>, partner: Option<&str>) -> Option<Quorum> {
         let own = self.policies.iter().filter_map(|(policy, heads)| match subject {
+            _ if partner == Some(policy) => None,
             Some((its, head)) if its == *policy => lower_median_without(heads, head),
             _ => heads.get(heads.len() / 2).copied(),
         });

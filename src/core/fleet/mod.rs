@@ -34,6 +34,7 @@ mod liveness;
 mod missing_work;
 mod needs;
 mod observers;
+pub(crate) mod optimism;
 mod peers;
 mod pod;
 mod pod_index;
@@ -180,8 +181,10 @@ struct TargetEntry {
     need_fails: bool,
     /// For a Solana validator: whether it has stopped voting with much of the stake.
     misses_with_many: bool,
-    /// Whether it is a `CometBFT` validator that signs only now and then.
+    /// Whether it is a validator that signs only now and then.
     misses_often: bool,
+    /// For a beacon node.
+    optimism: optimism::Optimism,
     /// Its vote on the network's head and blocks.
     voter: Voter,
     /// The other policies that act on it.
@@ -258,6 +261,11 @@ impl Fleet {
         }
         target.state.missing_work = missing_work(&entry.policy, target);
         if entry.voting == Some(rank) {
+            if entry.policy.family == mainstay_resources::Family::EthereumConsensus {
+                let was_lasting = target.optimism.is_lasting();
+                target.optimism.note(poll);
+                touched.policies.extend((target.optimism.is_lasting() != was_lasting).then(|| key.policy.clone()));
+            }
             let seen = seen(poll, asked.stale_after());
             if let Ok(height) = seen.head {
                 target.first_head.get_or_insert(height);

@@ -1,6 +1,6 @@
 //! Which of two pods that work together is at fault. That one is repaired, and the other is left alone.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::{
     Family, NodeRemediation, Phase,
@@ -8,7 +8,7 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, missing_work, seen::sync, slot_of};
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, missing_work, optimism, seen::sync, slot_of};
 use crate::{
     health::{Finding, HealthState},
     plan::Dependency,
@@ -123,6 +123,23 @@ impl Fleet {
         }
     }
 
+    /// Lets each network know the policies whose pods share their heads in pairs, as op-node and its execution client do.
+    pub(super) fn note_pairs(&mut self) {
+        let mut pairs = BTreeMap::<String, BTreeMap<_, _>>::new();
+        for entry in self.policies.values().filter(|entry| !entry.policy.needs.is_empty()) {
+            let own = &entry.policy;
+            let others = self.links(entry).into_iter().map(|link| &link.other.policy);
+            for other in others.filter(|other| other.network == own.network && own.drives(other)) {
+                let (own_uid, other_uid) = (&own.id.uid, &other.id.uid);
+                let both = [(own_uid.clone(), other_uid.clone()), (other_uid.clone(), own_uid.clone())];
+                pairs.entry(own.network.clone()).or_default().extend(both);
+            }
+        }
+        for (name, network) in &mut self.networks {
+            network.chain.set_partners(pairs.remove(name).unwrap_or_default());
+        }
+    }
+
     /// Whether the only other vote on the head of a policy's network is that of its one pod's partner, which stands with it.
     pub(super) fn is_lone_pair(&self, entry: &PolicyEntry) -> bool {
         let own = &entry.policy;
@@ -202,7 +219,10 @@ impl<'a> Partners<'a> {
         let now = self.now.mono;
         // Errors of a lone node leave its health unknown, but explain why the other of a pair stands.
         let counts_errors = is_pair && own.answers(now);
-        let failure = |of: &Member<'_>| of.failure(now).or_else(|| of.errors(now).filter(|_| counts_errors));
+        let failure = |of: &Member<'_>| {
+            let optimistic = || (!is_pair && of.is_optimistic()).then(|| optimism::EVIDENCE.to_owned());
+            of.failure(now).or_else(|| of.errors(now).filter(|_| counts_errors)).or_else(optimistic)
+        };
         let working = partners.iter().filter(|partner| failure(partner).is_none());
         let Some(best) = working.min_by_key(|partner| partner.healthy_since()) else {
             let why = match partners {
@@ -212,7 +232,7 @@ impl<'a> Partners<'a> {
             };
             return dependency(why, None);
         };
-        let since = best.healthy_since()?;
+        let since = best.healthy_since()?.max(if is_pair { Mono(0) } else { best.target.optimism.ended_at });
         let breach = own.target.state.health().critical().map(|finding| finding.breach_since).min()?;
         // A validator client shows its recovery only with its next attestation.
         let until = since.plus(if policy.counts_attestations() { two_epochs(0) } else { RECOVERS_WITHIN });
@@ -263,7 +283,9 @@ impl<'a> Partners<'a> {
     fn find_old_connection(&self, target: &TargetEntry, link: &Link<'_>) -> Option<String> {
         let (started, now) = (target.pod.running_since?, self.now.mono);
         let mut all = link.other.targets.values().map(|target| Member { entry: link.other, target });
-        let serving = all.clone().find(|of| of.target.pod.is_serving() && of.failure(now).is_none())?;
+        let serving = all
+            .clone()
+            .find(|of| of.target.pod.is_serving() && of.failure(now).is_none() && !of.is_optimistic())?;
         let is_back = self.upstream_at(&link.other.policy, started.plus(SECOND)) == Some(&serving.target.pod.uid)
             && serving.target.pod.running_since.is_some_and(|at| at < started);
         let former = all.find(|of| {
@@ -372,7 +394,11 @@ impl Member<'_> {
     }
 
     fn is_failing(&self) -> bool {
-        self.target.state.health().grounds().next().is_some()
+        self.target.state.health().grounds().next().is_some() || self.is_optimistic()
+    }
+
+    const fn is_optimistic(&self) -> bool {
+        self.target.optimism.is_lasting()
     }
 
     /// Single timeouts do not interrupt it.

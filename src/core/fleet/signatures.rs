@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::{PortName, Role};
+use recent_misses::RecentMisses;
 
 use super::{Fleet, Key, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
@@ -13,6 +14,7 @@ use crate::{
     signal::{Mono, Poll, Signal},
 };
 
+mod recent_misses;
 pub(super) mod vote_accounts;
 
 /// Shortest time between two commits while all keys sign (milliseconds).
@@ -25,10 +27,6 @@ const KEPT: u64 = 600_000;
 const HANDOVER_BLOCKS: u64 = 3;
 /// A new signer waits for its first height. Its misses count once it has signed, or after this many blocks.
 const FIRST_SIGNATURE_BLOCKS: u64 = 30;
-/// A longer run of misses (milliseconds) shows in `last_signed_age`.
-const SHORT_RUN: u64 = 15_000;
-/// This many signatures in a row end a time of frequent misses.
-const STEADY_SIGNATURES: u32 = 10;
 
 /// A failover group, as its status shows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,8 +81,7 @@ struct KeyRecord {
     unsigned_for: u64,
     /// The number of these blocks.
     missed_blocks: u64,
-    /// A bit for each of the last commits that were read, the newest lowest: whether it was missed in a short run.
-    recent_misses: u32,
+    recent_misses: RecentMisses,
     /// How many validators were absent at its last signature. On some chains a tenth always is.
     usually_absent: usize,
     /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
@@ -128,17 +125,18 @@ impl Policy {
 impl KeyRecord {
     /// `since`: the blocks and the milliseconds since the commit that was read before.
     fn note_votes(&mut self, votes: &Votes, since: (u64, u64)) {
+        let (blocks, millis) = since;
+        let elapsed = millis.clamp(1, LONGEST_BLOCK);
         let newly_absent = votes.absent.saturating_sub(self.usually_absent);
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
-            self.recent_misses <<= 1;
+            self.recent_misses.note(elapsed, 0);
         } else if !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
-            let (blocks, millis) = since;
             // It may have signed all blocks before the first that it is known to have missed.
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
             self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
             self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
-            self.recent_misses = if self.unsigned_for <= SHORT_RUN { self.recent_misses << 1 | 1 } else { 0 };
+            self.recent_misses.note(elapsed, elapsed);
         }
     }
 }
@@ -213,10 +211,8 @@ impl Signatures {
         self.fresh(block_time, now).and(self.duty_of(target))?.signed_at
     }
 
-    /// Whether it has missed half of the last commits, but never for long.
     pub fn misses_often(&self, target: &TargetEntry) -> bool {
-        let misses = self.duty_of(target).map_or(0, |key| key.recent_misses);
-        misses.count_ones() >= u32::BITS / 2 && misses.trailing_zeros() < STEADY_SIGNATURES
+        self.duty_of(target).is_some_and(|key| key.recent_misses.are_frequent())
     }
 
     pub fn misses_with_many(&self, target: &TargetEntry) -> bool {
@@ -246,7 +242,8 @@ impl Fleet {
         if term(&group) != term(&signatures.group) {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
             signatures.keys.values_mut().for_each(|key| {
-                (key.unsigned_for, key.missed_blocks, key.recent_misses, key.signed_at) = (0, 0, 0, None);
+                (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
+                key.recent_misses = RecentMisses::default();
             });
         }
         signatures.group = group;

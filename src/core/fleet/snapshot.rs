@@ -52,6 +52,8 @@ pub struct TargetSnapshot {
     /// The blocks that its key has missed alone since its last signature.
     pub missed_blocks: u64,
     pub peers: Option<u64>,
+    /// Whether it is a beacon node that has not verified its blocks for more than a pause.
+    pub is_optimistic: bool,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -181,6 +183,7 @@ impl Fleet {
                 },
                 pod: Arc::clone(&target.pod),
                 peers: target.state.latest_values.read(Signal::Peers, now).whole(),
+                is_optimistic: target.optimism.is_lasting(),
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),

@@ -8,8 +8,8 @@ use std::{
 
 use super::{
     Answers, Fleet, Liveness, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags,
-    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work, probes,
-    slot_of, votes::voters,
+    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work,
+    optimism::Optimism, probes, slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -145,6 +145,7 @@ impl Fleet {
                         need_fails: false,
                         misses_with_many: false,
                         misses_often: false,
+                        optimism: Optimism::default(),
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,
@@ -183,6 +184,7 @@ impl Fleet {
             let voters = here.flat_map(|entry| entry.targets.values().map(|target| target.voter.clone()));
             network.chain.retain(&voters.collect());
         }
+        self.note_pairs();
     }
 }
 

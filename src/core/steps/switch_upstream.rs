@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::{Class, Due, Situation, Step, StepLimits, StepSpec, Verification, Words, rotation::timing};
 use crate::{
-    fleet::TargetSnapshot,
+    fleet::{TargetSnapshot, optimism},
     health::HealthState,
     plan::{Blocked, ENDPOINTS, Facts, Guard, current_record, guards::rotation, ledger},
     policy::{Problem, words::duration},
@@ -166,6 +166,7 @@ fn find_failure(target: &TargetSnapshot) -> Option<&str> {
     } else if !target.pod.ready {
         Some("its pod is not ready")
     } else {
-        target.facts.health.grounds().find(|finding| !finding.clearing).map(|finding| finding.evidence.as_str())
+        let finding = target.facts.health.grounds().find(|finding| !finding.clearing);
+        finding.map(|finding| finding.evidence.as_str()).or(target.is_optimistic.then_some(optimism::EVIDENCE))
     }
 }

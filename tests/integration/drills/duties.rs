@@ -2,7 +2,7 @@
 
 use mainstay_demo::drill::{Outcome, Report};
 
-use super::run_keeping_the_promises;
+use super::{run, run_keeping_the_promises};
 
 #[test]
 fn validator_that_misses_blocks_is_restarted_within_75_seconds_without_references() {
@@ -234,4 +234,30 @@ fn validator_that_misses_most_blocks_in_short_runs_is_paged() {
         ));
         assert_eq!((report.times.page.is_some(), report.restarts), (is_paged, 0), "{report:#?}");
     }
+}
+
+#[test]
+fn validator_that_signs_only_now_and_then_is_paged_and_not_restarted() {
+    for (network, lasts, every) in [
+        ("family: CometBFT, blockTime: 6s", "40s", "60s"),
+        ("family: CometBFT, blockTime: 6s", "6s", "12s"),
+        ("family: CometBFT, blockTime: 1s", "30s", "42s"),
+        ("family: Solana", "40s", "60s"),
+    ] {
+        let report = run(&format!(
+            "network: {{{network}, references: 1}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: missesDuties, lasts: {lasts}, every: {every}}}], expect: alert, causes: [Stalled], for: 15m"
+        ));
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+        assert!(report.pages[0].at <= 270, "{report:#?}");
+    }
+}
+
+#[test]
+fn validator_that_follows_the_chain_and_does_not_sign_is_paged_two_minutes_after_its_restart() {
+    let report = run_keeping_the_promises(
+        "network: {family: CometBFT, references: 2}, workloads: [{name: signer, role: Validator}],
+         events: [{fault: missesDuties}], expect: alert, causes: [Stalled], within: {page: 210s}, for: 5m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
 }

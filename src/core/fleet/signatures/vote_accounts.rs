@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{Family, policy::Role};
 
-use super::{KEPT, KeyRecord, NewestCommit, Signatures};
+use super::{KEPT, KeyRecord, LONGEST_BLOCK, NewestCommit, Signatures};
 use crate::{
     fleet::{Fleet, Key, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
     policy::Policy,
@@ -75,6 +75,8 @@ impl Fleet {
         {
             return None;
         }
+        let new_slots = signatures.fresh(SOLANA_SLOT, now).map_or(0, |newest| read.slot - newest.height);
+        let elapsed = new_slots.saturating_mul(SOLANA_SLOT).min(LONGEST_BLOCK);
         signatures.newest = Some(NewestCommit { height: read.slot, time: 0, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
         for key in signatures.keys.values_mut() {
@@ -84,6 +86,7 @@ impl Fleet {
             (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
             key.misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
             key.unsigned_for = if misses && !key.misses_with_many { age } else { 0 };
+            key.recent_misses.note(elapsed, key.unsigned_for);
             key.signed_at = (!misses).then_some(Mono(now.0.saturating_sub(age)));
         }
         Some(self.report_signatures(key, now))
