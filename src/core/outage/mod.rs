@@ -66,6 +66,8 @@ pub struct Outages {
     had_pods: bool,
     /// The cause of the network's alert, while it has one.
     chain_alert: Option<Cause>,
+    /// When it last had one.
+    chain_alert_at: Option<Mono>,
     /// When an alert about the network or the whole policy was last active.
     covered_at: Option<Mono>,
     observed_at: Mono,
@@ -183,6 +185,7 @@ impl Outages {
         self.has_worked |= working > 0;
         self.had_pods |= !snapshot.targets.is_empty();
         (self.chain_alert, self.observed_at) = (seen.chain_alert, now.mono);
+        self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
         // Two polls, of the node and of the network, and two blocks that may be on their way.

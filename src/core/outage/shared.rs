@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{MINUTE, Outage, Outages, is_replaced, patience};
+use super::{MINUTE, Outage, Outages, is_replaced, patience, replica::RELAPSE};
 use crate::{
     cause::{Cause, Diagnosis},
     fleet::PolicySnapshot,
@@ -86,7 +86,10 @@ impl Outages {
         let is_several = pods.max(failing().count()) > 1;
         let count = |kind| targets.iter().filter(|target| target.facts.health.kind == kind).count();
         let is_certain = is_idle || count(HealthState::Unhealthy) == targets.len();
-        if working == 0 && (known.is_some() || (is_several && is_certain && unexplained().next().is_some())) {
+        // After a halt, the pods of one policy are seen to work a poll before those of another.
+        let resumes = self.chain_alert_at.is_some_and(|at| now.since(at) < RELAPSE);
+        let is_unexplained = unexplained().any(|outage| outage.current.lasting || !resumes);
+        if working == 0 && (known.is_some() || (is_several && is_certain && is_unexplained)) {
             return Some(Extent::All);
         }
         let is_overdue = |outage: &&Outage| outage.is_overdue(patience(policy.role), now) && !outage.progresses;

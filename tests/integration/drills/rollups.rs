@@ -55,3 +55,15 @@ fn one_of_two_pairs_is_repaired_without_references() {
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 1), "{report:#?}");
     }
 }
+
+#[test]
+fn end_of_a_halt_sends_no_second_page() {
+    for pods in [2, 3] {
+        let fleet =
+            FLEET.replace("references: 1", "references: 0").replace("{name:", &format!("{{pods: {pods}, name:"));
+        let report = run_keeping_the_promises(&format!(
+            "{fleet}, events: [{{fault: chainHalt, lasts: 7m}}], expect: wait, causes: [ChainHalted], for: 10m"
+        ));
+        assert_eq!((report.pages.len(), report.restarts), (1, 0), "{report:#?}");
+    }
+}
