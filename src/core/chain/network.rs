@@ -253,6 +253,11 @@ impl Chain {
         before != (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some())
     }
 
+    /// Whether own nodes have a head that no reference is close to.
+    pub fn has_left_references_behind(&self) -> bool {
+        self.own_votes().any(|(_, vote)| vote.counted.is_some()) && !self.has_current_reference()
+    }
+
     /// A reference that is behind an own node says nothing about the present.
     fn has_current_reference(&self) -> bool {
         let known = self.own_votes().filter_map(|(_, vote)| vote.counted).max().unwrap_or(0);

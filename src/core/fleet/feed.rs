@@ -4,12 +4,18 @@ use mainstay_resources::policy::Severity;
 
 use super::TargetEntry;
 use crate::{
+    chain::Chain,
     policy::{Condition, Policy, SourceKind},
-    signal::Signal,
+    signal::{Poll, Signal},
 };
 
 /// An update that is due needs a round among the oracles, and a block (milliseconds).
 const LANDS_WITHIN: i128 = 120_000;
+
+/// The age of a feed counts to the newest block of a reference, so it stands still when all references do.
+pub(super) fn is_outdated(poll: &Poll, chain: &Chain) -> bool {
+    poll.value(Signal::FeedAge).is_some_and(Result::is_ok) && chain.has_left_references_behind()
+}
 
 /// An update is due at the value at which the rule clears: with the preset, after one heartbeat.
 pub(super) fn is_late(policy: &Policy, target: &TargetEntry) -> bool {

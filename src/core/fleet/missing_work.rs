@@ -42,6 +42,10 @@ pub(super) fn explain_missing_delivery(
 fn missing_delivery(policy: &Policy, target: &TargetEntry) -> Option<(Cause, &'static str)> {
     match policy.role {
         Role::Relayer => missing_relaying(policy, target),
+        Role::Oracle if target.has_outdated_feed => Some((
+            Cause::Upstream,
+            "its feed cannot be judged: all references of the Network are behind its nodes",
+        )),
         Role::Oracle => feed::is_late(policy, target).then_some((Cause::Stalled, "its feed is overdue")),
         Role::Validator => target.misses_often.then_some((Cause::Stalled, "it misses half of the blocks or more")),
         _ => None,

@@ -10,12 +10,12 @@ use std::{
     sync::Arc,
 };
 
-use mainstay_resources::policy::Role;
+use mainstay_resources::{Family, policy::Role};
 
 use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
-    policy::{NetworkPlan, Policy},
+    policy::{NetworkPlan, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
 };
 
@@ -183,6 +183,8 @@ struct TargetEntry {
     misses_with_many: bool,
     /// Whether it is a validator that signs only now and then.
     misses_often: bool,
+    /// For an oracle: whether its feed was last read from references that are behind.
+    has_outdated_feed: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
     /// Its vote on the network's head and blocks.
@@ -254,6 +256,10 @@ impl Fleet {
             target.state.file(&lag, rank, asked.stale_after());
         }
         target.due = now;
+        if matches!(asked.kind, SourceKind::Feed { .. }) {
+            let network = self.networks.get(&entry.policy.network);
+            target.has_outdated_feed = network.is_some_and(|network| feed::is_outdated(poll, &network.chain));
+        }
         let values = &mut target.state.latest_values;
         if values.rank_of(Signal::Reachable) == Some(rank) {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
@@ -261,7 +267,7 @@ impl Fleet {
         }
         target.state.missing_work = missing_work(&entry.policy, target);
         if entry.voting == Some(rank) {
-            if entry.policy.family == mainstay_resources::Family::EthereumConsensus {
+            if entry.policy.family == Family::EthereumConsensus {
                 let was_lasting = target.optimism.is_lasting();
                 target.optimism.note(poll);
                 touched.policies.extend((target.optimism.is_lasting() != was_lasting).then(|| key.policy.clone()));

@@ -145,6 +145,7 @@ impl Fleet {
                         need_fails: false,
                         misses_with_many: false,
                         misses_often: false,
+                        has_outdated_feed: false,
                         optimism: Optimism::default(),
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),

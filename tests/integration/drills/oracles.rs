@@ -48,3 +48,14 @@ fn stalled_first_reference_does_not_hide_a_late_feed() {
     );
     assert_eq!(report.restarts, 1, "{report:#?}");
 }
+
+#[test]
+fn oracle_is_paged_and_not_restarted_when_its_only_reference_stalls() {
+    let report = run_keeping_the_promises(
+        "network: {family: EthereumExecution, references: 1}, workloads: [{name: nodes, pods: 2}, {name: oracle, role: Oracle,
+         policy: {telemetry: [{name: feed, feed: {contract: '0x00000000000000000000000000000000000000fe', heartbeat: 1h}}]}}],
+         events: [{fault: stalled, targets: [references]}, {fault: missesDuties, targets: [oracle-0]}],
+         expect: alert, causes: [Upstream], for: 14m",
+    );
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
