@@ -31,8 +31,11 @@ impl RecentMisses {
         let lengths = || self.runs.iter().map(|(start, end)| end - oldest.max(*start));
         let (in_all, longest) = (lengths().sum::<u64>(), lengths().max().unwrap_or(0));
         // It ends at a lower share than it begins, so that health does not flap.
-        let least = if self.are_frequent { WINDOW / 3 } else { WINDOW / 2 };
-        self.are_frequent = in_all >= least && in_all - longest >= BESIDE_LONGEST_RUN;
+        self.are_frequent = if self.are_frequent {
+            in_all >= WINDOW / 3
+        } else {
+            in_all >= WINDOW / 2 && in_all - longest >= BESIDE_LONGEST_RUN
+        };
     }
 
     pub const fn are_frequent(&self) -> bool {
