@@ -348,6 +348,30 @@ spec:
                   type: string
                 maxItems: 8
                 type: array
+              logLines:
+                description: |-
+                  Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
+                  chart's `logs.enabled`, in the end of its log.
+                items:
+                  description: A line by which a client tells why it fails.
+                  properties:
+                    cause:
+                      description: |-
+                        What it means: `DiskFull`, `OutOfMemory`, `DataCorrupt`, `WrongState`, `UpgradeNeeded`, `Upstream`, `Partner`, `Key`,
+                        `Wallet` or `Configuration`.
+                      maxLength: 32
+                      type: string
+                    contains:
+                      description: A text that no healthy node prints. Letter case does not matter.
+                      maxLength: 200
+                      minLength: 8
+                      type: string
+                  required:
+                  - cause
+                  - contains
+                  type: object
+                maxItems: 32
+                type: array
               mode:
                 default: DryRun
                 description: Whether Mainstay only observes, or also acts.
@@ -489,6 +513,59 @@ spec:
                     - fieldPath: .within
                       message: 'within: between 30s and 24h: the previous signer needs ten seconds of it to seal its term'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''30s'') && duration(self.within) <= duration(''24h''))'
+                  grow:
+                    description: Enlarge the volume that holds the chain before it is full. It needs the chart's `grow.enabled`.
+                    properties:
+                      above:
+                        description: 'Grow when more than this share is used. Default: 80%.'
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole percentage from 1% to 100%
+                          rule: self.matches('^(100|[1-9][0-9]?)%$')
+                      anyClaim:
+                        description: |-
+                          Also grow a claim that no `StatefulSet` has made. If it is in Git, its next sync fails until the new size is
+                          committed.
+                        type: boolean
+                      by:
+                        description: 'The share of its capacity that is added. Default: 25%.'
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole percentage from 1% to 100%
+                          rule: self.matches('^(100|[1-9][0-9]?)%$')
+                      cooldown:
+                        description: 'Minimum time between two growths of one volume; at least 10m. Default: 6h.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      fullWithin:
+                        description: 'Also grow a volume that is half full, and forecast to be full within this time. Default: 24h.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      max:
+                        description: The largest size that Mainstay requests.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      within:
+                        description: 'Time from the request to the larger file system. Default: 30m.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - max
+                    type: object
                   job:
                     description: |-
                       Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
@@ -548,6 +625,49 @@ spec:
                     - fieldPath: .within
                       message: 'within: between 1m and 168h'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''1m'') && duration(self.within) <= duration(''168h''))'
+                  memory:
+                    description: Raise the memory limit after repeated memory kills. It needs the chart's `memory.enabled`.
+                    properties:
+                      by:
+                        description: 'The share of its limit that is added. Default: 25%.'
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole percentage from 1% to 100%
+                          rule: self.matches('^(100|[1-9][0-9]?)%$')
+                      container:
+                        description: 'Name of the container. Default: the one with the port of the policy''s first source.'
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      max:
+                        description: The highest limit that Mainstay sets.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                    required:
+                    - max
+                    type: object
+                  move:
+                    description: Remove the pod from a lost or cordoned machine. Not for `Validator` and `Signer`. It needs the chart's `move.enabled`.
+                    properties:
+                      after:
+                        description: 'For how long the machine must not have been ready. Default: 2m.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      within:
+                        description: 'Time from the removal of the pod to a healthy replacement. Default: 20m.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
                   page:
                     description: Alert an operator when no other step is left, or when a target does not work and no repair is under way.
                     type: object
@@ -652,6 +772,90 @@ spec:
                     - fieldPath: .within
                       message: 'within: between 10s and 168h, and longer than the pod''s own grace period'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''10s'') && duration(self.within) <= duration(''168h''))'
+                  resync:
+                    description: Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
+                    properties:
+                      causes:
+                        description: 'The causes that lead to it. Default: `DataCorrupt`, `WrongState` and `Behind`.'
+                        items:
+                          description: A cause against which new data help.
+                          enum:
+                          - DataCorrupt
+                          - WrongState
+                          - Behind
+                          - Stalled
+                          type: string
+                        maxItems: 4
+                        type: array
+                      cooldown:
+                        description: 'For how long a source is not used again for one replica; at most 168h. Default: 24h.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      from:
+                        description: Where the data come from. If one does not help, the next is tried.
+                        items:
+                          description: 'A source of data: exactly one of these fields.'
+                          properties:
+                            prepare:
+                              description: 'What the init container `mainstay-prepare` does: `reset`, or the name of one of its commands.'
+                              maxLength: 63
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            snapshot:
+                              description: Another volume, made from a `VolumeSnapshot` of this namespace.
+                              properties:
+                                cronJob:
+                                  description: |-
+                                    A suspended `CronJob` that mounts the claim `mainstay-resync-POLICY`, and removes the keys of the node whose snapshot
+                                    it was. Without it, only snapshots of the target's own claim are used.
+                                  maxLength: 52
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: Labels that it must have.
+                                  type: object
+                                maxAge:
+                                  description: 'Its highest age. Default: 48h.'
+                                  maxLength: 10
+                                  type: string
+                                  x-kubernetes-validations:
+                                  - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                                    rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                              type: object
+                          type: object
+                          x-kubernetes-validations:
+                          - message: exactly one of prepare and snapshot
+                            rule: has(self.prepare) != has(self.snapshot)
+                        maxItems: 4
+                        minItems: 1
+                        type: array
+                      keepOld:
+                        description: 'For how long the old data are kept; at most 168h. Default: 72h.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      within:
+                        description: 'Time from the first change to a healthy node. Default: 6h.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      withoutSibling:
+                        description: Also resync a node that has no sibling, so that no healthy node shows that its release works.
+                        type: boolean
+                    required:
+                    - from
+                    type: object
                   standby:
                     description: |-
                       Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
@@ -1462,6 +1666,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              volume:
+                description: |-
+                  Name of the pods' volume that holds the chain. Default: their only claim, or the one named `data`, `storage`,
+                  `chain-data`, `ledger` or `datadir`.
+                maxLength: 63
+                minLength: 1
+                type: string
             required:
             - network
             - role
@@ -1480,6 +1691,12 @@ spec:
             - fieldPath: .remediation
               message: 'failover is for the roles Validator and Signer: other roles have no key that only one pod may use; leave it out, their pods are re-routed and restarted'
               rule: '!has(self.remediation) || !has(self.remediation.failover) || self.role in [''Validator'', ''Signer'']'
+            - fieldPath: .remediation
+              message: 'move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover'
+              rule: '!has(self.remediation) || !has(self.remediation.move) || !(self.role in [''Validator'', ''Signer''])'
+            - fieldPath: .remediation
+              message: 'resync is for the roles FullNode and Sentry: older data could have an older signing state, which leads to double signing'
+              rule: '!has(self.remediation) || !has(self.remediation.resync) || self.role in [''FullNode'', ''Sentry'']'
             - fieldPath: .guard
               message: 'guard.approvals goes with mode Approve: write mode: Approve, or leave it out'
               rule: '!has(self.guard) || !has(self.guard.approvals) || self.mode == ''Approve'''
@@ -1494,7 +1711,7 @@ spec:
               conditions:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
-                  `Invalid`; while they are true, `RunningOut`, `Forecast` and `Anomalous`.
+                  `Invalid`, `DiskWatched`; while they are true, `RepairBlocked`, `AheadOfTemplate`, `RunningOut`, `Forecast` and `Anomalous`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1601,6 +1818,13 @@ spec:
                   - replica
                   - since
                   type: object
+                type: array
+              signers:
+                description: |-
+                  The replicas that have ever shown voting power, validator keys or membership in a failover group. They are never moved
+                  or resynced. `*` stands for all, if there are more than 256.
+                items:
+                  type: string
                 type: array
               targets:
                 description: The targets that are not healthy, at most 32.

@@ -102,6 +102,54 @@ spec:
                     - identity
                     - within
                     type: object
+                  grow:
+                    description: Enlarge the volume that holds the chain.
+                    properties:
+                      claim:
+                        description: The claim whose request is raised.
+                        properties:
+                          name:
+                            description: Its name.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                          uid:
+                            description: 'Its uid: no other claim is touched.'
+                            maxLength: 36
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        - uid
+                        type: object
+                      from:
+                        description: Its capacity before.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      to:
+                        description: The size that is requested.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      within:
+                        description: Time from the request to the larger file system.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - claim
+                    - from
+                    - to
+                    - within
+                    type: object
                   job:
                     description: Run a suspended `CronJob` once.
                     properties:
@@ -132,6 +180,83 @@ spec:
                     required:
                     - clear
                     - cronJob
+                    - within
+                    type: object
+                  memory:
+                    description: Raise the memory limit of a container.
+                    properties:
+                      container:
+                        description: Name of the container.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      from:
+                        description: Its limit before.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      template:
+                        description: The limit in the pod's template. A later pod that begins with it gets the higher limit too.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      to:
+                        description: Its new limit.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                          rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                      within:
+                        description: Time from the change until the container has run for some minutes.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - container
+                    - from
+                    - template
+                    - to
+                    - within
+                    type: object
+                  move:
+                    description: Remove the pod from a lost or cordoned machine.
+                    properties:
+                      clear:
+                        description: How long the new pod must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      method:
+                        description: How the pod is removed. After `Delete`, which is for a lost machine, it is deleted by force if it does not end.
+                        enum:
+                        - Eviction
+                        - Delete
+                        type: string
+                      node:
+                        description: The Kubernetes node that it leaves.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      within:
+                        description: Time from the removal of the pod to a healthy target.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - method
+                    - node
                     - within
                     type: object
                   page:
@@ -205,6 +330,97 @@ spec:
                     - method
                     - within
                     type: object
+                  resync:
+                    description: Replace the data of the node.
+                    properties:
+                      clear:
+                        description: How long the new pod must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      keepOld:
+                        description: For how long the old data are kept.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      prepare:
+                        description: What the init container `mainstay-prepare` does at the next start of the pod.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      snapshot:
+                        description: The volume that takes the place of the pod's.
+                        properties:
+                          claim:
+                            description: The claim that is deleted, so that its `StatefulSet` makes another.
+                            properties:
+                              name:
+                                description: Its name.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                              uid:
+                                description: 'Its uid: no other claim is touched.'
+                                maxLength: 36
+                                minLength: 1
+                                type: string
+                            required:
+                            - name
+                            - uid
+                            type: object
+                          cronJob:
+                            description: The suspended `CronJob` that prepares the new volume.
+                            maxLength: 52
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the `VolumeSnapshot`.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          revision:
+                            description: Its uid and generation, as `UID/GENERATION`.
+                            maxLength: 64
+                            type: string
+                          size:
+                            description: The size of the new volume.
+                            maxLength: 24
+                            type: string
+                            x-kubernetes-validations:
+                            - message: write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G
+                              rule: self.matches('^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$')
+                          volume:
+                            description: The `PersistentVolume` with the old data.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - claim
+                        - name
+                        - size
+                        - volume
+                        type: object
+                      within:
+                        description: Time from the first change to a healthy target.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - keepOld
+                    - within
+                    type: object
+                    x-kubernetes-validations:
+                    - message: exactly one of prepare and snapshot
+                      rule: has(self.prepare) != has(self.snapshot)
                   standby:
                     description: Stop the pod's workload, and start another.
                     properties:
@@ -262,8 +478,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, restart, job, failover, standby and page
-                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
+                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, restart, move, resync, job, failover, standby and page
+                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
               attempt:
                 description: 'Number of this attempt on the replica; it only rises. For a user''s request it has no meaning: write 1.'
                 format: int32

@@ -2,6 +2,7 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
+use mainstay_core::steps::Right;
 use mainstay_operator::controller::{Options, Shards, run as operate};
 
 use super::terminal::{CliError, block_on, log};
@@ -38,6 +39,10 @@ pub struct Args {
     /// Accept the taint node.kubernetes.io/out-of-service as proof that a signer's machine is off: failover.nodeOff
     #[arg(long, env = "MAINSTAY_NODE_OFF", requires = "failover")]
     node_off: bool,
+    /// The permissions beyond the usual ones that the chart has granted, separated by commas: logs, grow, memory, move,
+    /// resync, snapshots
+    #[arg(long, value_delimiter = ',', value_name = "RIGHTS", value_parser = right, env = "MAINSTAY_GRANTED")]
+    granted: Vec<Right>,
     /// The memory that this process may use, in bytes; the chart sets it to the limit of the container. It is divided between
     /// namespaces: one that needs more than its share does not end the monitoring of the others
     #[arg(long, value_name = "BYTES", env = "MAINSTAY_MEMORY_LIMIT")]
@@ -54,6 +59,11 @@ pub struct Args {
     /// Log in JSON, one object per line
     #[arg(long, env = "MAINSTAY_LOG_JSON")]
     log_json: bool,
+}
+
+fn right(name: &str) -> Result<Right, String> {
+    let known = Right::ALL.into_iter().find(|right| right.name() == name);
+    known.ok_or_else(|| format!("write some of {}", Right::ALL.map(Right::name).join(", ")))
 }
 
 /// Runs until it receives a termination signal.
@@ -74,6 +84,7 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
         pod: args.identity,
         failover: args.failover,
         node_off: args.node_off,
+        granted: args.granted,
         learned_config_maps: args.learned_config_maps,
         memory: args.memory_limit,
         dashboard: args.dashboard.filter(|address| !address.is_empty()),

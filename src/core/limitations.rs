@@ -1,6 +1,8 @@
 //! PURE. What a policy could not do if a pod failed now, and why. Its condition `Limited`, `check`, `explain` and
 //! `simulate` show this.
 
+mod repairs;
+
 use std::collections::BTreeMap;
 
 use mainstay_resources::{
@@ -16,6 +18,7 @@ use crate::{
     plan::{Guard, Place, PodFacts, Services, Step, all},
     policy::{NetworkPlan, Policy, Rule, SourceKind, required_healthy},
     signal::{Mono, Signal},
+    steps::Right,
 };
 
 /// A new pod may take this long to be polled (milliseconds).
@@ -42,6 +45,7 @@ pub struct Cluster<'a> {
     pub lacks_service: bool,
     /// As `Fleet::explain_needs` explains them.
     pub needs: &'a [String],
+    pub granted: &'a [Right],
     pub now: Mono,
 }
 
@@ -73,6 +77,7 @@ pub fn limitations(
     }
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
+        repairs::check(policy, cluster, &mut add);
         for message in cluster.needs {
             add(ConditionReason::NoPartner, "spec.needs", message);
         }
@@ -302,6 +307,7 @@ mod tests {
         let nodes = fleet.count_nodes("net");
         let mut cluster = Cluster {
             needs: &[],
+            granted: &[],
             decisions,
             has_sink: true,
             any_answered: true,

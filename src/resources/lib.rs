@@ -20,9 +20,12 @@ mod network;
 mod other_fields;
 pub mod policy;
 mod remediation;
+mod repair_actions;
 pub mod reported;
+mod resync_order;
 mod schema;
 mod signing;
+mod size;
 mod strict;
 mod threshold;
 mod witnesses;
@@ -48,10 +51,13 @@ pub use network::{
 pub use other_fields::OtherFields;
 pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};
 pub use remediation::*;
+pub use repair_actions::{ClaimRef, GrowAction, MemoryAction, MoveAction, ResyncAction, VolumeSwap};
+pub use resync_order::{PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder, ResyncReport, TrustedBlock};
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
     SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,
 };
+pub use size::{Percent, Size};
 pub use strict::DecodeStrictly;
 pub use threshold::{HealthyShare, Threshold, ThresholdError};
 pub use witnesses::{WitnessParty, Witnesses};
@@ -94,6 +100,9 @@ pub const ROTATED_AT: &str = "mainstay.dev/rotated-at";
 
 /// Annotation on a `NodeRemediation` whose target has recovered: time at which its alert was resolved.
 pub const ALERT_ENDED: &str = "mainstay.dev/alert-ended";
+
+/// Annotation on a `NodeRemediation` whose old volume is no longer kept: time at which it got its reclaim policy back.
+pub const OLD_VOLUME_RELEASED: &str = "mainstay.dev/old-volume-released";
 
 /// Label of a `Network` with the name of the shard that manages it, and of the operator's pods in that shard.
 pub const SHARD: &str = "mainstay.dev/shard";

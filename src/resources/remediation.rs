@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{Duration, OtherFields, PolicyRef};
+use super::{Duration, GrowAction, MemoryAction, MoveAction, OtherFields, PolicyRef, ResyncAction};
 
 /// One attempt on one target: the action, its reason and its policy. It never changes.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,7 +99,7 @@ pub struct TargetIdentity {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.restart), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, restart, job, failover, standby and page"))]
+#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, restart, move, resync, job, failover, standby and page"))]
 pub struct Action {
     /// Make the pod the only one with the label `mainstay.dev/serving: "true"`.
     pub switch_upstream: Option<RotationAction>,
@@ -111,8 +111,16 @@ pub struct Action {
     pub dial_peers: Option<RequestAction>,
     /// Ask the relayer to relay the packets that it has missed.
     pub clear_packets: Option<RequestAction>,
+    /// Enlarge the volume that holds the chain.
+    pub grow: Option<GrowAction>,
+    /// Raise the memory limit of a container.
+    pub memory: Option<MemoryAction>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<RestartAction>,
+    /// Remove the pod from a lost or cordoned machine.
+    pub r#move: Option<MoveAction>,
+    /// Replace the data of the node.
+    pub resync: Option<ResyncAction>,
     /// Run a suspended `CronJob` once.
     pub job: Option<JobAction>,
     /// Let another member of a failover group sign.

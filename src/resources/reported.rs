@@ -74,6 +74,9 @@ words! {
         MemoryExhausted,
         ReplicasReset,
         Backlog,
+        DiskWatched,
+        RepairBlocked,
+        AheadOfTemplate,
         // Forecasts and anomalies, of policies and networks.
         RunningOut,
         Forecast,
@@ -153,6 +156,8 @@ words! {
         Refused,
         NotAllowed,
         MemoryShare,
+        NotGranted,
+        Resized,
         // Forecasts and anomalies.
         LimitNear,
         LimitForecast,
@@ -215,6 +220,7 @@ words! {
         OutOfRotation,
         InRotation,
         HandedOver,
+        Resized,
         Serving,
         DryRun,
         // Failed.

@@ -50,7 +50,7 @@ struct Want {
     signal: Signal,
     name: String,
     labels: Vec<(String, String)>,
-    without: Option<(&'static str, &'static str)>,
+    without: Option<(&'static str, &'static [&'static str])>,
     /// Whether it describes a node of one chain, and so must not be combined across chains.
     of_one_chain: bool,
     /// `None`: more than one series is an error.
@@ -207,7 +207,8 @@ impl Page<'_> {
             }
             let carries =
                 |(label, value): &(String, String)| series.labels.get(label).is_some_and(|is| is == *value);
-            let excluded = |(label, value)| series.labels.get(label).is_some_and(|is| is == value);
+            let excluded =
+                |(label, values): (_, &[&str])| series.labels.get(label).is_some_and(|is| values.contains(&&*is));
             if !want.labels.iter().all(carries) || want.without.is_some_and(excluded) {
                 continue;
             }

@@ -154,7 +154,7 @@ fn known_metrics() -> String {
         for Metric { signal, name, labels, without, combine, how, own } in known(exporter) {
             let mut labels: Vec<_> =
                 labels.iter().map(|(label, value)| format!("`{label}=\"{value}\"`")).collect();
-            labels.extend(without.map(|(label, value)| format!("`{label}!=\"{value}\"`")));
+            labels.extend(without.map(|(label, values)| format!("`{label}!~\"{}\"`", values.join("\\|"))));
             labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
             let how = match how {
                 How::AsIs => "the value".to_owned(),

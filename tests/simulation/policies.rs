@@ -45,6 +45,10 @@ pub fn with_every_step(mut policy: Policy) -> Policy {
         "job": {"cronJob": "resync", "within": MINUTE, "attempts": 1, "cooldown": HOUR, "backoffFactor": 1, "backoffMax": HOUR},
         "failover": {"group": "hub", "within": MINUTE, "attempts": 1, "cooldown": HOUR},
         "standby": {"primary": "hermes", "secondary": "spare"},
+        "grow": {"max": "1Ti", "above": "80%", "fullWithin": "24h", "by": "25%", "within": "1m", "cooldown": "1h", "anyClaim": false},
+        "memory": {"max": "64Gi", "by": "25%"},
+        "move": {"after": "1m", "within": "1m"},
+        "resync": {"from": [{"prepare": "reset"}], "causes": [], "withoutSibling": false, "keepOld": "1h", "within": "1m", "cooldown": "1h"},
         "page": true,
     });
     let others = serde_json::from_value(others).expect("an escalation");

@@ -145,7 +145,9 @@ fn meaning(labels: &BTreeMap<String, String>, signal: Option<Signal>) -> Option<
         return Some((Signal::Reachable, How::AsIs, Combine::Min));
     }
     let has = |(label, value): (&str, &str)| labels.get(label).is_some_and(|found| found == value);
-    let carries = |metric: &&Metric| metric.labels.iter().copied().all(has) && !metric.without.is_some_and(has);
+    let has_any = |(label, values): (&str, &[&str])| values.iter().any(|value| has((label, value)));
+    let carries =
+        |metric: &&Metric| metric.labels.iter().copied().all(has) && !metric.without.is_some_and(has_any);
     let all = EXPORTERS.iter().flat_map(|exporter| known(*exporter));
     // The others need the local time at which they were read, which the recording does not have.
     let tellable = |metric: &&Metric| {

@@ -1,5 +1,6 @@
 //! PURE. Why a target does not work: a cause, its evidence in plain words, and what a person can do.
 
+mod log;
 mod pod;
 mod shared;
 mod signals;
@@ -8,6 +9,7 @@ mod tests;
 
 use std::{fmt, sync::Arc};
 
+pub use log::{LogEnd, LoggedCause};
 pub use mainstay_resources::reported::Cause;
 pub(crate) use pod::has_not_recovered_from_exit;
 use serde::{Deserialize, Serialize};
@@ -45,6 +47,7 @@ pub struct Symptoms {
     pub problem: Option<Unknown>,
     /// What shows that its last failure was its own fault.
     pub fault: Option<Fault>,
+    pub logged: Option<LoggedCause>,
     /// Blocks behind the network.
     pub lag: Option<u64>,
     /// The age of its newest block (milliseconds).
@@ -80,10 +83,12 @@ pub struct Case<'a> {
 pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     pod::lost_machine(case)
         .or_else(|| pod::known_exit(case))
+        .or_else(|| log::diagnose(case, true))
         .or_else(|| signals::lasting_fault(case))
         .or_else(|| signals::dependency(case))
         .or_else(|| pod::not_running(case))
         .or_else(|| signals::chain(case))
+        .or_else(|| log::diagnose(case, false))
         .or_else(|| shared::diagnose(case))
         .or_else(|| signals::answers(case))
         .or_else(|| pod::not_ready(case))

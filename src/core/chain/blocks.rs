@@ -200,6 +200,11 @@ impl Blocks {
         Some(compared.at(state.height))
     }
 
+    /// Whether several voters have one block at some height, and several another.
+    pub fn has_two_camps(&self) -> bool {
+        self.hashes.0.values().any(|sides| sides.values().filter(|side| side.voters() > 1).count() > 1)
+    }
+
     /// The newest height at which voters disagree; `None` once all sides agree on a later block.
     pub fn split(&self, name: impl Fn(&Who) -> String) -> Option<Split> {
         let (height, counted) = self.hashes.0.iter().rev().find(|(_, sides)| sides.len() > 1)?;

@@ -351,6 +351,10 @@ impl Chain {
         self.upgrade.as_ref()
     }
 
+    pub(crate) fn has_two_camps(&self) -> bool {
+        self.blocks.has_two_camps()
+    }
+
     /// The disagreement between voters, as of the last refresh.
     pub fn split(&self) -> Option<&Split> {
         self.split.as_ref()

@@ -105,6 +105,11 @@ impl Answers {
                 || (sibling_may_be && self.silence == Some(Silence::NoLongerAccepted)))
     }
 
+    /// Whether the last poll got a connection and no answer.
+    pub fn accepts_connections(&self) -> bool {
+        self.silence == Some(Silence::Accepted)
+    }
+
     /// Whether its port is closed, which has ended the connections of its clients.
     pub fn is_refused(&self) -> bool {
         self.silence == Some(Silence::Refused)

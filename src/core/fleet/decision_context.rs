@@ -90,6 +90,9 @@ impl<'a> DecisionContext<'a> {
     /// Records a lock that is about to be taken, so that later decisions see it. A page takes none.
     pub fn lock(&mut self, expected: Option<LedgerSeat>) {
         let Some(lock) = expected else { return };
+        if !ledger::holds_its_slot(&lock) {
+            return self.ledger.seats.push(lock);
+        }
         for target in self.snapshot.targets.iter().filter(|target| target.facts.slot == lock.slot) {
             self.census.free -= u32::from(self.census.is_free(target));
         }
@@ -114,7 +117,12 @@ impl PolicySnapshot {
 
 impl<'a> Census<'a> {
     fn of(snapshot: &'a PolicySnapshot, ledger: &NetworkLedgerSpec, now: Now) -> Self {
-        let locked = ledger.seats.iter().map(|lock| lock.slot.clone()).collect();
+        let locked = ledger
+            .seats
+            .iter()
+            .filter(|lock| ledger::holds_its_slot(lock))
+            .map(|lock| lock.slot.clone())
+            .collect();
         let mut census = Self { locked, policy: &snapshot.policy.id.uid, ..Self::default() };
         census.all.trial_allowed = !has_failed_restart(snapshot, ledger, now);
         census.all.new_targets = snapshot.new_targets;

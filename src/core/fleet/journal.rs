@@ -66,18 +66,21 @@ fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: St
 
 /// Why the last attempt failed after all guards had passed, if an operator may have to fix that.
 fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<String> {
-    let last = withdrawn_of(journal, target, Step::can_be_requested);
+    let last = withdrawn_of(journal, target, |step| step.can_be_requested() || step.spec().is_planned);
     let status = last.first()?.status.as_ref()?;
     let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), RemediationReason::Refused.name()];
     by_cluster.contains(&status.reason.as_str()).then(|| format!("{}: {}", status.reason, status.message))
 }
 
-/// Whether the only running remediation of its replica is the restart of the pod before it.
+/// Whether the only running remediation of its replica has replaced the pod before it, or is a resync, which may prepare the
+/// new data for an hour while this pod serves wrong ones.
 fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> bool {
     let of_replica = journal.iter().filter(|entry| entry.spec.target.slot == target.facts.slot);
-    let running: Vec<_> = of_replica.filter(|entry| !entry.phase().is_final()).collect();
+    let running: Vec<_> =
+        of_replica.filter(|of| !of.phase().is_final() && !Step::of(&of.spec.action).resizes()).collect();
     let [only] = running[..] else { return false };
+    let step = Step::of(&only.spec.action);
     only.phase() == Phase::Verifying
-        && only.spec.action.restart.is_some()
-        && only.spec.target.uid != target.facts.uid
+        && step.spec().replaces_the_pod
+        && (only.spec.target.uid != target.facts.uid || step == Step::Resync)
 }

@@ -16,7 +16,8 @@ use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
     policy::{NetworkPlan, Policy, SourceKind},
-    signal::{Mono, Poll, Signal},
+    signal::{Arrival, Mono, Poll, Signal},
+    steps::Right,
 };
 
 mod admission;
@@ -24,9 +25,11 @@ mod answers;
 mod attesting;
 mod claims;
 mod decision_context;
+mod disks;
 mod duties;
 mod feed;
 mod history;
+mod inspection;
 mod journal;
 mod labelling;
 mod lists;
@@ -37,14 +40,17 @@ mod observers;
 pub(crate) mod optimism;
 mod peers;
 mod pod;
+mod pod_details;
 mod pod_index;
 mod pod_json;
 mod probes;
 pub mod readiness;
 mod relay_lag;
+mod repair_facts;
 mod replicas;
 mod seen;
 mod signatures;
+mod signers;
 mod sizes;
 mod snapshot;
 mod standby;
@@ -63,16 +69,20 @@ pub use admission::{Excluded, Memory};
 use answers::{Answers, PolicyAnswers};
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
+pub use disks::{DISK_STALE_AFTER, NoDiskSignal};
 pub use duties::{Proposals, ScheduleRequest};
+pub use inspection::{Claim, Inspection, Machine, VolumeSnapshot};
 use liveness::Liveness;
 pub use liveness::{LIVENESS_EVERY, LiveKeys};
 use missing_work::missing_work;
 pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use peers::Peers;
 pub use pod::{Owner, PodView};
+pub use pod_details::{ContainerView, PodDetails};
 pub use probes::Wanted;
 pub use readiness::Gate;
 use relay_lag::RelayLags;
+pub(crate) use repair_facts::RepairFacts;
 pub use replicas::{Replica, assign_replicas};
 use seen::seen;
 use signatures::Signatures;
@@ -126,6 +136,7 @@ pub struct Fleet {
     selecting: BTreeMap<String, Vec<Key>>,
     changed_upstreams: BTreeSet<Key>,
     memory: Memory,
+    granted: Vec<Right>,
 }
 
 #[derive(Debug)]
@@ -150,6 +161,9 @@ struct PolicyEntry {
     liveness: Liveness,
     /// Those of its validators, and when they were read.
     proposals: Option<(Proposals, Mono)>,
+    /// The replicas that have ever shown a signing key.
+    signers: BTreeSet<String>,
+    replicas: BTreeMap<String, repair_facts::ReplicaHistory>,
 }
 
 /// What is remembered of a policy's slots, across their pods.
@@ -187,6 +201,10 @@ struct TargetEntry {
     has_outdated_feed: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
+    inspection: Option<Arc<Inspection>>,
+    /// When it was last evaluated as healthy.
+    healthy_at: Mono,
+    disk_full_in: Option<Arrival>,
     /// Its vote on the network's head and blocks.
     voter: Voter,
     /// The other policies that act on it.
@@ -223,6 +241,15 @@ impl Fleet {
     /// Evaluates as many targets as fit into this memory.
     pub fn within(memory: Memory) -> Self {
         Self { memory, ..Self::default() }
+    }
+
+    #[must_use]
+    pub fn with_rights(self, granted: Vec<Right>) -> Self {
+        Self { granted, ..self }
+    }
+
+    pub fn is_granted(&self, right: Right) -> bool {
+        self.granted.contains(&right)
     }
 
     /// Stores the result of polling a source of a target for all policies that share the probe, counts its vote on the
@@ -291,6 +318,8 @@ impl Fleet {
         }
         if entry.policy.role == Role::Validator {
             self.note_validator_poll(key, source, poll, now);
+        } else if signers::shows_key(poll) {
+            self.note_signer(&key.uid);
         }
     }
 
@@ -380,6 +409,7 @@ impl TargetEntry {
             }
         }
         if let Some(since) = self.state.healthy_since() {
+            self.healthy_at = now;
             let health = &mut history.health[self.slot];
             // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
             // otherwise the incident of a node on a lossy network would never end.

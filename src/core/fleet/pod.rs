@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use mainstay_resources::{IN_ROTATION, SERVING};
 
-use super::{Gate, Replica};
+use super::{Gate, PodDetails, Replica};
 use crate::{
     plan::{Place, Rotation, Services, Switch},
     signal::{Server, kubernetes::KnownExit},
@@ -50,6 +50,8 @@ pub struct PodView {
     /// Of its containers and init containers.
     pub images: Vec<String>,
     pub terminating: bool,
+    /// When the grace period of its deletion ends.
+    pub deleted_by: Option<Server>,
     /// Termination grace period (seconds); during a deletion, the one granted for it.
     pub grace: u64,
     /// When the kubelet accepted it, by the node's clock, which is expected to be close to that of the API server.
@@ -76,6 +78,7 @@ pub struct PodView {
     pub phase: String,
     /// Whether all its containers have terminated for good.
     pub finished: bool,
+    pub details: PodDetails,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -71,7 +71,8 @@ pub fn assign_replicas(mut pods: Vec<Arc<PodView>>, journal: &[Arc<NodeRemediati
 fn last_steps(journal: &[Arc<NodeRemediation>]) -> BTreeMap<(&str, &str), Vec<LastStep<'_>>> {
     let mut entries: Vec<_> = journal.iter().filter_map(|entry| Some((began(entry)?, entry))).collect();
     entries.sort_by_key(|(at, entry)| Reverse((*at, entry.spec.attempt, &entry.metadata.name)));
-    let restarts = entries.iter().rev().filter(|(_, entry)| entry.spec.action.restart.is_some());
+    let replaces_the_pod = |entry: &NodeRemediation| Step::of(&entry.spec.action).spec().replaces_the_pod;
+    let restarts = entries.iter().rev().filter(|(_, entry)| replaces_the_pod(entry));
     let restarted: BTreeMap<_, _> = restarts
         .filter(|(_, entry)| {
             matches!(entry.phase(), Phase::Acting | Phase::Verifying | Phase::Succeeded | Phase::Failed)
@@ -79,12 +80,12 @@ fn last_steps(journal: &[Arc<NodeRemediation>]) -> BTreeMap<(&str, &str), Vec<La
         .map(|(at, entry)| (&entry.spec.target.uid, *at))
         .collect();
     // A restart finds its replacement by the former pod, so it stays the last step if that replacement is re-routed.
-    let is_verified =
-        |entry: &NodeRemediation| entry.spec.action.restart.is_some() && entry.phase() == Phase::Verifying;
+    let is_verified = |entry: &NodeRemediation| replaces_the_pod(entry) && entry.phase() == Phase::Verifying;
     let verified: BTreeSet<_> =
         journal.iter().filter(|entry| is_verified(entry)).map(|entry| replica_of(entry)).collect();
     entries.retain(|(_, entry)| {
-        !(Step::of(&entry.spec.action).is_a_rotation() && verified.contains(&replica_of(entry)))
+        let step = Step::of(&entry.spec.action);
+        !((step.is_a_rotation() || step.resizes()) && verified.contains(&replica_of(entry)))
     });
     let (mut seen, mut steps) = (BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
     for (at, entry) in entries {

@@ -5,10 +5,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 
 use super::{
-    Fleet, GroupView, Key, NetworkEntry, Peers, PodView, PolicyEntry, TargetEntry,
+    Fleet, GroupView, Inspection, Key, NetworkEntry, Peers, PodView, PolicyEntry, TargetEntry,
     attesting::awaits_first_attestation, seen::sync, slot_of,
 };
 use crate::{
+    cause::LoggedCause,
     chain::{ReferenceHead, Split},
     health::{Finding, HealthState},
     plan::{
@@ -54,6 +55,11 @@ pub struct TargetSnapshot {
     pub peers: Option<u64>,
     /// Whether it is a beacon node that has not verified its blocks for more than a pause.
     pub is_optimistic: bool,
+    /// Whether its process took the last connection, whatever it then answered.
+    pub accepts_connections: bool,
+    /// What its log tells about the present outage.
+    pub logged: Option<LoggedCause>,
+    pub inspection: Option<Arc<Inspection>>,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -112,8 +118,8 @@ impl PolicySnapshot {
         }
         for step in Arc::clone(&self.policy).escalation.steps() {
             let Some(trigger) = step.spec().trigger else { continue };
-            for Due { target, evidence } in trigger(&Situation { snapshot: self, journal, now, fleet }) {
-                self.targets[target].facts.triggers.push(Trigger { step, evidence });
+            for Due { target, evidence, plan } in trigger(&Situation { snapshot: self, journal, now, fleet }) {
+                self.targets[target].facts.triggers.push(Trigger { step, evidence, plan });
             }
         }
     }
@@ -184,6 +190,9 @@ impl Fleet {
                 pod: Arc::clone(&target.pod),
                 peers: target.state.latest_values.read(Signal::Peers, now).whole(),
                 is_optimistic: target.optimism.is_lasting(),
+                accepts_connections: target.answers.accepts_connections(),
+                logged: target.logged_cause().cloned(),
+                inspection: target.inspection.clone(),
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
@@ -359,6 +368,9 @@ fn target_facts(
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),
+        has_signed: (policy.escalation.r#move.is_some() || policy.escalation.resync.is_some())
+            && fleet.has_signed(&Key::of(policy), &target.pod),
+        logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         by_hand: false,
         stopped: None,
         follows_failed_standby: false,

@@ -8,7 +8,7 @@ use super::{
     Fleet, Key, PolicySnapshot, TargetEntry, TargetSnapshot, missing_work::explain_missing_delivery, view,
 };
 use crate::{
-    cause::{Case, Symptoms, diagnose},
+    cause::{Case, Diagnosis, Symptoms, diagnose},
     chain::NetworkView,
     health::HealthState,
     outage::Observations,
@@ -51,7 +51,7 @@ impl Fleet {
     }
 
     /// The cause that the present state of a target shows; `None` while it is healthy.
-    pub(crate) fn find_cause(&self, policy: &Policy, target: &TargetSnapshot, now: Now) -> Option<Cause> {
+    pub(crate) fn find_diagnosis(&self, policy: &Policy, target: &TargetSnapshot, now: Now) -> Option<Diagnosis> {
         let (key, health) = (Key::of(policy), &target.facts.health);
         let entry = self.policies.get(&key)?.targets.get(&target.facts.uid);
         let entry = entry.filter(|_| health.kind != HealthState::Healthy)?;
@@ -67,7 +67,7 @@ impl Fleet {
             before: None,
             now,
         };
-        Some(diagnose(&case).cause)
+        Some(diagnose(&case))
     }
 
     /// The part of the observations that needs no request to the API server.
@@ -123,6 +123,7 @@ fn symptoms(policy: &Policy, target: &TargetEntry, view: &NetworkView, now: Mono
         silent_since: silence.map(|last| last.since),
         problem: problem(Signal::Reachable).or_else(|| problem(Signal::Head)),
         fault: values.fault,
+        logged: target.logged_cause().cloned(),
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),

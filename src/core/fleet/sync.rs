@@ -85,6 +85,7 @@ impl Fleet {
                         for target in entry.targets.values_mut() {
                             if moved {
                                 target.state.latest_values.forget_from(1);
+                                target.has_outdated_feed = false;
                             }
                             target.state.adopt(policy, now);
                         }
@@ -110,6 +111,8 @@ impl Fleet {
                             signatures: Signatures::default(),
                             liveness: Liveness::default(),
                             proposals: None,
+                            signers: BTreeSet::new(),
+                            replicas: BTreeMap::new(),
                         },
                     );
                 }
@@ -147,6 +150,9 @@ impl Fleet {
                         misses_often: false,
                         has_outdated_feed: false,
                         optimism: Optimism::default(),
+                        inspection: None,
+                        healthy_at: Mono(0),
+                        disk_full_in: None,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,
@@ -179,6 +185,8 @@ impl Fleet {
                     target.state.latest_values.forget(u8::MAX);
                 }
             }
+            drop(new);
+            entry.note_replica_histories();
         }
         for (name, network) in &mut self.networks {
             let here = self.policies.values().filter(|entry| entry.policy.network == *name);

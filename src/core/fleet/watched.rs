@@ -127,6 +127,9 @@ impl Fleet {
         if let Some(target) = self.policies.get_mut(&key.policy).and_then(|entry| entry.targets.get_mut(&key.uid))
         {
             target.state.set_forecasts(forecasts);
+            let of_disk =
+                forecasts.iter().find(|(signal, limit, _)| *signal == Signal::DiskUsedRatio && !limit.falling);
+            target.disk_full_in = of_disk.map(|(.., arrival)| *arrival);
         }
     }
 

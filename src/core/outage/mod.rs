@@ -435,6 +435,8 @@ fn cannot_pass_in_time(refusal: &Refusal, cause: Cause, deadline: Mono) -> bool 
         | Guard::Approval
         | Guard::NeverTouched
         | Guard::Cause
+        | Guard::SigningKey
+        | Guard::Precondition
         | Guard::Standby
         | Guard::Exhausted => true,
         // A machine may come back, while a cordon stays.

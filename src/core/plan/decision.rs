@@ -54,19 +54,33 @@ fn may_escalate(target: &TargetFacts, pod: &PodFacts) -> bool {
     }
 }
 
-/// A triggered step comes first. If it is blocked, the escalation goes on without it.
+/// A triggered step comes first. If it is blocked, the escalation goes on without it. A blocked repair takes the place of the
+/// page: the watch over outages waits for it as long as that is useful, and names what blocks it.
 #[must_use]
 pub fn propose(facts: &Facts<'_>) -> Decision {
     let mut blocked = Decision::Nothing;
-    for Trigger { step, evidence } in &facts.target.triggers {
+    for Trigger { step, evidence, .. } in &facts.target.triggers {
         match decide(facts, *step, all(facts, *step), facts.target.health.firing(), evidence) {
             proposed @ Decision::Proposed(_) => return proposed,
             refused if blocked == Decision::Nothing => blocked = refused,
             _ => {}
         }
     }
+    let is_repair =
+        matches!(blocked, Decision::Refused(Refusal { step: Some(step), .. }) if step.spec().is_planned);
     match escalate(facts) {
         Decision::Nothing => blocked,
+        Decision::Proposed(Proposal { step: Step::Page, .. })
+        | Decision::Refused(Refusal { step: None | Some(Step::Page), .. })
+            if is_repair =>
+        {
+            blocked
+        }
+        // What forbids the restart is the reason for the repair.
+        Decision::Refused(Refusal {
+            guard: Guard::Moved | Guard::NodeUnfit | Guard::CrashLoop | Guard::Cause,
+            ..
+        }) if is_repair => blocked,
         decision => decision,
     }
 }

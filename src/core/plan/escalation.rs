@@ -66,6 +66,12 @@ pub(super) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
     })
 }
 
+/// For a step without a cooldown: a dry run changes nothing, so that it would be due again at once.
+pub(crate) fn cooldown_of_dry_run(facts: &Facts<'_>, step: Step, cooldown: u64) -> Option<Blocked> {
+    let last = facts.simulated().then(|| current_record(facts))?.steps.get(step.name())?.last_at;
+    held_until(facts, Server(last).plus(cooldown), |left| format!("dry run: recorded again in {left} s"))
+}
+
 /// The steps that are left in this incident, in the order of [`Step::ALL`]. The first is next, unless it cannot help at all.
 pub fn next_steps(facts: &Facts<'_>) -> Vec<Step> {
     let record = current_record(facts);

@@ -81,6 +81,12 @@ pub struct TargetFacts {
     /// Whether this pod is the result of a restart that is still being verified.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_verification: bool,
+    /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_signed: bool,
+    /// What its log tells, if a restart cannot repair that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub logged_fault: Option<String>,
     /// Whether the step was requested manually, so that the mode does not matter.
     pub by_hand: bool,
     /// What stopped the last attempt after its guards had let it pass, if an operator may have to act: a disruption budget,

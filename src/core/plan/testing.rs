@@ -77,6 +77,8 @@ pub fn facts() -> Given {
             first_seen: ago(10 * HOUR),
             health_before: 0,
             healthy_since: Mono(0),
+            has_signed: false,
+            logged_fault: None,
             by_hand: false,
             stopped: None,
             follows_failed_standby: false,
@@ -139,6 +141,8 @@ pub fn facts() -> Given {
 pub fn policy() -> Policy {
     let preset = preset(Family::CometBFT, Role::FullNode);
     Policy {
+        volume: None,
+        log_lines: Vec::new(),
         anomalies: mainstay_resources::policy::Anomalies::Notify,
         id: PolicyRef { namespace: "cosmos".into(), name: "rpc".into(), uid: "policy-1".into() },
         generation: 1,

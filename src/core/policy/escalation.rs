@@ -12,6 +12,10 @@ use crate::steps::{
     Step,
     clear_packets::{self, ClearPacketsStep},
     dial_peers::{self, DialPeersStep},
+    grow::{self, GrowStep},
+    memory::{self, MemoryStep},
+    move_pod::{self, MoveStep},
+    resync::{self, ResyncStep},
     standby,
     switch_upstream::{self, UpstreamStep},
 };
@@ -33,7 +37,15 @@ pub struct Escalation {
     pub dial_peers: Option<DialPeersStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clear_packets: Option<ClearPacketsStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grow: Option<GrowStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<MemoryStep>,
     pub restart: Option<RestartStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub r#move: Option<MoveStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resync: Option<ResyncStep>,
     #[serde(default)]
     pub job: Option<JobStep>,
     #[serde(default)]
@@ -122,9 +134,9 @@ impl Escalation {
         Step::ALL.into_iter().filter(|step| step.limits(self).is_some())
     }
 
-    /// Its disruptive steps.
+    /// Its disruptive steps that any failure leads to.
     pub fn repairs(&self) -> impl Iterator<Item = Step> {
-        self.steps().filter(|step| step.disrupts())
+        self.steps().filter(|step| step.disrupts() && !step.spec().is_planned)
     }
 
     pub fn fails_over_first(&self) -> bool {
@@ -167,6 +179,10 @@ pub(super) fn escalation(
             .as_ref()
             .map(|step| clear_packets::compile(step, family, role))
             .transpose()?,
+        grow: written.grow.as_ref().map(grow::compile).transpose()?,
+        memory: written.memory.as_ref().map(memory::compile),
+        r#move: written.r#move.as_ref().map(|step| move_pod::compile(step, role)).transpose()?,
+        resync: written.resync.as_ref().map(|step| resync::compile(step, role)).transpose()?,
         standby: written.standby.as_ref().map(|step| standby::compile(step, role)).transpose()?,
         reroute: written.reroute.as_ref().map(|step| reroute(step, base.reroute)).transpose()?,
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,

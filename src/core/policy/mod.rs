@@ -28,6 +28,7 @@ pub use window::{Window, closed};
 use mainstay_resources::{
     Family, HealthyShare, PolicyIdentity, PolicyRef,
     policy::{Anomalies, Exporter, Mode, Need, Role, Severity},
+    reported::Cause,
 };
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +57,12 @@ pub struct Policy {
     pub sources: Vec<Source>,
     /// When a target is not healthy.
     pub rules: Vec<Rule>,
+    /// The name of the volume that holds the chain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<String>,
+    /// They only lead to the cause, which is recorded.
+    #[serde(skip)]
+    pub log_lines: Vec<OwnLine>,
     /// No decision depends on it, so it is not recorded.
     #[serde(skip)]
     pub anomalies: Anomalies,
@@ -65,6 +72,14 @@ pub struct Policy {
     pub limits: Limits,
     /// Notification sinks for remediations and pages.
     pub sinks: Vec<String>,
+}
+
+/// A line by which the policy tells a cause.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct OwnLine {
+    /// In lower case.
+    pub contains: String,
+    pub cause: Cause,
 }
 
 /// A condition on a signal, and how long it must last.

@@ -296,6 +296,24 @@ impl Source {
 }
 
 impl SourceKind {
+    /// The port of the pod that it asks.
+    pub const fn port(&self) -> Option<&PortName> {
+        match self {
+            Self::CometBft { port, .. }
+            | Self::Execution(port)
+            | Self::Consensus(port)
+            | Self::OpNode(port)
+            | Self::Substrate(port)
+            | Self::Solana { port, .. }
+            | Self::Web3Signer(port)
+            | Self::Hermes(port)
+            | Self::Chainlink(port)
+            | Self::Scrape { port, .. }
+            | Self::HttpJson { port, .. } => Some(port),
+            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => None,
+        }
+    }
+
     /// The signals that it provides: a poll has a value or an error for each of them.
     pub fn signals(&self) -> Vec<Signal> {
         match self {

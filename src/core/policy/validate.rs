@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::{
     Duration, NodeHealthPolicy, PolicyRef, Threshold,
-    policy::{Budget, Forecast, Guard, HealthRule, Need, Severity},
+    policy::{Budget, Forecast, Guard, HealthRule, LogLine, Need, Severity},
+    reported::Cause,
 };
 
 use super::{
-    BudgetLimit, ChainKind, Condition, Limit, Limits, Policy, Rule, Selector, Source, SourceKind, StormLimit,
-    Trigger, Window, escalation::escalation, preset, selector::Term, validate_sources,
+    BudgetLimit, ChainKind, Condition, Limit, Limits, OwnLine, Policy, Rule, Selector, Source, SourceKind,
+    StormLimit, Trigger, Window, escalation::escalation, preset, selector::Term, validate_sources,
 };
 use crate::signal::{Signal, Unit, text::line};
 
@@ -78,11 +79,41 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         selector: selector(object)?,
         sources,
         rules,
+        volume: spec.volume.clone(),
+        log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
         anomalies: spec.anomalies.unwrap_or_default(),
         escalation,
         limits,
         sinks: spec.notify.iter().map(|name| line(name)).collect(),
     })
+}
+
+fn own_line((index, written): (usize, &LogLine)) -> Result<OwnLine, Problem> {
+    use Cause::{
+        Configuration, DataCorrupt, DiskFull, Key, OutOfMemory, Partner, UpgradeNeeded, Upstream, Wallet,
+        WrongState,
+    };
+    let causes = [
+        DiskFull,
+        OutOfMemory,
+        DataCorrupt,
+        WrongState,
+        UpgradeNeeded,
+        Upstream,
+        Partner,
+        Key,
+        Wallet,
+        Configuration,
+    ];
+    let refuse = |field: &str, help: String| Problem::new(format!("spec.logLines[{index}].{field}"), help);
+    let cause = causes.into_iter().find(|cause| cause.name() == written.cause);
+    let cause =
+        cause.ok_or_else(|| refuse("cause", format!("write one of {}", causes.map(Cause::name).join(", "))))?;
+    let contains = written.contains.trim();
+    if contains.chars().count() < 8 || line(contains) != contains {
+        return Err(refuse("contains", "write at least 8 visible characters of one line".into()));
+    }
+    Ok(OwnLine { contains: contains.to_lowercase(), cause })
 }
 
 fn needs(object: &NodeHealthPolicy) -> Result<Vec<Need>, Problem> {

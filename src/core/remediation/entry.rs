@@ -7,6 +7,7 @@ use crate::{
     plan::{CronJobFacts, GroupFacts, Live, Proposal, Step, TargetFacts},
     policy::Policy,
     signal::{Mono, Now},
+    steps::Plan,
 };
 
 /// Kubernetes' limit for names that are used as labels.
@@ -66,11 +67,15 @@ pub fn entry(
     let server_of = |at: Mono| now.server.0 - i64::try_from(now.mono.since(at)).unwrap_or(0);
     let breach = health.grounds().map(|finding| finding.breach_since).min().unwrap_or(now.mono);
     let is_triggered = facts.triggers.iter().any(|trigger| trigger.step == proposal.step);
+    let planned = match facts.plan_of(proposal.step) {
+        Some(Plan::Ready(action)) => Some(Action::clone(action)),
+        _ => None,
+    };
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
         target: TargetIdentity { slot: facts.slot.clone(), pod: facts.pod.clone(), uid: facts.uid.clone() },
-        action: action(policy, proposal.step, &facts.slot, about).unwrap_or_else(page),
+        action: planned.or_else(|| action(policy, proposal.step, &facts.slot, about)).unwrap_or_else(page),
         attempt,
         breach_at: server_of(breach),
         detected_at: server_of(if is_triggered { now.mono } else { health.since }),
@@ -102,7 +107,9 @@ pub fn unlawful(spec: &NodeRemediationSpec, policy: &Policy, target: &TargetFact
         return wrong("the pod's slot", &target.slot, &spec.target.slot);
     }
     if !spec.by_hand() {
-        return None;
+        let differs =
+            matches!(target.plan_of(Step::of(&spec.action)), Some(Plan::Ready(now)) if **now != spec.action);
+        return differs.then(|| "the step would make other changes now".to_owned());
     }
     if spec.policy.generation != policy.generation {
         return wrong(

@@ -157,6 +157,8 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Progress {
     Done,
+    /// It is made, and this action needs none of the step's further changes.
+    Finished,
     /// It is not due yet, or has to be repeated.
     Waits(String),
     /// It cannot be made any more.

@@ -115,9 +115,11 @@ pub(super) const fn after_stage(order: &Order, stage: u8, deadline: i64) -> (Sta
 
 fn advanced(order: &Order, stage: u8, deadline: i64, progress: Progress, now: i64) -> (State, Effect) {
     match progress {
-        Progress::Done => {
-            let (stage, spec) = (stage + 1, order.step.spec());
-            let message = format!("{stage} of {} changes are made; waiting for their effect", spec.stages);
+        Progress::Done | Progress::Finished => {
+            let (all, is_finished) = (order.step.spec().stages, progress == Progress::Finished);
+            let stage = if is_finished { all } else { stage + 1 };
+            let made = if is_finished { "all".to_owned() } else { format!("{stage} of {all}") };
+            let message = format!("{made} changes are made; waiting for their effect");
             let entry =
                 Entry { message, stage: Some(stage), ..Entry::of(Phase::Verifying, RemediationReason::Accepted) };
             (State::Advanced { stage, deadline }, Effect::Write(entry))
@@ -199,7 +201,7 @@ fn checked(
         {
             found.resource_version.clone()
         }
-        (step, _) if doubt == Doubt::None || !step.disrupts() => {
+        (step, _) if doubt == Doubt::None || !step.is_irreversible() => {
             let why = "the pod was gone before this attempt changed anything".into();
             return end(Phase::Superseded, Guard::Moved, why, false);
         }
@@ -218,7 +220,9 @@ fn checked(
     if let Some((guard, why)) = refused {
         // The pod is still there, so no removal has arrived. A replica that has just started, or lost the API server, is
         // blocked until it has observed the targets again: giving up would spend the attempt without a restart.
-        if order.step == Step::Restart && doubt != Doubt::None && !expired && !is_set_by_users(guard) {
+        let needs_observations = order.step == Step::Restart
+            || (order.step.spec().is_planned && !matches!(guard, Guard::Precondition | Guard::SigningKey));
+        if needs_observations && doubt != Doubt::None && !expired && !is_set_by_users(guard) {
             return (State::Checking { moved, doubt }, Effect::Later(ASK_AGAIN));
         }
         return held_back(order, doubt, guard, why, now);
@@ -277,7 +281,7 @@ fn acted(order: &Order, moved: u8, doubt: Doubt, outcome: Outcome, now: i64) -> 
 /// been accepted. An alert has nothing to watch, and one too many does no harm; a late change of rotation is visible to the
 /// next decision, which is based on the pod itself.
 fn held_back(order: &Order, doubt: Doubt, reason: impl Reason, why: String, now: i64) -> (State, Effect) {
-    if doubt == Doubt::None || !order.step.disrupts() {
+    if doubt == Doubt::None || !order.step.is_irreversible() {
         return end(Phase::Withdrawn, reason, why, false);
     }
     // The latest possible time, because a budget window that began now could end too early.
@@ -352,10 +356,11 @@ fn confirmed(
 ) -> (State, Effect) {
     match observation {
         Observation::Healthy { pod, .. } => end(Phase::Succeeded, success, message(&pod), true),
-        Observation::NotYet(why) | Observation::Unknown(why) | Observation::Failed(why) if over => {
+        Observation::Failed(why) => end(Phase::Failed, RemediationReason::NotConfirmed, why, true),
+        Observation::NotYet(why) | Observation::Unknown(why) if over => {
             end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
         }
-        Observation::NotYet(_) | Observation::Unknown(_) | Observation::Failed(_) => {
+        Observation::NotYet(_) | Observation::Unknown(_) => {
             (State::Verifying { deadline }, Effect::Observe { deadline })
         }
     }

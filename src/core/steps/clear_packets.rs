@@ -1,9 +1,7 @@
 //! `clearPackets` asks Hermes to relay the packets whose events it has missed.
 
-use std::sync::Arc;
-
 use mainstay_resources::{
-    Action, Family, NodeRemediation, Phase,
+    Action, Family,
     policy::{ClearPackets, PortName, Role},
 };
 use serde::{Deserialize, Serialize};
@@ -63,17 +61,6 @@ fn find_backlog(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<St
         matches!(finding.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge))
             && situation.now.mono.since(finding.breach_since) >= BREACHED_FOR
     });
-    backlog.filter(|_| !follows_failed_restart(situation, target)).map(|finding| finding.evidence.clone())
-}
-
-/// The relayer clears its packets when it starts. If that has not helped, a request only delays the standby or the page.
-fn follows_failed_restart(situation: &Situation<'_>, target: &TargetSnapshot) -> bool {
-    let facts = &target.facts;
-    let has_failed = |entry: &Arc<NodeRemediation>| {
-        entry.serves(&situation.snapshot.policy.id)
-            && entry.spec.target.slot == facts.slot
-            && entry.spec.action.restart.is_some()
-            && entry.phase() == Phase::Failed
-    };
-    facts.never_healthy && facts.health.firing().next().is_some() && situation.journal.iter().any(has_failed)
+    // The relayer clears its packets when it starts. If that has not helped, a request only delays the standby or the page.
+    backlog.filter(|_| !situation.follows_failed_restart(target)).map(|finding| finding.evidence.clone())
 }

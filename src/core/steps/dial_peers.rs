@@ -75,7 +75,7 @@ fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Opt
             (Some(Signal::Peers), Some(0)) => lasted >= WITHOUT_PEERS_FOR,
             (Some(Signal::Peers), Some(peers)) => finding.firing && peers < others,
             (Some(Signal::Head), _) => {
-                lasted >= STALLED_FOR && situation.cause_of(target).is_some_and(may_lack_blocks)
+                lasted >= STALLED_FOR && situation.diagnose(target).is_some_and(|of| may_lack_blocks(of.cause))
             }
             _ => false,
         }

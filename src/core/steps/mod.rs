@@ -5,16 +5,22 @@
 pub mod clear_packets;
 pub mod dial_peers;
 mod failover;
+pub mod grow;
 mod job;
+pub mod memory;
+pub mod move_pod;
 mod page;
+mod plan;
 mod request;
 mod restart;
+pub mod resync;
 mod rotation;
 mod spec;
 pub mod standby;
 pub mod switch_upstream;
 
 use mainstay_resources::{Action, LedgerSeat, SeatStep};
+pub use plan::{Plan, Right, acted_at, changed_at};
 use serde::{Deserialize, Serialize};
 pub use spec::{Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
 
@@ -43,7 +49,11 @@ steps! {
     Rejoin => rotation::REJOIN,
     DialPeers => dial_peers::SPEC,
     ClearPackets => clear_packets::SPEC,
+    Grow => grow::SPEC,
+    Memory => memory::SPEC,
     Restart => restart::SPEC,
+    Move => move_pod::SPEC,
+    Resync => resync::SPEC,
     Job => job::SPEC,
     Failover => failover::SPEC,
     Standby => standby::SPEC,
@@ -56,6 +66,8 @@ steps! {
 pub struct Trigger {
     pub step: Step,
     pub evidence: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
 }
 
 impl Step {
@@ -83,6 +95,15 @@ impl Step {
 
     pub const fn disrupts(self) -> bool {
         matches!(self.class(), Class::Disruption)
+    }
+
+    pub const fn resizes(self) -> bool {
+        matches!(self.class(), Class::Resize)
+    }
+
+    /// Whether a change that may have been made has to be followed to its end.
+    pub const fn is_irreversible(self) -> bool {
+        self.disrupts() || self.resizes()
     }
 
     /// `None` if the escalation does not have it.
@@ -114,7 +135,7 @@ impl Step {
         match (self.spec().lock, self.class()) {
             (Some(own), _) => Some((own, "")),
             (None, Class::Disruption) => Some((SeatStep::Restart, self.name())),
-            (None, Class::Rotation | Class::Request) => Some((SeatStep::Rejoin, self.name())),
+            (None, Class::Rotation | Class::Request | Class::Resize) => Some((SeatStep::Rejoin, self.name())),
             (None, Class::Alert) => None,
         }
     }

@@ -3,7 +3,7 @@
 use mainstay_resources::{Action, Duration, RestartAction, SeatStep};
 use serde_json::{Value, json};
 
-use super::{Step, StepLimits, StepSpec, Timing, Words, failover};
+use super::{Step, StepLimits, StepSpec, Timing, Words, failover, grow};
 use crate::{
     fleet::TargetSnapshot,
     plan::{Guard, escalation, guards::trial},
@@ -40,9 +40,11 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let is_due = |target: &&TargetSnapshot| !target.pod.terminating && !target.facts.health.quarantined();
         situation.find_due(|target| {
             let target = Some(target).filter(is_due)?;
-            target.restart_reason.clone().or_else(|| failover::find_former_signer(situation, target))
+            let reason = target.restart_reason.clone().or_else(|| failover::find_former_signer(situation, target));
+            reason.or_else(|| grow::find_pending_file_system(situation, target))
         })
     }),
+    replaces_the_pod: true,
     action: |policy, _, _| {
         let RestartStep { method, within, .. } = policy.escalation.restart?;
         let (within, clear) = (Duration::from_millis(within), Duration::from_millis(policy.clear_for()));

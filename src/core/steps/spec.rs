@@ -5,16 +5,18 @@ use std::sync::Arc;
 use mainstay_resources::{Action, NodeRemediation, SeatStep, SlotRecord, reported::RemediationReason};
 use serde_json::Value;
 
-use super::Step;
+use super::{Plan, Step};
 use crate::{
-    cause::Cause,
-    fleet::{Fleet, PolicySnapshot, TargetSnapshot},
+    cause::Diagnosis,
+    fleet::{Fleet, PolicySnapshot, RepairFacts, TargetSnapshot},
     plan::{Check, Facts, Guard},
     policy::{Escalation, Policy},
     remediation::entry::About,
     signal::Now,
 };
 
+// The flags are independent of each other.
+#[expect(clippy::struct_excessive_bools)]
 #[derive(Debug)]
 pub struct StepSpec {
     /// In manifests, metrics and the ledger.
@@ -35,6 +37,10 @@ pub struct StepSpec {
     pub gives_way: fn(Guard, Step) -> bool,
     /// The targets for which it is due although no critical rule need fire.
     pub trigger: Option<fn(&Situation<'_>) -> Vec<Due>>,
+    /// Whether its trigger has a [`Plan`] with its action, which then depends on more than the policy.
+    pub is_planned: bool,
+    /// Whether it removes the pod, and is verified by the next one of the replica.
+    pub replaces_the_pod: bool,
     /// Whether another pod takes over the work, so that it does not matter whether the target's pod ends.
     pub moves_the_work: bool,
     /// What the journal records for a replica. `None` if the step does not apply to it.
@@ -75,6 +81,8 @@ pub enum Class {
     Rotation,
     /// It asks the target's process for something that is harmless and can be repeated.
     Request,
+    /// It gives a replica more disk or memory. Other steps of that replica go on beside it.
+    Resize,
     /// A replica is unavailable meanwhile: it counts against budgets and `maxConcurrent`.
     Disruption,
     Alert,
@@ -130,6 +138,7 @@ pub struct Due {
     /// Its position in the snapshot.
     pub target: usize,
     pub evidence: String,
+    pub plan: Option<Plan>,
 }
 
 impl StepSpec {
@@ -145,6 +154,8 @@ impl StepSpec {
         is_left: None,
         gives_way: |_, _| false,
         trigger: None,
+        is_planned: false,
+        replaces_the_pod: false,
         moves_the_work: false,
         action: |_, _, _| None,
         timing: |_| None,
@@ -168,13 +179,17 @@ impl StepLimits {
 impl Situation<'_> {
     /// Why a target does not work; `None` while it is healthy. A lost machine and overload show as `Hung` here: only the
     /// watch over outages reads machines and compares pods.
-    pub(super) fn cause_of(&self, target: &TargetSnapshot) -> Option<Cause> {
-        self.fleet.find_cause(&self.snapshot.policy, target, self.now)
+    pub(super) fn diagnose(&self, target: &TargetSnapshot) -> Option<Diagnosis> {
+        self.fleet.find_diagnosis(&self.snapshot.policy, target, self.now)
+    }
+
+    pub(super) fn repair_facts(&self, target: &TargetSnapshot) -> RepairFacts {
+        self.fleet.repair_facts(&self.snapshot.policy, &target.facts.uid, self.now.mono)
     }
 
     /// The targets for which `evidence` finds any.
     pub(super) fn find_due(&self, evidence: impl Fn(&TargetSnapshot) -> Option<String>) -> Vec<Due> {
         let targets = self.snapshot.targets.iter().enumerate();
-        targets.filter_map(|(target, of)| Some(Due { target, evidence: evidence(of)? })).collect()
+        targets.filter_map(|(target, of)| Some(Due { target, evidence: evidence(of)?, plan: None })).collect()
     }
 }

@@ -115,7 +115,7 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
             (rank(of), of.pod.serving_since.is_none(), !of.pod.is_serving(), of.facts.healthy_since)
         })
     };
-    let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence };
+    let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence, plan: None };
     let chosen = all().filter(|(_, target)| target.pod.is_serving() && target.pod.serving_since.is_some());
     let Some((index, upstream)) = chosen.max_by_key(|(_, target)| target.pod.serving_since) else {
         // A policy that has just begun knows the health of some pods a poll before that of the others.

@@ -7,6 +7,7 @@
 //! The same seed gives the same run, with two exceptions: the jitter of kube's retries of a read after 429, 503 or 504, and
 //! the random id of a signing term.
 
+mod disk_usage;
 mod hosts;
 mod replica;
 
@@ -19,7 +20,7 @@ use std::{
 use axum::Router;
 use jiff::Timestamp;
 use mainstay_apiserver::{ApiServer, controllers};
-use mainstay_core::signal::Wall;
+use mainstay_core::{signal::Wall, steps::Right};
 use mainstay_net::{Environment, Transport, VirtualClock};
 use mainstay_operator::{
     cluster::clients::client_builder,
@@ -34,6 +35,7 @@ use crate::{
     machine::Addressing,
     stage::{INSTALLATION, documents},
 };
+pub use disk_usage::DiskUsage;
 pub(crate) use hosts::API_HOST;
 pub use hosts::{ApiRequest, Interference, Notice};
 use hosts::{Hosts, Link};
@@ -64,6 +66,8 @@ pub struct VirtualCluster {
     pub api: ApiServer,
     /// The simulated nodes, one in each running pod.
     pub machines: Machines,
+    /// An operator that starts while it has any claim reads it as its Prometheus.
+    pub disk_usage: DiskUsage,
     hosts: Arc<Hosts>,
 }
 
@@ -87,7 +91,9 @@ impl VirtualCluster {
         let hosts = Arc::new(Hosts::new(api.clone(), environment));
         let machines = Machines::new(connect(&hosts)?, None, Addressing::InMemory, hosts.environment.timestamp());
         hosts.attach(machines.clone());
-        Ok(Self { api, machines, hosts })
+        let disk_usage = DiskUsage::default();
+        hosts.serve(disk_usage::HOST, disk_usage.clone().routes(hosts.environment.clone()));
+        Ok(Self { api, machines, disk_usage, hosts })
     }
 
     /// Creates an object, as `kubectl create` would.
@@ -140,7 +146,10 @@ impl VirtualCluster {
 
     /// Starts a replica with the flags of [`options`] and the sink [`SINK`].
     pub fn start_operator(&self, name: &str) -> Result<Replica, RunError> {
-        let config = format!("sinks: {{{SINK}: {{webhook: {{url: '{SINK_URL}'}}}}}}");
+        let mut config = format!("sinks: {{{SINK}: {{webhook: {{url: '{SINK_URL}'}}}}}}");
+        if !self.disk_usage.is_empty() {
+            config = format!("{config}\nprometheus: {{url: 'http://{}'}}", disk_usage::HOST);
+        }
         self.start_operator_with(options(name), Config::parse("config.yaml".as_ref(), &config)?, 0)
     }
 
@@ -156,7 +165,7 @@ impl VirtualCluster {
     }
 }
 
-/// The flags of a replica in the pod `name`: all namespaces, with failover.
+/// The flags of a replica in the pod `name`: all namespaces, with failover and every permission.
 pub fn options(name: &str) -> Options {
     Options {
         config: None,
@@ -167,6 +176,7 @@ pub fn options(name: &str) -> Options {
         pod: name.into(),
         failover: true,
         node_off: false,
+        granted: Right::ALL.into(),
         memory: None,
         shards: Shards { own: None, all: Vec::new() },
         learned_config_maps: 0,

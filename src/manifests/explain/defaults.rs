@@ -22,6 +22,8 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         selector: _,
         sources,
         rules,
+        volume,
+        log_lines: _,
         anomalies,
         escalation,
         limits,
@@ -56,6 +58,12 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     });
     if !needs.is_empty() {
         spec["needs"] = json!(needs);
+    }
+    if let Some(volume) = volume {
+        spec["volume"] = json!(volume);
+    }
+    if !object.spec.log_lines.is_empty() {
+        spec["logLines"] = json!(object.spec.log_lines);
     }
     if !joins.is_empty() {
         spec["joins"] = json!(joins);

@@ -109,12 +109,17 @@ pub async fn let_go_unread(actuator: &Client, metadata: &ObjectMeta) -> Result<(
 
 /// Records that the alert of a remediation has ended, so that the next leader does not send it again.
 pub async fn mark_alert_ended(actuator: &Client, object: &NodeRemediation, at: Server) -> Result<(), Failed> {
+    note_time(actuator, object, ALERT_ENDED, at).await
+}
+
+/// Writes a time into an annotation.
+pub async fn note_time(actuator: &Client, object: &NodeRemediation, key: &str, at: Server) -> Result<(), Failed> {
     let at = jiff::Timestamp::from_millisecond(at.0).unwrap_or(jiff::Timestamp::UNIX_EPOCH);
-    let patch = json!({"metadata": {"uid": object.metadata.uid, "annotations": {ALERT_ENDED: at}}});
+    let patch = json!({"metadata": {"uid": object.metadata.uid, "annotations": {key: at}}});
     let (api, name) = (api(actuator, object), object.name_any());
     gone_is_done(
         call(
-            "record the end of an alert",
+            "annotate a remediation",
             Verb::Write,
             api.patch_metadata(&name, &patching(MANAGER), &Patch::Merge(&patch)),
         )

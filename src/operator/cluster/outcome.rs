@@ -57,6 +57,16 @@ pub struct Failed {
     pub outcome: Outcome,
 }
 
+impl Failed {
+    /// The outcome of a change whose read before it has failed: nothing was written, whatever the answer was.
+    pub fn before_write(self) -> Outcome {
+        match self.outcome {
+            Outcome::Unknown(why) => Outcome::Moved(why),
+            outcome => outcome,
+        }
+    }
+}
+
 impl Outcome {
     /// Classifies an error.
     pub fn of(verb: Verb, error: &CallError) -> Self {

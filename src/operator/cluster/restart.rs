@@ -9,9 +9,10 @@ use kube::{
     api::{DeleteParams, PostParams},
     core::{Status, params},
 };
+use mainstay_core::fleet::PodView;
 use mainstay_resources::RestartMethod;
 
-use super::{Outcome, Verb};
+use super::{Outcome, Verb, objects};
 use crate::cluster::clients::{CallError, DEADLINE, deadline};
 
 /// Which pod to remove, and how.
@@ -26,19 +27,43 @@ pub struct RestartOrder {
     pub method: RestartMethod,
 }
 
+impl RestartOrder {
+    /// For the pod as it was read.
+    pub fn of(pod: &PodView, method: RestartMethod) -> Self {
+        Self {
+            namespace: pod.namespace.clone(),
+            pod: pod.name.clone(),
+            uid: pod.uid.clone(),
+            resource_version: pod.resource_version.clone(),
+            method,
+        }
+    }
+}
+
+/// Whether its disruption budgets would allow an eviction now. It changes nothing.
+pub async fn try_eviction(actuator: &Client, pod: &PodView) -> Outcome {
+    let pods = Api::namespaced(actuator.clone(), &pod.namespace);
+    evict(&pods, &RestartOrder::of(pod, RestartMethod::Eviction), true).await
+}
+
+/// Removes the object without waiting for its kubelet, so that its workload makes another while it may still run.
+pub async fn delete_by_force(actuator: &Client, pod: &PodView) -> Outcome {
+    objects::delete(actuator, &objects::collection(&pod.namespace, "pods"), &pod.name, &pod.uid, Some(0)).await
+}
+
 /// Removes the pod if it has not changed. One attempt, with the pod's own grace period. A refused eviction never becomes a
 /// deletion.
 pub async fn restart(actuator: &Client, order: &RestartOrder) -> Outcome {
     let pods: Api<Pod> = Api::namespaced(actuator.clone(), &order.namespace);
     match order.method {
-        RestartMethod::Eviction => evict(&pods, order).await,
+        RestartMethod::Eviction => evict(&pods, order, false).await,
         RestartMethod::Delete => delete(&pods, order).await,
     }
 }
 
 /// Uses the typed Eviction: `Api::evict` of kube 5.0.0 sends its options under a name that the server ignores, so the
 /// preconditions would be lost without an error.
-async fn evict(pods: &Api<Pod>, order: &RestartOrder) -> Outcome {
+async fn evict(pods: &Api<Pod>, order: &RestartOrder, dry_run: bool) -> Outcome {
     let preconditions =
         Preconditions { uid: Some(order.uid.clone()), resource_version: Some(order.resource_version.clone()) };
     let eviction = Eviction {
@@ -47,9 +72,13 @@ async fn evict(pods: &Api<Pod>, order: &RestartOrder) -> Outcome {
             namespace: Some(order.namespace.clone()),
             ..ObjectMeta::default()
         },
-        delete_options: Some(DeleteOptions { preconditions: Some(preconditions), ..DeleteOptions::default() }),
+        delete_options: Some(DeleteOptions {
+            preconditions: Some(preconditions),
+            dry_run: dry_run.then(|| vec!["All".into()]),
+            ..DeleteOptions::default()
+        }),
     };
-    let params = PostParams::default();
+    let params = PostParams { dry_run, ..PostParams::default() };
     let call = pods.create_subresource::<_, Status>("eviction", &order.pod, &params, &eviction);
     match outcome(Verb::Evict, deadline(DEADLINE, call).await) {
         // The disruption budget is charged before the preconditions are checked, and the charge ends after two minutes

@@ -66,6 +66,8 @@ pub struct Queues {
     /// Pods that lack the label for re-routing.
     pub labels: Arc<Queue<Key>>,
     pub groups: Arc<Queue<Key>>,
+    /// Policies with a target whose log, machine or volumes are to be read.
+    pub inspections: Arc<Queue<Key>>,
 }
 
 impl Default for Queues {
@@ -77,6 +79,7 @@ impl Default for Queues {
             gates: Queue::new(),
             labels: Queue::new(),
             groups: Queue::new(),
+            inspections: Queue::new(),
         }
     }
 }
@@ -234,6 +237,7 @@ impl Context {
                 let step = Step::of(&entry.spec.action);
                 entry.spec.network == network
                     && step.disrupts()
+                    && step != Step::Resync
                     && !step.spec().moves_the_work
                     && matches!(entry.phase(), Phase::Acting | Phase::Verifying)
             };

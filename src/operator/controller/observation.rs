@@ -1,11 +1,13 @@
 //! Keeps the fleet state current: syncs it with the caches, runs the probes that it needs and records their results.
 
 use std::{
+    collections::BTreeSet,
     hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
     time::Duration,
 };
 
+use kube::ResourceExt;
 use mainstay_core::{
     fleet::{Key, Touched, Wanted, assign_replicas},
     policy::{NetworkPlan, Policy, Reference, validate_network},
@@ -144,6 +146,12 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, &pods, seen_at, now);
         stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
+        for policy in &stored {
+            let (namespace, name) = (policy.namespace().unwrap_or_default(), policy.name_any());
+            let known = policy.status.as_ref().map_or(&[][..], |status| &status.signers);
+            fleet.restore_signers(&Key { namespace, name }, known);
+        }
+        fleet.note_declared_signers(&list_members(ctx));
         (wanted, fleet.evaluated(), fleet.take_changed_upstreams())
     };
     wake(ctx, touched);
@@ -159,6 +167,18 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     });
     let out = probes.out.clone();
     probes.queries.follow(ctx, &policies, &out, stop);
+}
+
+/// The pods of all failover groups.
+fn list_members(ctx: &Context) -> BTreeSet<Key> {
+    let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
+    let members = groups.flat_map(|group| {
+        let pods = group.spec.members.iter().filter_map(|member| {
+            member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))
+        });
+        pods.map(|name| Key { namespace: group.namespace().unwrap_or_default(), name }).collect::<Vec<_>>()
+    });
+    members.collect()
 }
 
 /// The key of a policy whose status shows that a pod has answered on today's ports. That outlasts a restart of Mainstay.

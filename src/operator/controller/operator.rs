@@ -133,7 +133,7 @@ impl Operator {
             notifier: Notifier::new(&config, metrics.clone(), &environment)?,
             stores,
             queues: Queues::default(),
-            fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory))),
+            fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory)).with_rights(options.granted)),
             probes: mainstay_net::Client::over(transport.clone(), reach, &denied, &[])?,
             lead,
             foresight: std::sync::Mutex::default(),
@@ -273,6 +273,12 @@ fn start_tasks(
         let ctx = Arc::clone(ctx);
         move |key| readiness::reconcile(Arc::clone(&ctx), key)
     }));
+    let inspections = Arc::clone(&queues.inspections);
+    let inspect = queue::run("inspection", inspections, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let ctx = Arc::clone(ctx);
+        move |key| super::inspection::reconcile(Arc::clone(&ctx), key)
+    });
+    tokio::spawn(stop.clone().run_until_cancelled_owned(inspect));
     let labels = Arc::clone(&queues.labels);
     acted.spawn(queue::run("label", labels, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);

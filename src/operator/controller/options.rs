@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use mainstay_core::steps::Right;
+
 /// How Mainstay was started.
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -21,6 +23,8 @@ pub struct Options {
     pub failover: bool,
     /// Whether a taint on a launcher's Kubernetes node counts as proof that the machine is off.
     pub node_off: bool,
+    /// The permissions that it has beyond the usual ones.
+    pub granted: Vec<Right>,
     /// The memory that the process may use (bytes).
     pub memory: Option<u64>,
     pub shards: super::Shards,

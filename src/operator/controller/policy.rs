@@ -53,6 +53,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     };
     let journal = journal_of(&ctx, &snapshot);
     snapshot.note_journal(&journal, now);
+    super::inspection::wake(&ctx, &snapshot, &journal, now.mono);
     report::observe(&ctx, &object, &mut snapshot, now).await;
     let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
         tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
@@ -94,7 +95,8 @@ async fn decide<'a>(
     let hours = Hours::of(&snapshot.policy, now);
     let mut round = DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let under_way = || journal.iter().filter(|entry| !entry.phase().is_final());
-    let open: BTreeSet<&str> = under_way().map(|entry| entry.spec.target.slot.as_str()).collect();
+    let (resizes, others): (Vec<_>, Vec<_>) = under_way().partition(|of| Step::of(&of.spec.action).resizes());
+    let open: BTreeSet<&str> = others.iter().map(|entry| entry.spec.target.slot.as_str()).collect();
     let asked: BTreeSet<&str> = under_way()
         .filter(|entry| entry.phase() == Phase::AwaitingApproval)
         .map(|entry| entry.spec.target.slot.as_str())
@@ -127,7 +129,8 @@ async fn decide<'a>(
                 decision = Decision::Nothing;
             }
         }
-        let acting = open || matches!(&decision, Decision::Proposed(_));
+        let is_resized = resizes.iter().any(|entry| entry.spec.target.slot == target.facts.slot);
+        let acting = open || is_resized || matches!(&decision, Decision::Proposed(_));
         let asked = asked.contains(target.facts.slot.as_str());
         decided.push(Decided { target, decision, acting, asked });
     }
@@ -251,7 +254,7 @@ fn too_slow(grace: u64, within: u64) -> Refusal {
 }
 
 /// The cached journal entries of a policy.
-fn journal_of(ctx: &Context, snapshot: &PolicySnapshot) -> Vec<Arc<NodeRemediation>> {
+pub(super) fn journal_of(ctx: &Context, snapshot: &PolicySnapshot) -> Vec<Arc<NodeRemediation>> {
     let id = &snapshot.policy.id;
     let all = ctx.stores.remediations.list();
     all.into_iter()
@@ -264,11 +267,16 @@ fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, 
     let namespace = &snapshot.policy.id.namespace;
     for entry in journal {
         let slot = &entry.spec.target.slot;
-        let known = ledger.seats.iter().any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
+        let step = Step::of(&entry.spec.action);
+        let is_alike = |lock: &LedgerSeat| {
+            if step.resizes() { Step::of_lock(lock) == Some(step) } else { plan::ledger::holds_its_slot(lock) }
+        };
+        let mut locks = ledger.seats.iter().filter(|lock| is_alike(lock));
+        let known = locks.any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
         let waits = match entry.phase() {
             Phase::Pending => true,
             // A rotation that waits for approval does not block others.
-            Phase::AwaitingApproval => !Step::of(&entry.spec.action).is_a_rotation(),
+            Phase::AwaitingApproval => !step.is_a_rotation(),
             _ => false,
         };
         if waits
@@ -293,7 +301,7 @@ fn wake(ctx: &Context, object: &NodeRemediation) {
     }
 }
 
-/// Deletes old entries; keeps the last 10 of each slot and everything younger than 7 days.
+/// Deletes old entries; keeps the last 10 of each slot, its last of the step `memory`, and everything younger than 7 days.
 pub async fn sweep(ctx: &Context) {
     const KEPT: usize = 10;
     const AGE: u64 = 7 * 24 * 3_600_000;
@@ -301,14 +309,18 @@ pub async fn sweep(ctx: &Context) {
     let mut entries = ctx.stores.remediations.list();
     entries.sort_by_key(|entry| std::cmp::Reverse(entry.metadata.creation_timestamp.as_ref().map(|at| at.0)));
     let mut seen = std::collections::BTreeMap::<(Option<String>, String, String), usize>::new();
+    let mut raised = BTreeSet::new();
     for entry in entries {
         let spec = &entry.spec;
         let slot = (entry.metadata.namespace.clone(), spec.policy.uid.clone(), spec.target.slot.clone());
-        let place = seen.entry(slot).or_default();
+        let place = seen.entry(slot.clone()).or_default();
         *place += 1;
         let born = entry.metadata.creation_timestamp.as_ref().map_or(now.0, |time| time.0.as_millisecond());
         let old = now.since(Server(born)) > AGE;
+        // Later pods of the replica get their memory limit from it.
+        let is_last_raise = spec.action.memory.is_some() && raised.insert(slot);
         if *place > KEPT
+            && !is_last_raise
             && old
             && entry.phase().is_final()
             && !journal::is_held(&entry)

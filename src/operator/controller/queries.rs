@@ -1,6 +1,6 @@
 //! Named Prometheus queries: one task per policy and source, with one query for all targets.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_core::fleet::TargetKey;
 use mainstay_core::{
@@ -12,8 +12,10 @@ use mainstay_telemetry::{History, ProbeKey, Prometheus, Query};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, running::Running};
+use super::{context::Context, disks, running::Running};
 use crate::cluster::watch::Key;
+
+const NO_PROMETHEUS: &str = "the operator's configuration has no section `prometheus`";
 
 /// A query source of a policy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -24,13 +26,15 @@ pub(super) struct Wanted {
 
 pub(super) struct Queries {
     running: Running,
+    /// One for each namespace.
+    disks: Running,
     /// The HTTP client for the Prometheus server in the configuration.
     client: Client,
 }
 
 impl Queries {
     pub fn new(client: Client) -> Self {
-        Self { running: Running::default(), client }
+        Self { running: Running::default(), disks: Running::default(), client }
     }
 
     /// Starts the queries that these policies need and stops the others.
@@ -43,6 +47,12 @@ impl Queries {
     ) {
         self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
             let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
+            tokio::spawn(running.run_until_cancelled_owned(task));
+        });
+        let watched = policies.iter().filter(|_| ctx.config.prometheus.is_some());
+        let namespaces: BTreeSet<_> = watched.map(|policy| policy.id.namespace.clone()).collect();
+        self.disks.follow(namespaces, stop, |namespace, running| {
+            let task = disks::follow(Arc::clone(ctx), self.client.clone(), namespace);
             tokio::spawn(running.run_until_cancelled_owned(task));
         });
     }
@@ -127,15 +137,19 @@ fn remember(ctx: &Context, policy: &Key, source: &Source, signal: Signal, histor
 
 /// The configured server and the text of the named query.
 async fn server(ctx: &Context, client: &Client, name: &str) -> Result<(Prometheus, String), String> {
-    let prometheus = ctx.config.prometheus.as_ref();
-    let prometheus = prometheus.ok_or("the operator's configuration has no section `prometheus`")?;
+    let prometheus = ctx.config.prometheus.as_ref().ok_or(NO_PROMETHEUS)?;
     let text = prometheus.queries.get(name).ok_or_else(|| {
         let known: Vec<_> = prometheus.queries.keys().map(String::as_str).collect();
         format!("the operator's configuration has no query \"{name}\"; it has [{}]", known.join(", "))
     })?;
+    Ok((connect(ctx, client).await?, text.clone()))
+}
+
+pub(super) async fn connect(ctx: &Context, client: &Client) -> Result<Prometheus, String> {
+    let prometheus = ctx.config.prometheus.as_ref().ok_or(NO_PROMETHEUS)?;
     let access = prometheus.server.access.clone();
     // Credentials are read at each use, because they may rotate.
     let headers =
         ctx.environment.spawn_blocking(move || access.headers()).await.map_err(|error| error.to_string())??;
-    Ok((Prometheus::new(client.clone(), prometheus.server.url.as_str(), headers), text.clone()))
+    Ok(Prometheus::new(client.clone(), prometheus.server.url.as_str(), headers))
 }

@@ -194,6 +194,9 @@ impl<'a> RunningRemediation<'a> {
     }
 
     async fn release(&self, acted: bool, exhausted: bool) -> Event {
+        if let Err(why) = self.clean_up().await {
+            return Event::Failed(why);
+        }
         let network = &self.object.spec.network;
         let release = |record: &_| {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &self.claim(), acted, exhausted))

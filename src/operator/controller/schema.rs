@@ -51,6 +51,7 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
             Relaxed,
         );
         if ctx.leads() {
+            super::old_volumes::sweep(&ctx).await;
             policy::sweep(&ctx).await;
             remediation::unreadable::sweep(&ctx).await;
             rotation::sweep(&ctx).await;

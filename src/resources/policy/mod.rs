@@ -4,6 +4,7 @@ mod forecast;
 mod guard;
 mod needs;
 mod remediation;
+mod repairs;
 mod rules;
 mod signals;
 mod status;
@@ -18,6 +19,7 @@ pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, Schedule, Storm, Window};
 pub use needs::{Matching, Need};
 pub use remediation::*;
+pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, SnapshotSource};
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{Counts, HeldGuard, NodeHealthPolicyStatus, OutageStatus, TargetStatus};
@@ -58,6 +60,8 @@ const TIME: &str = "^[0-9]{1,6}(ms|s|m|h)$";
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.reroute) || self.role in ['FullNode', 'Sentry']").message("reroute is for the roles FullNode and Sentry: a Service cannot choose between pods of other roles; to re-route the nodes that a relayer or an oracle uses, write it in the policy of those nodes").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.job) || !(self.role in ['Validator', 'Signer'])").message("job is not for the roles Validator and Signer: a job that restores older data could restore an older signing state, which leads to double signing").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.failover) || self.role in ['Validator', 'Signer']").message("failover is for the roles Validator and Signer: other roles have no key that only one pod may use; leave it out, their pods are re-routed and restarted").field_path(".remediation"))]
+#[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.move) || !(self.role in ['Validator', 'Signer'])").message("move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover").field_path(".remediation"))]
+#[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.resync) || self.role in ['FullNode', 'Sentry']").message("resync is for the roles FullNode and Sentry: older data could have an older signing state, which leads to double signing").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.guard) || !has(self.guard.approvals) || self.mode == 'Approve'").message("guard.approvals goes with mode Approve: write mode: Approve, or leave it out").field_path(".guard"))]
 #[x_kube(validation = Rule::new(fresh_enough()).message("every and timeout of a source (the preset's: 5s and 2s) must together not exceed guard.evidenceMaxAge (the preset's: 30s), or all evidence would be too old: write a smaller every or a larger evidenceMaxAge"))]
 pub struct NodeHealthPolicySpec {
@@ -98,6 +102,16 @@ pub struct NodeHealthPolicySpec {
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub rules: Vec<HealthRule>,
+    /// Name of the pods' volume that holds the chain. Default: their only claim, or the one named `data`, `storage`,
+    /// `chain-data`, `ledger` or `datadir`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63))]
+    pub volume: Option<String>,
+    /// Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
+    /// chart's `logs.enabled`, in the end of its log.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub log_lines: Vec<LogLine>,
     /// What follows from an unusual value of a signal without a threshold; never an action. Default: `Notify`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<Anomalies>,

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::PortName;
+use super::{Grow, Memory, Move, PortName, Resync};
 use crate::{Duration, WorkloadKind};
 
 /// The steps that Mainstay may take, least disruptive first. An omitted step is skipped.
@@ -26,8 +26,16 @@ pub struct Remediation {
     pub dial_peers: Option<DialPeers>,
     /// Ask Hermes to relay the packets that it has missed, before it is restarted for them. It needs Hermes' REST API.
     pub clear_packets: Option<ClearPackets>,
+    /// Enlarge the volume that holds the chain before it is full. It needs the chart's `grow.enabled`.
+    pub grow: Option<Grow>,
+    /// Raise the memory limit after repeated memory kills. It needs the chart's `memory.enabled`.
+    pub memory: Option<Memory>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<Restart>,
+    /// Remove the pod from a lost or cordoned machine. Not for `Validator` and `Signer`. It needs the chart's `move.enabled`.
+    pub r#move: Option<Move>,
+    /// Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
+    pub resync: Option<Resync>,
     /// Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
     /// and
     /// `Signer`.

@@ -2,6 +2,7 @@
 //! reads their metrics.
 
 mod commit;
+mod common_block;
 pub mod decode;
 mod governance;
 mod height;
@@ -16,6 +17,7 @@ mod staking;
 mod status;
 
 pub use commit::{Commit, commit, commit_at};
+pub use common_block::common_block;
 pub use governance::governance;
 pub use height::height;
 pub use key::{SigningKey, signing_key};

@@ -36,9 +36,17 @@ pub const STOP: &str = "/api/v1/namespaces/mainstay-system/configmaps/mainstay-s
 
 /// What the chart grants with its default values.
 const PERMISSIONS: &str = "tests/e2e/chart/snapshots";
-/// Resources that the chart grants only with the values for failover, jobs or readiness gates.
-const OPTIONAL: [&str; 7] =
-    ["failovergroups", "signingidentities", "signingorders", "namespaces", "cronjobs", "jobs", "pods/status"];
+/// Resources that the chart grants only with the values for failover, jobs, readiness gates or logs.
+const OPTIONAL: [&str; 8] = [
+    "failovergroups",
+    "signingidentities",
+    "signingorders",
+    "namespaces",
+    "cronjobs",
+    "jobs",
+    "pods/status",
+    "pods/log",
+];
 
 /// An eviction or deletion of a pod that the API server has accepted from an operator.
 #[derive(Debug)]

@@ -14,6 +14,7 @@ use crate::{
     },
 };
 
+mod details;
 mod raw;
 
 /// The default grace period of Kubernetes (seconds).
@@ -32,6 +33,7 @@ impl<'de> Deserialize<'de> for PodView {
 
 impl From<raw::Pod> for PodView {
     fn from(pod: raw::Pod) -> Self {
+        let details = details::read(&pod);
         let raw::Pod { metadata, spec, status } = pod;
         let says_ignore = |map: &BTreeMap<String, String>| map.get(IGNORE).is_some_and(|value| value == "true");
         let ports = ports(&spec);
@@ -67,6 +69,7 @@ impl From<raw::Pod> for PodView {
                 .map(|container| container.image.clone())
                 .collect(),
             terminating: metadata.deletion_timestamp.is_some(),
+            deleted_by: metadata.deletion_timestamp.map(|time| Server(time.as_millisecond())),
             grace: grace.map_or(DEFAULT_GRACE, |seconds| u64::try_from(seconds).unwrap_or(0)),
             started: status.start_time.map(|time| Server(time.as_millisecond())),
             running_since: running_since(&status),
@@ -80,6 +83,7 @@ impl From<raw::Pod> for PodView {
             known_exit,
             finished: matches!(status.phase.as_str(), "Succeeded" | "Failed"),
             phase: status.phase,
+            details,
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de::IgnoredAny};
 
 use crate::fleet::Owner;
 
@@ -58,6 +58,49 @@ pub(super) struct Spec {
     pub init_containers: Vec<Container>,
     #[serde(deserialize_with = "or_default")]
     pub readiness_gates: Vec<ReadinessGate>,
+    #[serde(deserialize_with = "or_default")]
+    pub node_selector: BTreeMap<String, String>,
+    #[serde(deserialize_with = "or_default")]
+    pub volumes: Vec<Volume>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct Volume {
+    pub name: String,
+    pub persistent_volume_claim: Option<ClaimSource>,
+    pub host_path: Option<IgnoredAny>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct ClaimSource {
+    pub claim_name: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct Mount {
+    pub name: String,
+    #[serde(rename = "mountPath")]
+    pub path: String,
+    #[serde(deserialize_with = "or_default")]
+    pub read_only: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Resources {
+    #[serde(deserialize_with = "or_default")]
+    pub limits: Amounts,
+    #[serde(deserialize_with = "or_default")]
+    pub requests: Amounts,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Amounts {
+    pub memory: serde_json::Value,
 }
 
 #[derive(Default, Deserialize)]
@@ -75,6 +118,16 @@ pub(super) struct Container {
     pub ports: Vec<Port>,
     #[serde(deserialize_with = "or_default")]
     pub image: String,
+    #[serde(deserialize_with = "or_default")]
+    pub name: String,
+    #[serde(deserialize_with = "or_default")]
+    pub command: Vec<String>,
+    #[serde(deserialize_with = "or_default")]
+    pub args: Vec<String>,
+    #[serde(deserialize_with = "or_default")]
+    pub volume_mounts: Vec<Mount>,
+    #[serde(deserialize_with = "or_default")]
+    pub resources: Resources,
 }
 
 #[derive(Default, Deserialize)]
@@ -119,6 +172,7 @@ pub(super) struct Condition {
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct ContainerStatus {
+    pub name: String,
     pub restart_count: u64,
     pub image: String,
     #[serde(deserialize_with = "or_default")]

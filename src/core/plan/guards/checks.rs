@@ -11,6 +11,7 @@ use crate::{
     },
     policy::required_healthy,
     signal::{Mono, Server, Signal},
+    steps::Plan,
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.
@@ -116,6 +117,9 @@ pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 /// at the start, and without a beacon node a client waits; a fatal exit and a wrong state repeat themselves. A warning is
 /// enough, because its threshold was chosen for this.
 pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
+    if let Some(logged) = facts.target.logged_fault.as_ref().filter(|_| !facts.target.by_hand) {
+        return Blocked::because(format!("{logged}; a restart cannot repair this"));
+    }
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
     Blocked::because(format!("{}: {}; a restart cannot repair this", found.rule, found.evidence))
@@ -217,7 +221,9 @@ pub(crate) fn diverged(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// A step is due by its trigger, or as a part of the escalation.
 pub(crate) fn evidence_for(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
-    if facts.target.triggers.iter().any(|trigger| trigger.step == step) {
+    if let Some(Plan::Waits(why)) = facts.target.plan_of(step) {
+        Blocked::because(why)
+    } else if facts.target.triggers.iter().any(|trigger| trigger.step == step) {
         None
     } else if step.spec().is_left.is_none() {
         Blocked::because(format!("nothing calls for the {} now", step.spec().words.noun))
@@ -293,11 +299,9 @@ pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.policy.follows_the_chain() || !facts.policy.needs.is_empty() {
         return None;
     }
-    let own = facts
-        .ledger
-        .seats
-        .iter()
-        .find(|lock| lock.step.disrupts() && lock.policy.uid != facts.policy.id.uid && !lock.slot.is_empty());
+    let own = facts.ledger.seats.iter().find(|lock| {
+        ledger::limits_others(lock) && lock.policy.uid != facts.policy.id.uid && !lock.slot.is_empty()
+    });
     if let Some(lock) = own {
         return Blocked::because(format!(
             "{} of the same network is being remediated, and the target may depend on it",

@@ -80,6 +80,11 @@ guards! {
     CrashLoop { _ => checks::crash_loop }
     /// A restart cannot repair the cause.
     Cause { _ => checks::cause }
+    /// The replica has shown a signing key, whatever its declared role.
+    SigningKey {}
+    /// The step lacks what only a person can give: a permission, room below its `max`, a volume that can move, a source of
+    /// data, or a sign that the release works.
+    Precondition {}
     /// The `CronJob` is missing, is not suspended, or may not be run.
     CronJob {}
     /// Outside of the times in which the policy acts.

@@ -4,7 +4,7 @@
 
 use super::{Blocked, checks};
 use crate::{
-    plan::{Facts, Pace},
+    plan::{Facts, Pace, ledger},
     signal::Signal,
 };
 
@@ -70,5 +70,5 @@ fn is_silent(facts: &Facts<'_>) -> bool {
 
 fn may_try(facts: &Facts<'_>) -> bool {
     let mut locks = facts.ledger.seats.iter().filter(|lock| lock.policy.uid == facts.policy.id.uid);
-    facts.fleet.trial_allowed && !locks.any(|lock| lock.step.disrupts() && lock.slot != facts.target.slot)
+    facts.fleet.trial_allowed && !locks.any(|lock| ledger::limits_others(lock) && lock.slot != facts.target.slot)
 }

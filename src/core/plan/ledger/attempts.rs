@@ -52,7 +52,7 @@ pub(super) fn last_at(record: &SlotRecord, step: Step) -> i64 {
 }
 
 const fn has_own_time(step: Step) -> bool {
-    step.spec().lock.is_none() && matches!(step.class(), Class::Rotation | Class::Request)
+    step.spec().lock.is_none() && matches!(step.class(), Class::Rotation | Class::Request | Class::Resize)
 }
 
 /// Adds attempts, or takes them back, and sets the time of the last. The return to rotation ends an earlier step, and is

@@ -4,10 +4,49 @@ use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, Remediation
 
 use crate::{plan::Step, policy::Policy, signal::Server};
 
+/// Siblings fill up together, and the ledger must keep room for other locks.
+const MOST_RESIZES: usize = 8;
+
+/// A volume may take half an hour to grow, for which no restart or failover can wait.
+pub fn holds_its_slot(lock: &LedgerSeat) -> bool {
+    !Step::of_lock(lock).is_some_and(Step::resizes)
+}
+
+/// Whether a lock counts against the steps on other replicas. A resync takes hours, and its replica was down before.
+pub fn limits_others(lock: &LedgerSeat) -> bool {
+    lock.step.disrupts() && Step::of_lock(lock) != Some(Step::Resync)
+}
+
+pub fn resize_refused(ledger: &NetworkLedgerSpec, policy: &Policy, slot: &str, step: Step) -> Option<String> {
+    let resizes = || ledger.seats.iter().filter(|lock| !holds_its_slot(lock));
+    let is_same = |lock: &LedgerSeat| {
+        lock.policy.namespace == policy.id.namespace && lock.slot == slot && Step::of_lock(lock) == Some(step)
+    };
+    if resizes().any(is_same) {
+        return Some(format!("the {} of {slot} is in progress", step.spec().words.noun));
+    }
+    (resizes().count() >= MOST_RESIZES).then(|| format!("{MOST_RESIZES} resizes are in progress on the network"))
+}
+
+/// One at a time on each network, so that a false cause costs the data of one node.
+pub fn resync_refused(
+    ledger: &NetworkLedgerSpec,
+    policy: &Policy,
+    network_max: u32,
+    slot: &str,
+) -> Option<String> {
+    let other = ledger.seats.iter().find(|lock| Step::of_lock(lock) == Some(Step::Resync));
+    slot_is_locked(ledger, policy, slot)
+        .or_else(|| {
+            other.map(|other| format!("{} is being resynced, and a network has one resync at a time", other.slot))
+        })
+        .or_else(|| (policy.limits.max_concurrent.min(network_max) == 0).then(|| "maxConcurrent is 0".to_owned()))
+}
+
 /// A slot is locked for all policies of its namespace.
 pub fn slot_is_locked(ledger: &NetworkLedgerSpec, policy: &Policy, slot: &str) -> Option<String> {
-    let is_locked =
-        ledger.seats.iter().any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot);
+    let mut locks = ledger.seats.iter().filter(|lock| holds_its_slot(lock));
+    let is_locked = locks.any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot);
     is_locked.then(|| format!("another remediation of {slot} is in progress"))
 }
 
@@ -38,9 +77,10 @@ pub fn rotation_refused(
 ) -> Option<String> {
     let here = || ledger.seats.iter().filter(|lock| lock.policy.namespace == policy.id.namespace);
     // The pod that a restart has created may catch up or fail for minutes, and must not serve meanwhile.
-    let is_own_restart =
-        |lock: &LedgerSeat| Step::of_lock(lock) == Some(Step::Restart) && lock.policy.uid == policy.id.uid;
-    if here().any(|lock| lock.slot == slot && !is_own_restart(lock)) {
+    let is_own_restart = |lock: &LedgerSeat| {
+        Step::of_lock(lock).is_some_and(|step| step.spec().replaces_the_pod) && lock.policy.uid == policy.id.uid
+    };
+    if here().any(|lock| lock.slot == slot && holds_its_slot(lock) && !is_own_restart(lock)) {
         return Some(format!("another remediation of {slot} is in progress"));
     }
     let shares = |lock: &&LedgerSeat| {
@@ -70,7 +110,7 @@ pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: Remediatio
 /// Locks of steps that disrupt a pod. Only these count against `maxConcurrent`: a restart that is verified for minutes must
 /// not keep a lagging node in its Services.
 fn disruptive(ledger: &NetworkLedgerSpec) -> impl Iterator<Item = &LedgerSeat> {
-    ledger.seats.iter().filter(|lock| lock.step.disrupts())
+    ledger.seats.iter().filter(|lock| limits_others(lock))
 }
 
 /// Locks that may be orphaned: their deadline has passed, or their remediation seems to have ended. The caller confirms that

@@ -22,7 +22,10 @@ use super::{Guard, Step};
 pub use attempts::{Tries, attempts, begin_incident, in_this_incident, rerouted_enough};
 pub use budget::inherit_actions;
 pub use clamp_times::settled;
-pub use concurrency_locks::{doubtful, expected, lock_refused, rotation_refused, slot_is_locked};
+pub use concurrency_locks::{
+    doubtful, expected, holds_its_slot, limits_others, lock_refused, resize_refused, resync_refused,
+    rotation_refused, slot_is_locked,
+};
 use {
     budget::{Spending, stands_for},
     prune::{MOST_ACTIONS, MOST_SLOTS, forget},
@@ -107,7 +110,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     let mut record = in_this_incident(before, ask.long_health, ask.now);
     let refused = match ask.step.class() {
         Class::Disruption => attempt_refused(ask, &record).or_else(|| disruption_refused(ledger, ask)),
-        Class::Request => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
+        Class::Request | Class::Resize => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
         Class::Rotation => turn_refused(ledger, ask, &record),
         Class::Alert => page_refused(ask, &record),
     };
@@ -126,7 +129,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     }
     attempts::count(&mut record, ask.step, i32::from(!again || ask.step.disrupts()), ask.now.0);
     match ask.step.class() {
-        Class::Rotation | Class::Request => {}
+        Class::Rotation | Class::Request | Class::Resize => {}
         Class::Disruption => next.actions.push(ActionRecord {
             policy: ask.policy.id.uid.clone(),
             remediation: ask.remediation.uid.clone(),
@@ -157,8 +160,12 @@ fn attempt_refused(ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
 }
 
 fn request_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refused> {
-    let why = slot_is_locked(ledger, ask.policy, ask.slot).filter(|_| !ask.simulated)?;
-    Some(Refused { guard: Guard::MaxConcurrent, why })
+    let why = if ask.step.resizes() {
+        resize_refused(ledger, ask.policy, ask.slot, ask.step)
+    } else {
+        slot_is_locked(ledger, ask.policy, ask.slot)
+    };
+    why.filter(|_| !ask.simulated).map(|why| Refused { guard: Guard::MaxConcurrent, why })
 }
 
 fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refused> {
@@ -179,8 +186,12 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refus
     if ask.simulated {
         return None;
     }
-    lock_refused(ledger, ask.policy, ask.network_max, ask.slot)
-        .map(|why| Refused { guard: Guard::MaxConcurrent, why })
+    let why = if ask.step == Step::Resync {
+        resync_refused(ledger, ask.policy, ask.network_max, ask.slot)
+    } else {
+        lock_refused(ledger, ask.policy, ask.network_max, ask.slot)
+    };
+    why.map(|why| Refused { guard: Guard::MaxConcurrent, why })
 }
 
 /// A change of rotation disrupts no pod and counts against no budget. It is limited per incident, and to one at a time in

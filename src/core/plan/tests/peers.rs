@@ -109,7 +109,8 @@ fn only_silence_needs_confirmation() {
 #[test]
 fn unconfirmed_silence_blocks_every_step_against_the_silent_pod() {
     for step in Step::ALL {
-        let does_something = step == Step::Reroute || step.disrupts();
+        // The evidence for a resync is an exit or an answer, never silence.
+        let does_something = step == Step::Reroute || (step.disrupts() && step != Step::Resync);
         assert_eq!(guards_of(step).contains(&Guard::Unconfirmed), does_something, "{step:?}");
         assert_eq!(others(silent(), &[REACHES]).holding(step).contains(&Guard::Unconfirmed), does_something);
     }

@@ -3,9 +3,9 @@
 //! The kubelet keeps the exit code and, with `terminationMessagePolicy: FallbackToLogsOnError`, the last lines of the log.
 //! Exit codes count only together with the software that they belong to.
 
-use mainstay_resources::reported::Cause::{
-    self, Configuration, DataCorrupt, DiskFull, Key, OutOfMemory, Partner, UpgradeNeeded, Upstream, WrongState,
-};
+use std::sync::LazyLock;
+
+use mainstay_resources::reported::Cause::{self, Key, OutOfMemory, Partner, Unknown, Upstream};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ending<'a> {
@@ -24,65 +24,42 @@ pub struct KnownExit {
     pub line: &'static str,
     pub cause: Cause,
     pub meaning: &'static str,
+    /// Whether healthy nodes print these words too, so that they count only as the last ones of a container.
+    only_at_exit: bool,
 }
 
 impl KnownExit {
     /// Whether a restart repeats the exit, or does harm.
     pub const fn is_fatal(&self) -> bool {
-        !matches!(self.cause, OutOfMemory | Partner | Upstream)
+        !matches!(self.cause, OutOfMemory | Partner | Upstream | Unknown)
+    }
+
+    /// Whether the node has no data, and cannot make them from the genesis file.
+    pub fn lacks_data(&self) -> bool {
+        self.line == "initgenesis"
     }
 }
 
 const fn known(line: &'static str, cause: Cause, meaning: &'static str) -> KnownExit {
-    KnownExit { line, cause, meaning }
+    KnownExit { line, cause, meaning, only_at_exit: true }
 }
 
-const CORRUPT: &str = "its database is corrupt";
 const DOPPELGANGER: &str = "doppelganger protection: another process signs with its key";
-const OTHER_STATE: &str = "its state differs from the chain's: resync it";
 
 /// The first that matches counts, so a line that says why comes before one that only says that something failed.
-const LINES: &[KnownExit] = &[
-    // CometBFT: a node whose key signed the last blocks elsewhere (`double_sign_check_height`).
-    known("signature found in past blocks", Key, "its key signed the last blocks: another process may use it"),
-    known("conflicting data", Key, "its signer refused a double signature"),
-    known("doppelganger", Key, DOPPELGANGER),
-    known("slashing protection", Key, "its slashing protection refused to sign"),
-    known("validator is slashed", Key, "its validator is slashed"),
-    known("has been slashed", Key, "its validator is slashed"),
-    known("no space left on device", DiskFull, "its disk is full"),
-    known("too many open files", Configuration, "it ran out of file descriptors"),
-    // Cosmos SDK and CometBFT.
-    known("needed at height", UpgradeNeeded, "it waits for the software of an upgrade"),
-    known("unable to resolve type url", UpgradeNeeded, "its release does not know a type of the chain"),
-    known("wrong block.header.apphash", WrongState, OTHER_STATE),
-    known("wrong block.header.lastresultshash", WrongState, OTHER_STATE),
-    known("does not match apphash after replay", WrongState, OTHER_STATE),
-    known("initgenesis", Configuration, "its release cannot start from this genesis file"),
-    known("version does not exist", DataCorrupt, "its store lacks a version that it needs"),
-    known("value missing for key", DataCorrupt, "its store lacks a value that it needs"),
-    known("is higher than core", DataCorrupt, "its application is ahead of its block store"),
-    known("failed to load latest version", DataCorrupt, "its store cannot be loaded"),
-    known("wanted to load target", DataCorrupt, "its store cannot be loaded"),
-    known("couldn't find validators at height", DataCorrupt, "its store lacks a validator set"),
-    // Ethereum and rollups.
-    known("in the chain between ancients and leveldb", DataCorrupt, "its database has a gap"),
-    known("missing block number for head header hash", DataCorrupt, "its database lacks its newest block"),
-    known("arbos uninitialized", DataCorrupt, "its database lacks the state of the chain"),
-    // Storage engines.
-    known("database corruption", DataCorrupt, CORRUPT),
-    known("corrupted database", DataCorrupt, CORRUPT),
-    known("checksum mismatch", DataCorrupt, CORRUPT),
-    known("database disk image is malformed", DataCorrupt, CORRUPT),
-    known("failed to initialize database: file missing", DataCorrupt, "a file of its database is missing"),
-    known("consensus failure!!!", WrongState, "consensus failed: investigate before it runs again"),
-    known("bad block", WrongState, "it rejects a block as invalid: investigate before it runs again"),
-    // Something else is down.
-    known("endpoint connection timed out", Partner, "its remote signer did not connect"),
-    known("unable to find any rpc peers", Upstream, "it finds no peer to download a snapshot from"),
-    known("error getting latest head during start", Upstream, "its peers do not give it the chain's head"),
-    known("no transactions to relay", Upstream, "its RPC endpoint does not return the packets to relay"),
-];
+static LINES: LazyLock<Vec<KnownExit>> = LazyLock::new(|| TABLE.lines().skip(1).filter_map(read_row).collect());
+const TABLE: &str = include_str!("known_lines.tsv");
+
+/// The columns after these say which software prints the line.
+fn read_row(row: &'static str) -> Option<KnownExit> {
+    let [line, cause, counts_in, meaning, ..] = row.split('\t').collect::<Vec<_>>()[..] else { return None };
+    Some(KnownExit { only_at_exit: counts_in != "log", ..known(line, Cause::parse(cause)?, meaning) })
+}
+
+/// Both texts are in lower case. `last_words`: the end of the log if its container has exited, or else nothing.
+pub fn find_known_line(log: &str, last_words: &str) -> Option<&'static KnownExit> {
+    LINES.iter().find(|known| if known.only_at_exit { last_words } else { log }.contains(known.line))
+}
 
 /// Exit codes of specific software, identified by a part of its image's name.
 const CODES: &[(&str, i32, KnownExit)] = &[
@@ -102,14 +79,32 @@ pub fn recognise(ending: &Ending<'_>) -> Option<&'static KnownExit> {
     }
     let by_code = CODES.iter().find(|(of, fatal, _)| image.contains(of) && code == fatal);
     let message = message.to_lowercase();
-    let by_line = || LINES.iter().find(|exit| message.contains(exit.line));
+    let by_line = || find_known_line(&message, &message);
     let by_reason = || (*reason == "OOMKilled").then_some(&KILLED_FOR_MEMORY);
     by_code.map(|(.., exit)| exit).or_else(by_line).or_else(by_reason)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{
+        Cause::{DataCorrupt, DiskFull, UpgradeNeeded, WrongState},
+        *,
+    };
+
+    #[test]
+    fn every_row_of_the_table_is_complete_and_can_match() {
+        assert_eq!(LINES.len(), TABLE.lines().count() - 1);
+        for (row, known) in TABLE.lines().skip(1).zip(&*LINES) {
+            let columns: Vec<_> = row.split('\t').collect();
+            assert!(
+                columns.len() == 7 && !columns.contains(&"") && ["log", "exit"].contains(&columns[2]),
+                "{row}"
+            );
+            assert_eq!(known.line, known.line.to_lowercase());
+            let log = if known.only_at_exit { known.line } else { "" };
+            assert_eq!(find_known_line(known.line, log), Some(known), "an earlier row hides it");
+        }
+    }
 
     fn meaning(code: i32, message: &str, image: &str) -> Option<(Cause, bool)> {
         recognise(&Ending { code, reason: "Error", message, image }).map(|exit| (exit.cause, exit.is_fatal()))

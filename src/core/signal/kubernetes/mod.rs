@@ -2,7 +2,7 @@
 
 mod exits;
 
-pub use exits::{Ending, KnownExit, recognise};
+pub use exits::{Ending, KnownExit, find_known_line, recognise};
 
 use super::text::excerpt;
 use crate::signal::{Mono, Poll, Signal, Value};

@@ -2,8 +2,12 @@
 
 use super::{Combine, How, Metric, Signal};
 
+/// Files that the kubelet mounts into every container from the machine's own disk.
+const OF_THE_MACHINE: &[&str] = &["/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/dev/termination-log"];
+
 pub(super) const METRICS: &[Metric] = &[
     Metric::new(Signal::DiskUsedRatio, "node_filesystem_avail_bytes")
+        .without("mountpoint", OF_THE_MACHINE)
         .by(Combine::Max)
         .how(How::UsedOf("node_filesystem_size_bytes")),
     Metric::new(Signal::MemoryUsedRatio, "node_memory_MemAvailable_bytes")

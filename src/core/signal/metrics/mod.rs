@@ -45,8 +45,8 @@ pub struct Metric {
     pub name: &'static str,
     /// Labels that a series must have.
     pub labels: &'static [(&'static str, &'static str)],
-    /// A label that a series must not have.
-    pub without: Option<(&'static str, &'static str)>,
+    /// A label, and the values of it that a series must not have.
+    pub without: Option<(&'static str, &'static [&'static str])>,
     /// How to combine several series.
     pub combine: Combine,
     /// How its value is converted to that of the signal.
@@ -113,8 +113,8 @@ impl Metric {
         Self { labels, ..self }
     }
 
-    const fn without(self, label: &'static str, value: &'static str) -> Self {
-        Self { without: Some((label, value)), ..self }
+    const fn without(self, label: &'static str, values: &'static [&'static str]) -> Self {
+        Self { without: Some((label, values)), ..self }
     }
 
     const fn by(self, combine: Combine) -> Self {

@@ -12,7 +12,7 @@ use super::{
 use crate::notify::{Alert, Notice, Severity};
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 6] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 7] = [
     // A pod is gone for a moment when it is replaced.
     ConditionAlert {
         after: 60_000,
@@ -23,6 +23,7 @@ pub(super) const POLICY: [ConditionAlert<'static>; 6] = [
         )
     },
     warning(ConditionType::RunningOut, "has a target that reaches a limit soon"),
+    warning(ConditionType::RepairBlocked, "has a target whose disk or memory cannot be raised"),
     warning(ConditionType::Backlog, "has a relayer whose backlog does not clear"),
     warning(ConditionType::Anomalous, "has a target with unusual values"),
     lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),
@@ -102,7 +103,14 @@ pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
 pub(super) fn evidence(object: &NodeRemediation) -> String {
     let Account { diagnosis, evidence, .. } = Account::of(&object.spec.decision);
     let cause = diagnosis.map(|diagnosis| diagnosis.to_string());
-    cause.iter().chain(&evidence).flat_map(|line| ["\n", line]).collect()
+    let change = describe_change(object).map(|change| format!("Change: {change}"));
+    change.iter().chain(&cause).chain(&evidence).flat_map(|line| ["\n", line]).collect()
+}
+
+/// For a step whose changes depend on more than the policy.
+pub(super) fn describe_change(object: &NodeRemediation) -> Option<String> {
+    let step = mainstay_core::plan::Step::of(&object.spec.action).spec();
+    (step.describe)(&object.spec.action).filter(|_| step.is_planned)
 }
 
 pub(super) fn cause(object: &NodeRemediation) -> Option<Cause> {

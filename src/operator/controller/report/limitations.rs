@@ -5,6 +5,7 @@ use mainstay_core::{
     limitations::{Cluster, limitations},
     plan::{Hours, Place, Services},
     signal::Now,
+    steps::Right,
 };
 use mainstay_resources::{
     NetworkLedgerSpec,
@@ -29,9 +30,18 @@ pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now
     let (ledger, hours) = (NetworkLedgerSpec::default(), Hours::default());
     let decisions = &DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let has_sink = !ctx.sinks_of(policy).is_empty();
+    let granted: Vec<_> = Right::ALL.into_iter().filter(|right| ctx.fleet().is_granted(*right)).collect();
     let any_answered = has_answered || has_worked;
-    let cluster =
-        Cluster { decisions, has_sink, any_answered, nodes, lacks_service, needs: &needs, now: now.mono };
+    let cluster = Cluster {
+        decisions,
+        has_sink,
+        any_answered,
+        nodes,
+        lacks_service,
+        needs: &needs,
+        granted: &granted,
+        now: now.mono,
+    };
     let found = limitations(policy, Some(&snapshot.network), Some(&cluster));
     NewCondition {
         kind: ConditionType::Limited,

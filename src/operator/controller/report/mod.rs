@@ -11,6 +11,7 @@ mod network;
 mod outages;
 mod policy;
 mod remediation;
+mod repairs;
 mod unreadable;
 mod witnesses;
 

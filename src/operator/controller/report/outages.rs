@@ -7,10 +7,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_core::{
     fleet::{Key, PolicySnapshot},
+    health::HealthState,
     outage::{self, Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
-    plan::{Decision, Guard, Pace},
+    plan::{Decision, Guard, Pace, Step, SyncFacts},
     signal::{Mono, Now, Server},
-    steps::standby,
+    steps::{acted_at, standby},
 };
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation, Phase,
@@ -41,6 +42,8 @@ const OUTDATED_AFTER: u64 = 120_000;
 const BEGINS_WITHIN: u64 = 60_000;
 /// From the end of a verification to the decision about the next step (milliseconds).
 const NEXT_STEP_WITHIN: u64 = 15_000;
+/// A state sync that has no block after this time (milliseconds) may have found no snapshot.
+const STATE_WITHIN: u64 = 3_600_000;
 const PAGE: &str = "page";
 const MESSAGE: &str = "notify";
 
@@ -180,18 +183,19 @@ fn handling<'a>(
     for entry in journal.iter().filter(|entry| is_down(&entry.spec.target.slot)) {
         let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
         let is_stuck = entry.phase() == Phase::Pending && now.server.since(Server(created)) > BEGINS_WITHIN;
-        if alerts::has_active_alert(ctx, snapshot, entry, now) {
+        let step = Step::of(&entry.spec.action);
+        if step.resizes() {
+            if is_repaired_by_resize(snapshot, entry, now) {
+                handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
+            }
+        } else if alerts::has_active_alert(ctx, snapshot, entry, now) {
             handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
         } else if !entry.phase().is_final() && !is_stuck {
             // A shorter verification ends by itself now, and the next step may follow.
-            let is_long =
-                entry.spec.action.restart.as_ref().is_some_and(|of| of.within.as_millis() > LONGEST_PATIENCE);
+            let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
             let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
-            let restarted_at = entry
-                .status
-                .as_ref()
-                .and_then(|status| status.acted_at)
-                .filter(|_| entry.spec.action.restart.is_some());
+            let restarted_at =
+                entry.status.as_ref().and_then(|status| status.acted_at).filter(|_| step.spec().replaces_the_pod);
             // A validator that has caught up and still misses blocks will not recover by more waiting.
             let is_idle = snapshot.targets.iter().any(|target| {
                 target.facts.slot == entry.spec.target.slot
@@ -199,6 +203,8 @@ fn handling<'a>(
                     && target.facts.pace == Some(Pace::InStepWithoutSigning)
             });
             let patience = if is_idle { outage::patience(snapshot.policy.role) } else { patience };
+            let patience =
+                if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
             let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
             handling.insert(
                 entry.spec.target.slot.as_str(),
@@ -206,12 +212,29 @@ fn handling<'a>(
             );
         } else if has_just_failed(entry, now)
             && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
-            && matches!(next, Handling::Blocked(refusal) if refusal.guard == Guard::MaxConcurrent)
+            && matches!(next, Handling::Blocked(refusal) if refusal.guard == Guard::MaxConcurrent || step == Step::Resync)
         {
             *next = Handling::Repairing;
         }
     }
     handling
+}
+
+/// Whether its node has no block yet and shows no progress, as in a state sync, while another pod does the work.
+fn fetches_state(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> bool {
+    let targets = || snapshot.targets.iter().map(|target| &target.facts);
+    targets().any(|of| of.health.kind == HealthState::Healthy)
+        && targets().any(|of| of.slot == entry.spec.target.slot && of.syncing && of.sync == SyncFacts::Nothing)
+}
+
+/// A resize that has not helped within the longest patience hides no outage, nor does one that is about something else.
+fn is_repaired_by_resize(snapshot: &PolicySnapshot, entry: &NodeRemediation, now: Now) -> bool {
+    let mut targets = snapshot.targets.iter().filter(|target| target.facts.slot == entry.spec.target.slot);
+    let is_short = |cause| matches!(cause, Cause::DiskFull | Cause::OutOfMemory | Cause::Starting);
+    let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
+    !entry.phase().is_final()
+        && now.server.since(acted_at(entry).unwrap_or(Server(created))) < LONGEST_PATIENCE
+        && targets.any(|of| of.facts.outage.diagnosis.as_ref().is_some_and(|found| is_short(found.cause)))
 }
 
 /// Its concurrency lock is released only after its end is written.

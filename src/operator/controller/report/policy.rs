@@ -19,7 +19,7 @@ use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, listed, message_of, time},
-    forecasts, limitations, outages, show, try_to_show,
+    forecasts, limitations, outages, repairs, show, try_to_show,
 };
 use crate::controller::context::Context;
 
@@ -159,11 +159,20 @@ pub async fn policy(
     let limited = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
     let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
+    let repairs = repairs::conditions(ctx, snapshot, journal, now.mono);
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
-    next.conditions = reported.into_iter().chain([limited]).chain(ahead).map(shown).collect();
+    next.conditions = reported.into_iter().chain([limited]).chain(repairs).chain(ahead).map(shown).collect();
     next.outages = reviewed.listed;
     // An older CRD would refuse every status with this field.
     next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
+    if ctx.own_facts().schema_current {
+        let mut fleet = ctx.fleet();
+        // The first report of a process may come before its sync has seen the status.
+        fleet.restore_signers(&Key::of(policy), &known.signers);
+        next.signers = fleet.list_signers(&Key::of(policy));
+    } else {
+        next.signers.clone_from(&known.signers);
+    }
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
@@ -182,6 +191,7 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     }
     let whole = status.clone();
     (status.outages, status.answered_before) = Default::default();
+    status.signers = known.map(|known| known.signers.clone()).unwrap_or_default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
     }

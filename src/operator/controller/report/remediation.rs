@@ -42,7 +42,7 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
     NodeRemediationStatus {
         phase: entry.phase,
         reason: entry.reason.clone(),
-        message: line(&entry.message).chars().take(MOST_TEXT).collect(),
+        message: line(&explain(object, entry)).chars().take(MOST_TEXT).collect(),
         deadline: entry.deadline.or(status.deadline),
         acted_at: entry.acted_at.or(status.acted_at),
         stage: entry.stage.or(status.stage),
@@ -50,6 +50,13 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
         timeline: status.timeline,
         other: status.other,
     }
+}
+
+/// A step that is not taken yet, or only as a dry run, says what it would change.
+fn explain(object: &NodeRemediation, entry: &Entry) -> String {
+    let is_proposal = matches!(entry.phase, Phase::DryRun | Phase::AwaitingApproval);
+    let change = super::alert_texts::describe_change(object).filter(|_| is_proposal);
+    change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message))
 }
 
 /// Reports a change of phase that is already in the journal.
@@ -84,7 +91,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
         warning: matches!(entry.phase, Phase::Failed | Phase::Withdrawn),
         reason: entry.phase.into(),
         action: format!("{action}-{}", object.spec.attempt),
-        note: format!("{}: {} ({})", object.spec.target.pod, entry.message, entry.reason),
+        note: format!("{}: {} ({})", object.spec.target.pod, explain(object, entry), entry.reason),
     };
     ctx.events.report(&object.object_ref(&()), reported).await;
     if entry.phase.is_final() || is_accepted {

@@ -10,21 +10,7 @@ pub(super) struct Job;
 impl Perform for Job {
     async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
         let Some(job) = &running.object.spec.action.job else { return no_action() };
-        let spec = &running.object.spec;
-        let order = cluster::JobOrder {
-            namespace: running.key.namespace.clone(),
-            cron_job: job.cron_job.clone(),
-            revision: job.revision.clone(),
-            within: running.order.within,
-            name: running.key.name.clone(),
-            purpose: cluster::Purpose::Remediation {
-                uid: running.uid.clone(),
-                target: spec.target.pod.clone(),
-                slot: spec.target.slot.clone(),
-            },
-        };
-        let outcome = cluster::run_job(&running.ctx.clients.actuator, &order).await;
-        running.answered(outcome)
+        running.answered(running.run_job(&job.cron_job, &job.revision).await)
     }
 
     async fn observe(running: &RunningRemediation<'_>) -> Observation {

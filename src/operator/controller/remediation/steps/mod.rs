@@ -3,9 +3,13 @@
 mod clear_packets;
 mod dial_peers;
 mod failover;
+mod grow;
 mod job;
+mod memory;
+mod move_pod;
 mod page;
 mod restart;
+mod resync;
 mod rotation;
 mod standby;
 mod switch_upstream;
@@ -15,8 +19,10 @@ use std::sync::Arc;
 use mainstay_core::{
     fleet::PodView,
     plan::{Step, Stop},
-    remediation::{Event, Observation, Outcome, Progress},
+    remediation::{Event, LANDS_WITHIN, Observation, Outcome, Progress},
+    steps::acted_at,
 };
+use mainstay_resources::{Phase, RestartMethod};
 
 use super::RunningRemediation;
 use crate::{cluster, controller::report};
@@ -31,6 +37,11 @@ trait Perform {
     }
 
     async fn observe(running: &RunningRemediation<'_>) -> Observation;
+
+    /// Removes what it needed only on the way, however it has ended. It is repeated until it is done or refused.
+    async fn clean_up(_: &RunningRemediation<'_>) -> cluster::Outcome {
+        cluster::Outcome::Done
+    }
 }
 
 macro_rules! perform {
@@ -42,6 +53,10 @@ macro_rules! perform {
             Step::Standby => standby::Standby::$($call)*.await,
             Step::ClearPackets => clear_packets::ClearPackets::$($call)*.await,
             Step::Restart => restart::Restart::$($call)*.await,
+            Step::Grow => grow::Grow::$($call)*.await,
+            Step::Memory => memory::Memory::$($call)*.await,
+            Step::Move => move_pod::Move::$($call)*.await,
+            Step::Resync => resync::Resync::$($call)*.await,
             Step::Job => job::Job::$($call)*.await,
             Step::Failover => failover::Failover::$($call)*.await,
             Step::Page => page::Page::$($call)*.await,
@@ -67,6 +82,72 @@ impl RunningRemediation<'_> {
 
     pub(super) async fn observe_effect(&self) -> Observation {
         perform!(self.order.step, observe(self))
+    }
+
+    pub(super) async fn clean_up(&self) -> Result<(), String> {
+        if self.phase() == Phase::DryRun {
+            return Ok(());
+        }
+        match perform!(self.order.step, clean_up(self)) {
+            cluster::Outcome::Done => Ok(()),
+            // The lock must not be held for ever.
+            cluster::Outcome::Refused(why) => {
+                tracing::warn!(remediation = self.key.name, why, "could not clean up after a remediation");
+                Ok(())
+            }
+            outcome => Err(outcome.to_string()),
+        }
+    }
+
+    /// In milliseconds.
+    fn since_action(&self) -> u64 {
+        acted_at(&self.object).map_or(0, |at| self.ctx.now().server.since(at))
+    }
+
+    /// For a first change that the cluster does not show: a late write may still arrive.
+    fn await_first_change(&self, why: String) -> Progress {
+        if self.since_action() < LANDS_WITHIN.unsigned_abs() {
+            Progress::Waits(why)
+        } else {
+            Progress::Failed(why)
+        }
+    }
+
+    /// The target as it is now; `None` if it is gone.
+    async fn read_target(&self) -> Result<Option<PodView>, cluster::Failed> {
+        let target = &self.object.spec.target;
+        let pod = cluster::read_pod(&self.ctx.clients.actuator, &self.key.namespace, &target.pod).await?;
+        Ok(pod.filter(|pod| pod.uid == target.uid))
+    }
+
+    async fn remove_target(&self, method: RestartMethod, resource_version: &str) -> Outcome {
+        let target = &self.object.spec.target;
+        let order = cluster::RestartOrder {
+            namespace: self.key.namespace.clone(),
+            pod: target.pod.clone(),
+            uid: target.uid.clone(),
+            resource_version: resource_version.to_owned(),
+            method,
+        };
+        self.answered(cluster::restart(&self.ctx.clients.actuator, &order).await)
+    }
+
+    /// The `Job` has the name of the remediation.
+    async fn run_job(&self, cron_job: &str, revision: &str) -> cluster::Outcome {
+        let target = &self.object.spec.target;
+        let order = cluster::JobOrder {
+            namespace: self.key.namespace.clone(),
+            cron_job: cron_job.to_owned(),
+            revision: revision.to_owned(),
+            within: self.order.within,
+            name: self.key.name.clone(),
+            purpose: cluster::Purpose::Remediation {
+                uid: self.uid.clone(),
+                target: target.pod.clone(),
+                slot: target.slot.clone(),
+            },
+        };
+        cluster::run_job(&self.ctx.clients.actuator, &order).await
     }
 
     /// The pod that fills the target's slot now. `stays`: the step does not replace the target.
@@ -111,6 +192,15 @@ impl RunningRemediation<'_> {
             cluster::Outcome::Refused(why) => Outcome::Refused(why),
             cluster::Outcome::Unknown(why) => Outcome::Unknown(why),
         }
+    }
+}
+
+/// A further change is repeated until it is made.
+fn progress(outcome: cluster::Outcome) -> Progress {
+    match outcome {
+        cluster::Outcome::Done => Progress::Done,
+        cluster::Outcome::Refused(why) => Progress::Failed(why),
+        outcome => Progress::Waits(outcome.to_string()),
     }
 }
 

@@ -36,7 +36,11 @@ impl Perform for Standby {
         if from.wanted > 0 {
             // Before it has been seen at zero, a late write may still arrive.
             let why = format!("{} is not at zero replicas: leave `replicas` out of its manifest", action.from);
-            return if since_action(running) < ENDS_WITHIN { Progress::Waits(why) } else { Progress::Failed(why) };
+            return if running.since_action() < ENDS_WITHIN {
+                Progress::Waits(why)
+            } else {
+                Progress::Failed(why)
+            };
         }
         if let Some(pod) = find_running_pod(running, action).await {
             return Progress::Waits(format!("{pod} has not ended yet"));
@@ -85,17 +89,11 @@ async fn find_running_pod(running: &RunningRemediation<'_>, action: &StandbyActi
         snapshot.targets.iter().map(|target| &target.pod).filter(|pod| belongs_to(pod, action.kind, &action.from))
     {
         let is_overdue =
-            pod.terminating && since_action(running) > pod.grace.saturating_mul(1000).saturating_add(ENDS_WITHIN);
+            pod.terminating && running.since_action() > pod.grace.saturating_mul(1000).saturating_add(ENDS_WITHIN);
         let Some(machine) = pod.node.as_ref().filter(|_| !pod.finished && !is_overdue) else { continue };
         if !matches!(cluster::read_machine_loss(&ctx.clients.actuator, machine).await, Ok(Some(_))) {
             return Some(pod.name.clone());
         }
     }
     None
-}
-
-/// In milliseconds.
-fn since_action(running: &RunningRemediation<'_>) -> u64 {
-    let acted_at = running.object.status.as_ref().and_then(|status| status.acted_at);
-    acted_at.map_or(0, |at| running.ctx.now().server.since(mainstay_core::signal::Server(at)))
 }

@@ -45,7 +45,7 @@ impl Perform for SwitchUpstream {
         let Some(pod) = running.cached_pod() else { return Observation::Unknown("the pod is gone".into()) };
         match cluster::read_upstream_services(&running.ctx.clients.actuator, &pod).await {
             Err(error) => Observation::Unknown(error.to_string()),
-            Ok(services) if services.is_empty() => Observation::Failed(
+            Ok(services) if services.is_empty() => Observation::NotYet(
                 "no Service in the namespace selects the pod by mainstay.dev/serving: the label has no effect"
                     .into(),
             ),

@@ -161,7 +161,7 @@ impl Model for System {
                 let allowed = match system.step.class() {
                     Class::Disruption => system.limits.at_once,
                     Class::Rotation => 1,
-                    Class::Request | Class::Alert => SLOTS.len(),
+                    Class::Request | Class::Resize | Class::Alert => SLOTS.len(),
                 };
                 (0..SLOTS.len()).filter(down).count() <= allowed
             }),

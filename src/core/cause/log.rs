@@ -1,0 +1,95 @@
+//! Causes that the log of a pod tells. Nothing of it is kept but the text that was looked for.
+
+use super::{Case, Cause, Diagnosis, has_not_recovered_from_exit};
+use crate::{
+    policy::OwnLine,
+    signal::{
+        Mono,
+        kubernetes::{KnownExit, find_known_line},
+    },
+};
+
+/// The kubelet takes this much of a log as the termination message (bytes).
+const LAST_WORDS: usize = 2_048;
+
+/// What has become of the container of a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogEnd {
+    Running,
+    /// It has ended without an error, as Geth does when its disk is nearly full.
+    Stopped,
+    Failed,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LoggedCause {
+    pub cause: Cause,
+    pub evidence: String,
+    /// Whether its container has ended after the line.
+    pub has_exited: bool,
+    /// Whether the node cannot start without data from elsewhere.
+    pub lacks_data: bool,
+    pub read_at: Mono,
+}
+
+impl LoggedCause {
+    /// `log`: the last lines of a container. A policy's own lines come first.
+    pub fn find(log: &str, end: LogEnd, own: &[OwnLine], read_at: Mono) -> Option<Self> {
+        let (log, has_exited) = (log.to_lowercase(), end != LogEnd::Running);
+        if let Some(OwnLine { contains, cause }) = own.iter().find(|line| log.contains(&line.contains)) {
+            let evidence = format!("its log has \"{contains}\", a line that the policy names");
+            return Some(Self { cause: *cause, evidence, has_exited, lacks_data: false, read_at });
+        }
+        let tail = (log.len().saturating_sub(LAST_WORDS)..log.len()).find(|at| log.is_char_boundary(*at));
+        // The stack trace of a panic is longer than that.
+        let start = tail.into_iter().chain(log.rfind("panic: ")).min().filter(|_| end == LogEnd::Failed);
+        let known = find_known_line(&log, start.map_or("", |start| &log[start..]))?;
+        let KnownExit { line, cause, meaning, .. } = *known;
+        let evidence = format!("its log has \"{line}\": {meaning}");
+        Some(Self { cause, evidence, has_exited, lacks_data: known.lacks_data(), read_at })
+    }
+
+    /// Whether a restart of the running process is useless or does harm. After any other line, one is worth a try.
+    pub const fn forbids_restart(&self) -> bool {
+        matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
+    }
+}
+
+/// `has_exited`: which of the two kinds of lines counts.
+pub(super) fn diagnose(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis> {
+    let logged = case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited)?;
+    if has_exited && !has_not_recovered_from_exit(case) && case.symptoms.pod.running_since.is_some() {
+        return None;
+    }
+    let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
+    Some(Diagnosis { lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()), ..diagnosis })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cause(log: &str, has_exited: bool) -> Option<Cause> {
+        let own = [OwnLine { contains: "ledger is beyond repair".into(), cause: Cause::DataCorrupt }];
+        let found =
+            LoggedCause::find(log, if has_exited { LogEnd::Failed } else { LogEnd::Running }, &own, Mono(0));
+        assert!(found.as_ref().is_none_or(|found| !found.evidence.contains("hunter2")));
+        found.map(|found| found.cause)
+    }
+
+    #[test]
+    fn words_that_healthy_nodes_print_count_only_at_the_end_of_a_container() {
+        let line = "password hunter2\nINFO Doppelganger detection service started\n";
+        assert_eq!((cause(line, false), cause(line, true)), (None, Some(Cause::Key)));
+        assert_eq!(cause(&format!("{line}{}", "goroutine ü\n".repeat(300)), true), None);
+        let panic = format!("panic: version does not exist\n{}", "goroutine ü\n".repeat(300));
+        assert_eq!((cause(&panic, false), cause(&panic, true)), (None, Some(Cause::DataCorrupt)));
+    }
+
+    #[test]
+    fn telling_lines_count_anywhere_and_own_ones_first() {
+        let full = format!("hunter2: No space left on device\n{}", "goroutine 1\n".repeat(300));
+        assert_eq!(cause(&full, false), Some(Cause::DiskFull));
+        assert_eq!(cause(&format!("{full}The LEDGER is beyond repair"), false), Some(Cause::DataCorrupt));
+    }
+}

@@ -1,0 +1,88 @@
+//! What the steps `grow`, `memory`, `move` and `resync` need to know of a pod.
+
+use mainstay_resources::{ResyncReport, Size, policy::PortName};
+
+use super::PodView;
+use crate::{policy::Policy, signal::Server};
+
+/// The names that public charts give the volume of a chain.
+const USUAL_VOLUMES: [&str; 5] = ["data", "storage", "chain-data", "ledger", "datadir"];
+
+// The flags are independent of each other.
+#[expect(clippy::struct_excessive_bools)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PodDetails {
+    pub containers: Vec<ContainerView>,
+    /// The name of each volume that is a claim, and that of the claim.
+    pub claims: Vec<(String, String)>,
+    /// Whether its arguments, mounts or labels are those of a pod with a signing key.
+    pub shows_keys: bool,
+    /// Whether its arguments keep the state of every height.
+    pub is_archive: bool,
+    /// What ties it to its machine, other than a claim.
+    pub tie_to_machine: Option<&'static str>,
+    /// Whether a `VerticalPodAutoscaler` sets its resources.
+    pub is_autoscaled: bool,
+    /// Why its machine has no room for its new resources.
+    pub resize_refusal: Option<String>,
+    /// Whether it has the init container `mainstay-prepare`.
+    pub prepares: bool,
+    pub resync_report: Option<Box<ResyncReport>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ContainerView {
+    pub name: String,
+    pub image: String,
+    /// Whether it is an init container that keeps running.
+    pub is_sidecar: bool,
+    pub ports: Vec<u16>,
+    pub memory_limit: Option<Size>,
+    pub memory_request: Option<Size>,
+    /// `None` while it does not run.
+    pub running_since: Option<Server>,
+    /// When it last ended with an error.
+    pub failed_at: Option<Server>,
+    /// Whether the kernel ended it then.
+    pub was_killed_for_memory: bool,
+}
+
+impl ContainerView {
+    pub fn memory_kill(&self) -> Option<Server> {
+        self.failed_at.filter(|_| self.was_killed_for_memory)
+    }
+}
+
+impl PodView {
+    pub fn container(&self, name: &str) -> Option<&ContainerView> {
+        self.details.containers.iter().find(|container| container.name == name)
+    }
+}
+
+impl Policy {
+    /// The container with the port of its first source, or else the first.
+    pub fn node_container<'a>(&self, pod: &'a PodView) -> Option<&'a ContainerView> {
+        let port = self.sources.iter().find_map(|source| source.kind.port()).and_then(|port| match port {
+            PortName::Number(number) => Some(*number),
+            PortName::Name(name) => pod.ports.iter().find(|(of, _)| of.as_ref() == Some(name)).map(|(_, of)| *of),
+        });
+        let containers = &pod.details.containers;
+        containers.iter().find(|of| port.is_some_and(|port| of.ports.contains(&port))).or(containers.first())
+    }
+
+    /// The claim that holds the chain, or why there is none.
+    pub fn chain_claim<'a>(&self, pod: &'a PodView) -> Result<&'a str, String> {
+        let claims = &pod.details.claims;
+        let named = |name: &str| claims.iter().find(|(volume, _)| volume == name).map(|(_, claim)| claim.as_str());
+        match (&self.volume, &claims[..]) {
+            (Some(name), _) => named(name)
+                .ok_or_else(|| format!("the pod has no volume {name} that is a claim: correct spec.volume")),
+            (None, []) => Err("the pod has no PersistentVolumeClaim".into()),
+            (None, [(_, only)]) => Ok(only),
+            (None, _) => USUAL_VOLUMES
+                .into_iter()
+                .find_map(named)
+                .ok_or_else(|| "the pod has several claims: name the volume of the chain in spec.volume".into()),
+        }
+    }
+}

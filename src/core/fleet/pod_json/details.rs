@@ -1,0 +1,111 @@
+//! Reads [`PodDetails`]. Arguments are searched for a few words, and not kept: they may contain secrets.
+
+use mainstay_resources::{PREPARE_CONTAINER, SIGNING, Size};
+use serde_json::Value;
+
+use super::raw;
+use crate::{
+    fleet::{ContainerView, PodDetails},
+    signal::{Server, text},
+};
+
+/// The label of the members of failover groups.
+const SIGNER: &str = "mainstay.dev/signer";
+/// Set by the admission controller of the `VerticalPodAutoscaler`.
+const AUTOSCALED: &str = "vpaUpdates";
+/// Arguments of processes that sign: Substrate, Ethereum's validator clients, Agave, CometBFT, and sequencers.
+const KEY_ARGUMENTS: [&str; 14] = [
+    "--validator",
+    "--collator",
+    "vc",
+    "validator_client",
+    "validator-client",
+    "--validators-dir",
+    "--validator-keys",
+    "--wallet-dir",
+    "--importkeystores",
+    "--vote-account",
+    "--priv_validator_laddr",
+    "--mine",
+    "--sequencer.enabled",
+    "--node.sequencer",
+];
+/// Parts of the paths at which signing keys are mounted.
+const KEY_PATHS: [&str; 3] = ["priv_validator_key", "validator-keypair", "validator_keys"];
+/// Flags, and the beginning of their value in an archive node.
+const ARCHIVE_ARGUMENTS: [(&str, &str); 6] = [
+    ("--gcmode", "archive"),
+    ("--pruning", "nothing"),
+    ("--pruning", "archive"),
+    ("--state-pruning", "archive"),
+    ("--prune.mode", "archive"),
+    ("--data-storage-mode", "archive"),
+];
+
+pub(super) fn read(pod: &raw::Pod) -> PodDetails {
+    let raw::Pod { metadata, spec, status } = pod;
+    let sidecars = spec.init_containers.iter().filter(|container| container.restart_policy == "Always");
+    let running = || spec.containers.iter().chain(sidecars.clone());
+    let arguments: Vec<String> = running().flat_map(words).collect();
+    let followed_by = |index: usize| arguments.get(index + 1).map_or("", String::as_str);
+    let has_key_argument = arguments
+        .iter()
+        .enumerate()
+        .any(|(at, word)| KEY_ARGUMENTS.contains(&&**word) && followed_by(at) != "false");
+    let mounts = || running().flat_map(|container| &container.volume_mounts);
+    let mounts_key = mounts().any(|mount| KEY_PATHS.iter().any(|part| mount.path.contains(part)));
+    let is_archive = arguments.iter().enumerate().any(|(at, word)| {
+        ARCHIVE_ARGUMENTS.iter().any(|(flag, value)| word == flag && followed_by(at).starts_with(value))
+    });
+    let writes_to = |volume: &raw::Volume| mounts().any(|mount| mount.name == volume.name && !mount.read_only);
+    let tie_to_machine = if spec.node_selector.contains_key("kubernetes.io/hostname") {
+        Some("its nodeSelector names the machine")
+    } else {
+        let is_local = spec.volumes.iter().any(|volume| volume.host_path.is_some() && writes_to(volume));
+        is_local.then_some("it writes to a hostPath volume, which stays on the machine")
+    };
+    let claim = |volume: &raw::Volume| {
+        Some((volume.name.clone(), volume.persistent_volume_claim.as_ref()?.claim_name.clone()))
+    };
+    let prepared = status.init_container_statuses.iter().find(|of| of.name == PREPARE_CONTAINER);
+    let refusal = status.condition("PodResizePending").filter(|of| of.status == "True");
+    PodDetails {
+        containers: running().map(|container| view(container, status)).collect(),
+        claims: spec.volumes.iter().filter_map(claim).collect(),
+        shows_keys: has_key_argument
+            || mounts_key
+            || [SIGNER, SIGNING].iter().any(|label| metadata.labels.contains_key(*label)),
+        is_archive,
+        tie_to_machine,
+        is_autoscaled: metadata.annotations.contains_key(AUTOSCALED),
+        resize_refusal: refusal.map(|of| text::line(text::first_chars(&of.message, 200))),
+        prepares: spec.init_containers.iter().any(|container| container.name == PREPARE_CONTAINER),
+        resync_report: prepared.and_then(|of| serde_json::from_str(&of.state.terminated.as_ref()?.message).ok()),
+    }
+}
+
+/// In lower case. Many charts start the node from a script, which is one argument.
+fn words(container: &raw::Container) -> impl Iterator<Item = String> {
+    let is_separator = |of: char| of.is_whitespace() || matches!(of, '=' | '"' | '\'' | '\\');
+    let words = container.command.iter().chain(&container.args).flat_map(move |text| text.split(is_separator));
+    words.filter(|word| !word.is_empty()).map(str::to_lowercase)
+}
+
+fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
+    let own = status.containers().find(|of| of.name == container.name);
+    let time = |at: jiff::Timestamp| Server(at.as_millisecond());
+    let end = own.and_then(|of| of.state.terminated.as_ref().or(of.last_state.terminated.as_ref()));
+    let failure = end.filter(|end| end.exit_code != 0);
+    let size = |quantity: &Value| quantity.as_u64().map(Size).or_else(|| quantity.as_str()?.parse().ok());
+    ContainerView {
+        name: container.name.clone(),
+        image: container.image.clone(),
+        is_sidecar: container.restart_policy == "Always",
+        ports: container.ports.iter().map(|port| port.number).take(super::MOST_PORTS).collect(),
+        memory_limit: size(&container.resources.limits.memory),
+        memory_request: size(&container.resources.requests.memory),
+        running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
+        failed_at: failure.and_then(|end| end.finished_at).map(time),
+        was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
+    }
+}

@@ -1,0 +1,92 @@
+//! What the triggers of `grow`, `memory`, `move` and `resync` read beside the snapshot.
+
+use mainstay_resources::policy::Role;
+
+use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, slot_of, view};
+use crate::{
+    health::HealthState,
+    policy::Policy,
+    signal::{Arrival, Mono, Server, Signal},
+};
+
+/// What is remembered of a replica, across its pods.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReplicaHistory {
+    /// The last two, the newest last.
+    memory_kills: Vec<Server>,
+    /// The image with which it last worked.
+    good_image: Option<String>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RepairFacts {
+    /// In millionths.
+    pub disk_used: Option<i64>,
+    pub disk_full_in: Option<Arrival>,
+    pub memory_kills: Vec<Server>,
+    pub good_image: Option<String>,
+    /// How far it is behind the chain, and how long it will take to catch up (milliseconds).
+    pub behind_by: Option<u64>,
+    pub catches_up_in: Option<u64>,
+    /// Whether more than one node disagrees with the majority about a block.
+    pub has_two_camps: bool,
+}
+
+impl PolicyEntry {
+    /// Only for policies with a step that needs it.
+    pub(super) fn note_replica_histories(&mut self) {
+        let Self { policy, targets, replicas, .. } = self;
+        if policy.escalation.memory.is_none() && policy.escalation.resync.is_none() {
+            return replicas.clear();
+        }
+        // A replica has no pod for a moment when that is replaced.
+        if replicas.len() > 2 * targets.len() + 16 {
+            replicas.retain(|slot, _| targets.values().any(|target| slot_of(&target.pod) == *slot));
+        }
+        for TargetEntry { pod, state, .. } in targets.values().map(AsRef::as_ref) {
+            let history = replicas.entry(slot_of(pod).into_owned()).or_default();
+            let kill = policy.resized_container(pod).and_then(super::ContainerView::memory_kill);
+            if let Some(kill) = kill.filter(|kill| history.memory_kills.last() < Some(kill)) {
+                history.memory_kills = history.memory_kills.last().copied().into_iter().chain([kill]).collect();
+            }
+            if state.health().kind == HealthState::Healthy {
+                history.good_image = policy.node_container(pod).map(|container| container.image.clone());
+            }
+        }
+    }
+}
+
+impl Fleet {
+    pub(crate) fn repair_facts(&self, policy: &Policy, uid: &str, now: Mono) -> RepairFacts {
+        let entry = self.policies.get(&Key::of(policy));
+        let Some((entry, target)) = entry.and_then(|entry| Some((entry, entry.targets.get(uid)?))) else {
+            return RepairFacts::default();
+        };
+        let view = view(&self.networks, policy, &target.voter, now);
+        let micros = |signal| target.state.read(signal, &view, now).known().and_then(|of| of.value.micros());
+        let whole = |signal, unit: i128| u64::try_from(micros(signal)? / unit).ok();
+        let history = entry.replicas.get(&*slot_of(&target.pod)).cloned().unwrap_or_default();
+        RepairFacts {
+            disk_used: micros(Signal::DiskUsedRatio).and_then(|used| used.try_into().ok()),
+            disk_full_in: target.disk_full_in,
+            memory_kills: history.memory_kills,
+            good_image: history.good_image,
+            behind_by: whole(Signal::HeadLag, 1_000_000).map(|lag| lag.saturating_mul(self.block_time(policy))),
+            has_two_camps: self.networks.get(&policy.network).is_some_and(|of| of.chain.has_two_camps()),
+            catches_up_in: whole(Signal::SyncRemaining, 1_000),
+        }
+    }
+
+    /// The healthy nodes of a policy's network and namespace, each with its policy.
+    pub fn healthy_nodes<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = (&'a Policy, &'a PodView)> {
+        let nodes = self.in_namespace(&policy.id.namespace).map(|(_, entry)| entry);
+        let nodes = nodes.filter(|entry| entry.policy.network == policy.network && entry.voting.is_some());
+        // Those that serve clients come first.
+        let (serving, others): (Vec<_>, Vec<_>) = nodes.partition(|entry| entry.policy.role != Role::Validator);
+        serving.into_iter().chain(others).flat_map(|entry| {
+            let is_healthy =
+                |of: &&TargetEntry| of.state.health().kind == HealthState::Healthy && !of.pod.terminating;
+            entry.targets.values().map(AsRef::as_ref).filter(is_healthy).map(|of| (&*entry.policy, &*of.pod))
+        })
+    }
+}

@@ -1,0 +1,135 @@
+//! Replaces the data of a node, in place or by another volume. Both ways end with the eviction of its pod.
+
+mod in_place;
+mod swap;
+
+use std::sync::Arc;
+
+use mainstay_core::{
+    fleet::PodView,
+    health::HealthState,
+    remediation::{Observation, Outcome, Progress},
+    steps::{Plan, Step, changed_at},
+};
+use mainstay_resources::RestartMethod;
+
+use super::{Perform, RunningRemediation, no_action};
+use crate::cluster;
+
+/// A change that is refused for this long (milliseconds) needs a person.
+const REFUSED_FOR: u64 = 300_000;
+/// A node that crashes this often with its new data will not start with them.
+const CRASHES: u64 = 3;
+
+pub(super) struct Resync;
+
+impl Perform for Resync {
+    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
+        let Some(action) = &running.object.spec.action.resync else { return no_action() };
+        running.answered(match &action.snapshot {
+            Some(swap) => swap::begin(running, swap).await,
+            None => in_place::write_order(running, action).await,
+        })
+    }
+
+    async fn advance(running: &RunningRemediation<'_>, stage: u8) -> Progress {
+        let progress = match running.object.spec.action.resync.as_ref().and_then(|of| of.snapshot.as_ref()) {
+            Some(swap) => swap::advance(running, swap, stage).await,
+            None => in_place::evict_pod(running).await,
+        };
+        progress.unwrap_or_else(|failed| retry(running, failed.to_string()))
+    }
+
+    async fn observe(running: &RunningRemediation<'_>) -> Observation {
+        let (target, action) = (&running.object.spec.target, running.object.spec.action.resync.as_ref());
+        let Some(pod) = current_pod(running).filter(|pod| pod.uid != target.uid) else {
+            return Observation::NotYet("there is no replacement pod yet".into());
+        };
+        let unfinished = match action.and_then(|of| of.snapshot.as_ref()) {
+            Some(swap) => swap::check(running, swap).await,
+            None => in_place::check(running, &pod),
+        };
+        let crashes = pod.restarts >= CRASHES && pod.waiting_reason == "CrashLoopBackOff";
+        match unfinished {
+            Some(failed @ Observation::Failed(_)) => failed,
+            _ if crashes => Observation::Failed(format!("{} still crashes: {}", pod.name, pod.last_exit)),
+            _ if has_to_move(running) => Observation::Failed(format!("{} has to leave its machine", pod.name)),
+            Some(observation) => observation,
+            None if is_stuck_again(running) => {
+                Observation::Failed(format!("{} fails with the new data too", pod.name))
+            }
+            None => running.observe_health(false),
+        }
+    }
+
+    async fn clean_up(running: &RunningRemediation<'_>) -> cluster::Outcome {
+        let cleaned = match running.object.spec.action.resync.as_ref().and_then(|of| of.snapshot.as_ref()) {
+            Some(swap) => swap::clean_up(running, swap).await,
+            None => in_place::remove_order(running).await,
+        };
+        cleaned.unwrap_or_else(|failed| failed.outcome)
+    }
+}
+
+/// The pod with the target's name, as the cache has it.
+fn current_pod(running: &RunningRemediation<'_>) -> Option<Arc<PodView>> {
+    running.ctx.stores.pods.get(&running.key.namespace, &running.object.spec.target.pod)
+}
+
+/// Whether the replacement has what called for the resync. One that is only behind is given its time.
+fn is_stuck_again(running: &RunningRemediation<'_>) -> bool {
+    let targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
+    targets.filter(|of| of.facts.slot == running.object.spec.target.slot).any(|of| {
+        let is_due = of.facts.plan_of(running.order.step).is_some();
+        let stands =
+            of.facts.health.firing().any(|finding| finding.signal == Some(mainstay_core::signal::Signal::Head));
+        is_due && of.pod.running_since.is_some() && !of.pod.fatal_exit && (stands || of.facts.health.quarantined())
+    })
+}
+
+/// A replica has one remediation at a time, and this one could take hours.
+fn has_to_move(running: &RunningRemediation<'_>) -> bool {
+    let targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
+    let mut own = targets.filter(|of| of.facts.slot == running.object.spec.target.slot);
+    own.any(|of| matches!(of.facts.plan_of(Step::Move), Some(Plan::Ready(_))))
+}
+
+/// In milliseconds.
+fn time_in_stage(running: &RunningRemediation<'_>) -> u64 {
+    changed_at(&running.object).map_or(0, |at| running.ctx.now().server.since(at))
+}
+
+fn retry(running: &RunningRemediation<'_>, why: String) -> Progress {
+    if time_in_stage(running) < REFUSED_FOR { Progress::Waits(why) } else { Progress::Failed(why) }
+}
+
+/// The progress by a write, which is repeated for a while if it fails.
+fn written(running: &RunningRemediation<'_>, what: &str, outcome: &cluster::Outcome) -> Progress {
+    if *outcome == cluster::Outcome::Done { Progress::Done } else { retry(running, format!("{what}: {outcome}")) }
+}
+
+/// The last check before data are given up: why the resync must not go on.
+fn find_objection(running: &RunningRemediation<'_>) -> Option<Progress> {
+    let (snapshot, slot) = (running.snapshot(), &running.object.spec.target.slot);
+    let Some(target) = snapshot.iter().flat_map(|of| &of.targets).find(|of| of.facts.slot == *slot) else {
+        return Some(retry(running, "the pod is no target of the policy".into()));
+    };
+    let why = if running.ctx.fleet().has_signed(&running.policy_key(), &target.pod) {
+        "the replica has shown a signing key"
+    } else if target.facts.health.kind == HealthState::Healthy {
+        "the node has recovered by itself"
+    } else if target.facts.health.kind == HealthState::Unknown
+        && target.facts.plan_of(running.order.step).is_none()
+    {
+        // This process may have just started.
+        return Some(retry(running, "the health of the node is unknown".into()));
+    } else {
+        return None;
+    };
+    Some(Progress::Failed(format!("{why}: its data stay as they are")))
+}
+
+async fn evict(running: &RunningRemediation<'_>, pod: &PodView) -> Progress {
+    let order = cluster::RestartOrder::of(pod, RestartMethod::Eviction);
+    written(running, "the pod cannot be evicted", &cluster::restart(&running.ctx.clients.actuator, &order).await)
+}
