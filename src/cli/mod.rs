@@ -19,6 +19,7 @@ mod keymanager;
 mod learn;
 mod notify;
 pub mod order;
+mod prepare;
 mod probe;
 mod recording;
 mod replay;
@@ -92,6 +93,8 @@ enum Command {
     Notify(notify::Args),
     /// Run the operator
     Run(run::Args),
+    /// Replace the data of a node when the step `resync` orders it; runs as its init container
+    Prepare(prepare::Args),
     /// Create the signing record of a new key that has never signed
     Init(order::InitArgs),
     /// Start a new signing term of a key that has signed before, above every height that it may have signed
@@ -148,6 +151,7 @@ pub fn main() -> ExitCode {
         Command::Witness(args) => witness::run(&args),
         Command::Notify(args) => notify::run(&args),
         Command::Run(args) => run::run(args),
+        Command::Prepare(args) => prepare::run(&args),
         Command::Init(args) => order::init(&args),
         Command::Adopt(args) => order::adopt(&args),
         Command::Failover(args) => order::failover(&args),

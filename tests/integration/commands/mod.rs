@@ -4,6 +4,7 @@
 
 mod canary;
 mod orders;
+mod prepare;
 pub mod runner;
 mod simulate;
 mod unavailable_api_server;
