@@ -46,7 +46,7 @@ config:
   # dashboardUrl: https://mainstay.example.org
   # The targets that /metrics has series of: all, unhealthy or none:
   # metrics: {targets: all}
-  # Queries that policies may use by name; $namespace is replaced by the policy's namespace:
+  # For the usage of volumes, and for queries that policies may use by name; $namespace is replaced by the policy's namespace:
   # prometheus:
   #   url: http://prometheus.monitoring:9090
   #   queries: {missed-blocks: 'sum by (pod, namespace) (missed_blocks{namespace="$namespace"})'}
@@ -102,6 +102,43 @@ standby:
   # Whether policies (remediation.standby) may fail a relayer over to another workload. Grants Mainstay the permission to
   # scale Deployments and StatefulSets of its namespaces between zero and one replica.
   enabled: false
+
+# The next five are for repairs that a restart cannot make (docs/repairs.md). With admission.enabled, the API server keeps
+# Mainstay within their bounds.
+logs:
+  # Whether Mainstay reads the last lines of unhealthy pods, to find the cause. Grants it the permission to read all logs in
+  # its namespaces.
+  enabled: false
+
+grow:
+  # Whether policies (remediation.grow) may enlarge volumes. Grants Mainstay the permission to raise the request of claims.
+  enabled: false
+  # The largest size of any claim, such as 4Ti. Required if enabled.
+  max: ""
+
+memory:
+  # Whether policies (remediation.memory) may raise memory limits. Grants Mainstay the permission to resize pods.
+  enabled: false
+  # The highest limit of any container, such as 64Gi. Required if enabled.
+  max: ""
+
+move:
+  # Whether policies (remediation.move) may remove pods from lost machines. Grants Mainstay the permission to read claims and
+  # volumes, and to delete a terminating pod by force.
+  enabled: false
+
+resync:
+  # Whether policies (remediation.resync) may replace the data of full nodes. Grants Mainstay the permission to write the
+  # ConfigMap mainstay-resync, from which the init container `mainstay prepare` takes its orders.
+  enabled: false
+  snapshots:
+    # Whether the data may come from a VolumeSnapshot. Grants Mainstay the permission to create and delete claims, and to
+    # change which claim a volume is for. Needs admission.enabled.
+    enabled: false
+    # Mainstay can replace only claims whose names begin with one of these, such as data-fullnode-. Required if enabled.
+    claimPrefixes: []
+    # The largest size of a new volume. Required if enabled.
+    max: ""
 
 failover:
   # Whether Mainstay manages FailoverGroups (docs/failover). Grants it the permission to write the records of which member

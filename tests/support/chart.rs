@@ -58,9 +58,22 @@ pub fn profiles() -> [(&'static str, Value); 3] {
     ]
 }
 
+/// The values that grant every repair.
+pub fn repair_values() -> Value {
+    let snapshots = json!({"enabled": true, "claimPrefixes": ["data-full-"], "max": "2Ti"});
+    json!({"logs": {"enabled": true}, "grow": {"enabled": true, "max": "1Ti"}, "memory": {"enabled": true, "max": "64Gi"},
+        "move": {"enabled": true}, "resync": {"enabled": true, "snapshots": snapshots}})
+}
+
 /// No value has its default.
 fn everything() -> Value {
+    let repairs = repair_values();
     json!({
+        "logs": repairs["logs"],
+        "grow": repairs["grow"],
+        "memory": repairs["memory"],
+        "move": repairs["move"],
+        "resync": repairs["resync"],
         "namespaces": ["cosmos", NAMESPACE],
         "replicas": 3,
         "standby": {"enabled": true},

@@ -130,6 +130,28 @@ env:
 {{- with .Values.namespaces }}, --namespaces, {{ join "," . | quote }}{{ end -}}
 {{- end }}
 
+{{/* The permissions for repairs that the values grant, separated by commas. */}}
+{{- define "mainstay.granted" -}}
+{{- $granted := list -}}
+{{- range list "logs" "grow" "memory" "move" "resync" -}}
+{{- if (get $.Values . | default dict).enabled }}{{ $granted = append $granted . }}{{ end -}}
+{{- end -}}
+{{- range list "grow" "memory" -}}
+{{- if and (has . $granted) (not (get $.Values .).max) -}}
+{{- fail (printf "%s.max is not set: set it to the largest size that Mainstay may ask for" .) -}}
+{{- end -}}
+{{- end -}}
+{{- with (.Values.resync).snapshots -}}
+{{- if .enabled -}}
+{{- if not (and .max .claimPrefixes $.Values.resync.enabled $.Values.admission.enabled) -}}
+{{- fail "resync.snapshots needs its max and claimPrefixes, resync.enabled and admission.enabled: without these bounds, Mainstay could delete any volume" -}}
+{{- end -}}
+{{- $granted = append $granted "snapshots" -}}
+{{- end -}}
+{{- end -}}
+{{- join "," $granted -}}
+{{- end }}
+
 {{/* The name of each shard's lease, separated by spaces. */}}
 {{- define "mainstay.leases" -}}
 {{ include "mainstay.fullname" . }}{{ range .Values.shards }} {{ include "mainstay.fullname" $ }}-shard-{{ . }}{{ end }}

@@ -55,6 +55,34 @@
   resources: [deployments/scale, statefulsets/scale]
   verbs: [get, update]
 {{- end }}
+{{- $granted := splitList "," (include "mainstay.granted" .) }}
+{{- if has "logs" $granted }}
+- apiGroups: [""]
+  resources: [pods/log]
+  verbs: [get]
+{{- end }}
+# The admission policies in admission-repairs.yaml limit the writes of repairs.
+{{- if has "memory" $granted }}
+- apiGroups: [""]
+  resources: [pods/resize]
+  verbs: [patch]
+{{- end }}
+{{- if or (has "grow" $granted) (has "move" $granted) (has "snapshots" $granted) }}
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [get{{ if has "grow" $granted }}, patch{{ end }}{{ if has "snapshots" $granted }}, create, delete{{ end }}]
+{{- end }}
+{{- if has "resync" $granted }}
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [mainstay-resync]
+  verbs: [get, create, patch]
+{{- end }}
+{{- if has "snapshots" $granted }}
+- apiGroups: [snapshot.storage.k8s.io]
+  resources: [volumesnapshots]
+  verbs: [list]
+{{- end }}
 {{- if .Values.failover.enabled }}
 # For failover groups and the orders about them.
 - apiGroups: [mainstay.dev]
@@ -107,6 +135,13 @@
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
+{{- end }}
+{{- $granted := splitList "," (include "mainstay.granted" .) }}
+{{- if or (has "move" $granted) (has "snapshots" $granted) }}
+# To see whether a volume can leave its machine, and to swap two.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [get{{ if has "snapshots" $granted }}, patch{{ end }}]
 {{- end }}
 # Pods on cordoned or unreachable nodes are not touched.
 - apiGroups: [""]

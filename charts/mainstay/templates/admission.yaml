@@ -66,6 +66,21 @@ spec:
     messageExpression: >-
       'Mainstay would scale workloads in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
       ', who may not: ask for a Role that allows the verb update on their subresource scale there, or leave standby out'
+  {{- range $right := list
+    (dict "step" "grow" "would" "enlarge volumes" "verb" "patch" "resource" "persistentvolumeclaims")
+    (dict "step" "memory" "would" "resize pods" "verb" "patch" "resource" "pods" "subresource" "resize")
+    (dict "step" "resync" "would" "replace the data on volumes" "verb" "delete" "resource" "persistentvolumeclaims") }}
+  - expression: >-
+      variables.operator ||
+      !(request.resource.resource == 'nodehealthpolicies'
+        ? has(object.spec.remediation) && has(object.spec.remediation.{{ .step }})
+        : has(object.spec.action.{{ .step }})) ||
+      authorizer.group('').resource('{{ .resource }}'){{ with .subresource }}.subresource('{{ . }}'){{ end }}.namespace(request.namespace).check('{{ .verb }}').allowed()
+    reason: Forbidden
+    messageExpression: >-
+      'Mainstay would {{ .would }} in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
+      ', who may not: ask for a Role that allows the verb {{ .verb }} on {{ .resource }}{{ with .subresource }}/{{ . }}{{ end }} there, or leave {{ .step }} out'
+  {{- end }}
   # Checked here because Mainstay creates the failover order under its own name.
   - expression: >-
       variables.operator ||

@@ -38,7 +38,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - {{ include "mainstay.container" . | nindent 8 | trim }}
-        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}{{ with $shard }}, --shard, {{ . | quote }}{{ end }}]
+        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ end }}{{ with include "mainstay.granted" . }}, --granted, {{ quote . }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}{{ with $shard }}, --shard, {{ . | quote }}{{ end }}]
         ports:
         - {name: http, containerPort: 8080}
         {{- if .Values.dashboard.enabled }}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_test_support::chart::{NAMESPACE, manifests, profiles};
+use mainstay_test_support::chart::{NAMESPACE, manifests, profiles, repair_values, template};
 use serde_json::{Value, json};
 
 use crate::chart::{
@@ -171,6 +171,33 @@ fn signing_records_are_writable_only_if_enabled() {
         ],
         "specs are never changed, and objects never deleted"
     );
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn each_repair_adds_only_its_own_permissions() {
+    let usual = grants(&manifests(&json!({})));
+    let added = repair_values().as_object().unwrap().clone().into_iter().map(|(name, value)| {
+        let granted = grants(&manifests(&json!({&name: value})));
+        let added: Vec<_> = granted.difference(&usual).map(ToString::to_string).collect();
+        format!("{name}\n  {}\n", added.join("\n  "))
+    });
+    insta::assert_snapshot!(added.collect::<String>());
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn repair_without_its_bounds_is_refused() {
+    let without_admission = json!({"resync": repair_values()["resync"], "admission": {"enabled": false}});
+    for (values, words) in [
+        (json!({"grow": {"enabled": true}}), "grow.max is not set"),
+        (json!({"memory": {"enabled": true}}), "memory.max is not set"),
+        (json!({"resync": {"enabled": true, "snapshots": {"enabled": true, "max": "1Ti"}}}), "claimPrefixes"),
+        (without_admission, "admission.enabled"),
+    ] {
+        let error = template("mainstay", NAMESPACE, &values).unwrap_err();
+        assert!(error.contains(words), "{error}");
+    }
 }
 
 /// The complete list, so that reviewers see every added permission.

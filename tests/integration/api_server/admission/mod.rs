@@ -5,4 +5,5 @@ mod launchers;
 mod records_and_orders;
 mod relayers;
 mod remote_signer;
+mod repairs;
 mod workloads;

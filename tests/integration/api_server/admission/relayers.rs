@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 
 use crate::api_server::fixtures::{
     control_plane::RESTRICTED_TOKEN,
-    installation::{create_namespace, install_admission_policies, install_definitions, install_roles},
+    installation::{
+        create_namespace, grant_to_all, install_admission_policies, install_definitions, install_roles,
+    },
     server::ApiServer,
 };
 
@@ -58,28 +60,20 @@ async fn policy_has_a_standby_only_if_its_author_may_scale() {
     let (admin, author) = (&server.client, server.client_with_token(RESTRICTED_TOKEN));
     install_definitions(admin).await;
     install_admission_policies(&server, &json!({}), &["-enforce"]).await;
-    let grant = async |name: &str, rules: Value| {
-        let (api, meta) = ("rbac.authorization.k8s.io", json!({"name": name, "namespace": "default"}));
-        create(
-            admin,
-            &json!({"apiVersion": format!("{api}/v1"), "kind": "Role", "metadata": meta, "rules": rules}),
-        )
-        .await;
-        let binding = json!({"apiVersion": format!("{api}/v1"), "kind": "RoleBinding", "metadata": meta,
-            "roleRef": {"apiGroup": api, "kind": "Role", "name": name},
-            "subjects": [{"apiGroup": api, "kind": "Group", "name": "system:authenticated"}]});
-        create(admin, &binding).await;
-    };
     let policy = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
         "metadata": {"name": "relayer", "namespace": "default"},
         "spec": {"network": "hub", "role": "Relayer", "mode": "Enforce", "selector": {"matchLabels": {"app": "relayer"}},
             "remediation": {"standby": {"primary": "relayer", "secondary": "spare"}}}});
     let usual = json!([{"apiGroups": ["mainstay.dev"], "resources": ["nodehealthpolicies"], "verbs": ["create"]},
         {"apiGroups": [""], "resources": ["pods"], "verbs": ["delete"]}]);
-    grant("author", usual).await;
+    grant_to_all(admin, "author", usual).await;
     wait_for_rejection("Mainstay would scale workloads", async || dry_run(&author, &policy).await).await;
-    grant("scales", json!([{"apiGroups": ["apps"], "resources": ["deployments/scale"], "verbs": ["update"]}]))
-        .await;
+    grant_to_all(
+        admin,
+        "scales",
+        json!([{"apiGroups": ["apps"], "resources": ["deployments/scale"], "verbs": ["update"]}]),
+    )
+    .await;
     eventually("the policy is accepted", async || dry_run(&author, &policy).await).await;
 }
 
