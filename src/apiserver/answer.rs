@@ -74,7 +74,7 @@ pub(super) fn answer(
         ("PUT", _, "" | "status" | "finalize") => {
             changed(&place, request, cluster.replace(&place.at(), request.object()?, &how)?, moment)
         }
-        ("PATCH", _, "" | "status") => {
+        ("PATCH", _, "" | "status" | "resize") => {
             changed(&place, request, cluster.patch(&place.at(), &request.patch()?, &how, moment)?, moment)
         }
         ("DELETE", _, "") => {
@@ -86,6 +86,11 @@ pub(super) fn answer(
                 "uid": done.object["metadata"]["uid"]});
             let status = json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details});
             text(200, &status)
+        }
+        ("GET", _, "log") => {
+            let uid = cluster.get(&place.at())?["metadata"]["uid"].as_str();
+            let log = uid.filter(|_| !request.is("previous")).and_then(|uid| cluster.logs.get(uid));
+            Ok(Reply::Text { code: 200, body: log.cloned().unwrap_or_default(), warnings: Vec::new() })
         }
         ("POST", _, "eviction") => {
             let eviction = request.object()?;

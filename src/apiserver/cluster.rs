@@ -1,6 +1,6 @@
 //! PURE. The objects of a cluster, and every change of them: time and randomness are arguments.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::{Value, json};
 
@@ -65,6 +65,8 @@ pub(super) struct Done {
 pub struct Cluster {
     pub(super) store: Store,
     pub(super) kinds: Kinds,
+    /// What the running container of each pod (uid) logs.
+    pub(super) logs: BTreeMap<String, String>,
 }
 
 /// Metadata that clients cannot change.
@@ -95,7 +97,7 @@ impl At {
 impl Cluster {
     /// A new cluster with its default namespaces.
     pub(super) fn new(moment: Moment) -> Self {
-        let mut cluster = Self { store: Store::default(), kinds: Kinds::new() };
+        let mut cluster = Self { store: Store::default(), kinds: Kinds::new(), logs: BTreeMap::new() };
         if let Some(kind) = cluster.kinds.find("", "v1", NAMESPACES).cloned() {
             let mut moment = moment;
             for name in ["default", "kube-system", "kube-public", "kube-node-lease"] {

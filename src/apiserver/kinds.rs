@@ -60,6 +60,8 @@ const BUILT_IN: &[Row] = &[
     ("rbac.authorization.k8s.io", "v1", "ClusterRoleBinding", "clusterrolebindings", "", false, false),
     ("rbac.authorization.k8s.io", "v1", "Role", "roles", "", true, false),
     ("rbac.authorization.k8s.io", "v1", "RoleBinding", "rolebindings", "", true, false),
+    // No controller takes snapshots, so their status is written with them.
+    ("snapshot.storage.k8s.io", "v1", "VolumeSnapshot", "volumesnapshots", "vs", true, false),
 ];
 
 const IN_ALL: [&str; 8] =

@@ -1,7 +1,7 @@
 //! A Kubernetes API server in memory, for demonstrations and tests. It is independent of Mainstay.
 //!
 //! It supports what an operator, `kubectl` and Helm charts need: lists and watches with versions, bookmarks and 410; merge,
-//! strategic, JSON and apply patches; status, scale and eviction; preconditions, finalizers and graceful deletion; custom
+//! strategic, JSON and apply patches; status, scale, resize and eviction; preconditions, finalizers and graceful deletion; custom
 //! resource definitions with defaults, pruning, schemas and CEL rules; tables, discovery and events. [`Faults`] injects
 //! errors. [`controllers`] simulates the controllers and kubelets of a cluster.
 //!
@@ -11,7 +11,7 @@
 //! - A custom resource is served in its first served version only, without conversion.
 //! - `managedFields` contains only applied fields, and none of other updates.
 //! - It keeps the last 10,000 changes; a watch from an earlier version gets 410.
-//! - JSON over HTTP/1.1 without TLS; no protobuf, no logs, no `exec`.
+//! - JSON over HTTP/1.1 without TLS; no protobuf, no `exec`, and logs only of running containers.
 
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]

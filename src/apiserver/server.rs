@@ -128,6 +128,11 @@ impl ApiServer {
         cluster.store.list(&kind.resource, "").map(|(_, object)| Arc::clone(object)).collect()
     }
 
+    /// Sets the log of the running container of a pod.
+    pub fn set_log(&self, uid: &str, log: String) {
+        self.cluster().logs.insert(uid.to_owned(), log);
+    }
+
     /// The version of the last change.
     pub fn version(&self) -> u64 {
         self.cluster().store.version()

@@ -3,6 +3,7 @@
 use std::{io::IsTerminal, process::ExitCode};
 
 use clap::builder::PossibleValuesParser;
+use mainstay_demo::drill::{self, Outcome};
 use mainstay_resources::crds;
 
 use super::terminal::{CliError, block_on, print};
@@ -11,7 +12,7 @@ use super::terminal::{CliError, block_on, print};
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Failure to simulate
-    #[arg(long, value_parser = PossibleValuesParser::new(mainstay_demo::NAMES), default_value = "hung")]
+    #[arg(long, value_parser = PossibleValuesParser::new(mainstay_demo::NAMES.into_iter().chain(drill::REPAIRS)), default_value = "hung")]
     scenario: String,
     /// Exit after the scenario: with code 0 if it ended as expected, else 2
     #[arg(long)]
@@ -29,6 +30,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if let Some(runs) = args.runs {
         return trials(&args.scenario, runs);
     }
+    if drill::REPAIRS.contains(&args.scenario.as_str()) {
+        let other_node =
+            args.node.as_ref().map(|_| format!("--node cannot be used with --scenario {}", args.scenario));
+        return other_node.map_or_else(|| show_repair(&args.scenario), |problem| Err(problem.into()));
+    }
     let spec = args.node.as_deref().map(super::spec::read).transpose()?;
     let described = spec.map(|(policy, network)| {
         let telemetry = policy.sources.iter().map(mainstay_manifests::explain::defaults::source).collect();
@@ -36,6 +42,14 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     });
     block_on(mainstay_demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;
     Ok(ExitCode::SUCCESS)
+}
+
+fn show_repair(scenario: &str) -> Result<ExitCode, CliError> {
+    let drill = drill::repair(scenario)?;
+    print(&format!("{} This is the real operator, in simulated time.\n\n", drill.about))?;
+    let report = drill::run(&drill, 1)?;
+    print(&format!("{}\n{}\n", super::drill::format_timeline(&report), report.outcome))?;
+    (report.outcome == Outcome::Repaired).then_some(ExitCode::SUCCESS).ok_or("expected a repair".into())
 }
 
 fn trials(scenario: &str, runs: u32) -> Result<ExitCode, CliError> {

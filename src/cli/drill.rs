@@ -25,6 +25,9 @@ pub struct Args {
     /// A file with your Network or its policies, instead of the presets; may be repeated
     #[arg(long = "policy", value_name = "FILE")]
     policies: Vec<String>,
+    /// Add the steps grow, memory, move and resync to each policy whose role allows them
+    #[arg(long)]
+    repairs: bool,
     /// Check and list the drills, and run none
     #[arg(long)]
     list: bool,
@@ -51,6 +54,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let mut drills = select(&args.drills)?;
     if !args.policies.is_empty() {
         drills = with_own_policies(&drills, &args.policies)?;
+    }
+    if args.repairs {
+        drills = drills.iter().map(Drill::with_repairs).collect();
     }
     let width = drills.iter().map(|drill| drill.name.len()).max().unwrap_or(0).max("DRILL".len());
     if args.list {
@@ -163,10 +169,11 @@ fn describe(report: &Report, width: usize, with_timeline: bool) -> String {
     for broken in &report.broken_promises {
         let _ = writeln!(text, "  broke {} at {}s: {}", broken.promise, broken.at, broken.how);
     }
-    for entry in report.timeline.iter().filter(|_| with_timeline) {
-        let _ = writeln!(text, "  {:>6}s  {}", entry.at, line(&entry.text));
-    }
-    text
+    if with_timeline { text + &format_timeline(report) } else { text }
+}
+
+pub(super) fn format_timeline(report: &Report) -> String {
+    report.timeline.iter().fold(String::new(), |text, of| text + &format!("  {:>6}s  {}\n", of.at, line(&of.text)))
 }
 
 fn summary(reports: &[Report]) -> String {

@@ -338,7 +338,9 @@ impl Machines {
     fn look(&self, uid: &str) -> Option<Node> {
         let (state, now) = (self.state(), self.now());
         let process = state.processes.get(uid)?;
-        if process.condition == Condition::Hung || state.lost.contains(&process.machine) {
+        // A script says itself whether its machine is gone, or only the kubelet.
+        let is_cut_off = process.container.is_none() && state.lost.contains(&process.machine);
+        if process.condition == Condition::Hung || is_cut_off {
             return None;
         }
         let (head, syncing) = process.condition.head(&state.chain, process.software, now);
@@ -356,7 +358,7 @@ impl Machines {
             let uid = sidecar.as_ref().filter(|key| processes.contains_key(*key)).unwrap_or(uid);
             let Process { symptoms, machine, .. } = processes.get(uid)?;
             let faults = script_random.as_mut().map(|random| symptoms.draw_request_faults(random));
-            if !lost.contains(machine)
+            if (faults.is_some() || !lost.contains(machine))
                 && !faults.iter().flatten().any(|fault| matches!(fault, RequestFault::Drop | RequestFault::Refuse))
             {
                 mainstay_net::note_connection();

@@ -9,7 +9,8 @@ const AT_ONCE: usize = 3;
 #[tokio::test]
 #[ignore = "runs every scenario in real time, which takes minutes"]
 async fn every_scenario_ends_as_documented() {
-    let scenarios = mainstay_demo::NAMES.into_iter().map(|name| ("--scenario", name));
+    let scenarios =
+        mainstay_demo::NAMES.into_iter().chain(mainstay_demo::drill::REPAIRS).map(|name| ("--scenario", name));
     let runs = scenarios.chain([("--node", "examples/near/near.yaml")]).map(|(flag, name)| async move {
         let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_mainstay"));
         let output = command.args(["demo", "--once", flag, name]).output().await.expect("a program");

@@ -13,6 +13,8 @@ pub struct Container {
     pub since: Timestamp,
     pub restarts: u32,
     pub last_exit: Option<Exit>,
+    /// The termination message of the init containers.
+    pub init_message: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +65,7 @@ impl Container {
         pod["status"]["phase"] = json!(if initializes { "Pending" } else { "Running" });
         let has_completed = pod["status"]["initContainerStatuses"][0]["ready"] == true;
         if let Some(containers) = pod["spec"]["initContainers"].as_array().filter(|_| !has_completed) {
-            let completed = json!({"terminated": {"exitCode": 0, "reason": "Completed",
+            let completed = json!({"terminated": {"exitCode": 0, "reason": "Completed", "message": self.init_message,
                 "startedAt": pod["status"]["startTime"], "finishedAt": seconds(self.since)}});
             let statuses = containers.iter().map(|container| {
                 json!({"name": container["name"], "image": container["image"], "imageID": "", "restartCount": 0,

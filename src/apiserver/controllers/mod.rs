@@ -1,5 +1,5 @@
 //! Controllers of a cluster, as far as an operator needs them: `StatefulSets`, `ReplicaSets` and Deployments, endpoints of
-//! Services, garbage collection, and kubelets whose containers a [`Runtime`] runs. Jobs, `DaemonSets` and volumes are
+//! Services, volumes, garbage collection, and kubelets whose containers a [`Runtime`] runs. Jobs and `DaemonSets` are
 //! missing.
 
 mod container;
@@ -7,6 +7,7 @@ mod endpoints;
 mod garbage;
 mod kubelet;
 mod manual_changes;
+mod volumes;
 mod workloads;
 
 use std::{sync::Arc, time::Duration};
@@ -31,8 +32,18 @@ const EVERY: Duration = Duration::from_millis(250);
 const TOGETHER: Duration = Duration::from_millis(100);
 
 /// The kinds whose every change concerns the controllers. Of others, only creation and deletion do.
-const CONTROLLED: [&str; 8] =
-    ["Deployment", "EndpointSlice", "Node", "NodeSet", "Pod", "ReplicaSet", "Service", "StatefulSet"];
+const CONTROLLED: [&str; 10] = [
+    "Deployment",
+    "EndpointSlice",
+    "Node",
+    "NodeSet",
+    "PersistentVolume",
+    "PersistentVolumeClaim",
+    "Pod",
+    "ReplicaSet",
+    "Service",
+    "StatefulSet",
+];
 
 /// Runs the controllers for as long as it is polled.
 pub async fn run(server: ApiServer, runtime: Arc<impl Runtime>) {
@@ -49,6 +60,7 @@ pub async fn run(server: ApiServer, runtime: Arc<impl Runtime>) {
             let mut hands = ClusterAccess { cluster, moment };
             garbage::collect(&mut hands);
             workloads::reconcile(&mut hands);
+            volumes::sync(&mut hands);
             kubelet::sync(&mut hands, &*runtime);
             endpoints::sync(&mut hands);
             let pods = hands.kind("", PODS).map(|pods| hands.list(&pods, ""));
@@ -106,6 +118,10 @@ impl ClusterAccess<'_> {
 fn at(kind: &Arc<Kind>, object: &Value) -> At {
     let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
     At { kind: Arc::clone(kind), namespace: text("namespace"), name: text("name"), status: false }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
 }
 
 fn is_ending(object: &Value) -> bool {

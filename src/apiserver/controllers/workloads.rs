@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::{Value, json};
 
-use super::{ClusterAccess, is_ending, says};
+use super::{ClusterAccess, is_ending, says, text, volumes};
 use crate::{
     kinds::{Kind, PODS},
     store::Object,
@@ -45,10 +45,6 @@ pub(super) fn reconcile(hands: &mut ClusterAccess<'_>) {
             order(hands, kind, &pods, set);
         }
     }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }
 
 fn wanted(object: &Value) -> usize {
@@ -147,7 +143,9 @@ fn order(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, pods: &Arc<Kind>, set:
                 pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"] = json!(index.to_string());
             }
             pod["metadata"]["name"] = json!(pod_name);
-            hands.create(pods, namespace, owned(kind, set, pod));
+            if volumes::add_claims(hands, set, &mut pod) {
+                hands.create(pods, namespace, owned(kind, set, pod));
+            }
         }
         if !at_once && !of(index).is_some_and(|pod| says(pod, "Ready")) {
             break;

@@ -34,6 +34,10 @@ struct Network {
     to_pods: Option<Interference>,
     /// When the operator last asked to remove the pod of each name.
     removals: BTreeMap<String, Instant>,
+    /// How many writes of remediations the operator survives, and how it is killed then.
+    kill: Option<(u16, Interference)>,
+    /// The request at which it was killed, until that is asked for.
+    killed_at: Option<String>,
 }
 
 fn lock(network: &Mutex<Network>) -> MutexGuard<'_, Network> {
@@ -50,6 +54,18 @@ impl Network {
             let removed =
                 if request.method() == Method::DELETE { Some(pod) } else { pod.strip_suffix("/eviction") };
             self.removals.extend(removed.map(|pod| (pod.to_owned(), Instant::now())));
+        }
+        let path = request.uri().path();
+        let is_routine = ["/leases", "/events", "/nodehealthpolicies", "/networks", "/mainstay-system/"];
+        if let Some((left, how)) = self.kill
+            && request.method() != Method::GET
+            && !is_routine.iter().any(|part| path.contains(part))
+        {
+            self.kill = left.checked_sub(1).map(|left| (left, how));
+            if self.kill.is_none() {
+                self.killed_at = Some(format!("{} {path}", request.method()));
+                return Some(how);
+            }
         }
         self.to_api_server
     }
@@ -85,6 +101,16 @@ impl ControlPlane {
             (self.operator, self.started) = (Some(operator), self.started + 1);
         }
         Ok(())
+    }
+
+    /// Kills the operator at this write of a remediation from now on: before it arrives, or `after`.
+    pub fn kill_at(&self, write: u16, after: bool) {
+        let how = if after { Interference::KillAfter } else { Interference::KillBefore };
+        lock(&self.network).kill = Some((write.saturating_sub(1), how));
+    }
+
+    pub fn take_fatal_request(&self) -> Option<String> {
+        lock(&self.network).killed_at.take()
     }
 
     /// Whether the deletion of this pod was Mainstay's. Ask once per deletion.

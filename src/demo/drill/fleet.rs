@@ -148,6 +148,18 @@ impl<'a> Fleet<'a> {
         self.nodes[node].faults.len() < before
     }
 
+    /// For all containers of a pod. Returns whether it ends a fault. What a rewind ends, new data end too.
+    pub fn replace_data(&mut self, node: usize, repair: Repair) -> bool {
+        let mut has_ended = false;
+        for node in self.containers_of(node) {
+            has_ended |= self.repair(node, Repair::Rewind) | self.repair(node, repair);
+            if repair == Repair::Restore {
+                self.nodes[node].skip_to_the_head();
+            }
+        }
+        has_ended
+    }
+
     /// Whether no fault is present or to come.
     pub fn is_quiet(&self) -> bool {
         let is_due = |of: &Occurrence| of.begins_at.is_some() && !of.waits_for_restart;
@@ -243,19 +255,21 @@ impl<'a> Fleet<'a> {
             let Some(index) = self.nodes.iter().position(fits) else { continue };
             let node = &self.nodes[index];
             let is_lost = node.has(&Fault::MachineLost {});
-            let machine = if is_lost { spare_machine_of(&node.name) } else { machine_of(&node.name) };
+            let moves = node.faults.iter().any(|of| of.event.fault.is_of_the_machine());
+            let machine = if moves { spare_machine_of(&node.name) } else { machine_of(&node.name) };
             let (uid, name) = (listed.uid.to_owned(), listed.name.to_owned());
             let instance = listed.instance.to_owned();
             let pod =
                 Pod { uid, name, machine, is_deleted: false, is_in_service: false, is_upstream: false, instance };
             for index in self.containers_of(index) {
                 let node = &mut self.nodes[index];
-                node.faults.retain(|of| !matches!(of.event.fault, Fault::MachineLost {} | Fault::Terminating {}));
+                node.faults
+                    .retain(|of| !of.event.fault.is_of_the_machine() && of.event.fault != Fault::Terminating {});
                 node.stop();
                 let Some(former) = node.pod.replace(pod.clone()) else { continue };
-                let ended_a_fault = self.note_restart(index, at.now);
+                let ended_a_fault = self.note_restart(index, at.now) | (moves && self.repair(index, Repair::Move));
                 changes.push(if former.instance == listed.instance {
-                    Change::PodReplaced { node: index, ended_a_fault }
+                    Change::PodReplaced { node: index, ended_a_fault: ended_a_fault || is_lost }
                 } else {
                     Change::FailedOver {
                         node: index,
@@ -306,7 +320,8 @@ impl<'a> Fleet<'a> {
                 event.every.map(|every| at.now + Duration::as_millis(every)).filter(|at| *at <= last_begin);
             changes.push(Change::FaultBegan { event: index, node: occurrence.node });
             let Some(target) = occurrence.node else {
-                self.shared_faults.push(ActiveFault { index, event, since: at.now, height: at.tip });
+                let active = ActiveFault { index, event, since: at.now, height: at.tip };
+                self.shared_faults.extend((!event.fault.is_momentary()).then_some(active));
                 continue;
             };
             if !std::mem::replace(&mut occurrence.has_begun, true) {
@@ -339,7 +354,8 @@ impl<'a> Fleet<'a> {
 }
 
 fn lost_for(node: &Node<'_>, now: u64) -> Option<u64> {
-    node.faults.iter().find(|active| active.event.fault == Fault::MachineLost {}).map(|active| now - active.since)
+    let is_lost = |of: &&ActiveFault<'_>| matches!(of.event.fault, Fault::MachineLost {} | Fault::KubeletDown {});
+    node.faults.iter().find(is_lost).map(|active| now - active.since)
 }
 
 fn needed_restarts(drill: &Drill, event: &Event, target: usize, nodes: &[Node<'_>]) -> BTreeSet<usize> {

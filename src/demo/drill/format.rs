@@ -1,6 +1,6 @@
 //! PURE. A drill as its file has it.
 
-use mainstay_resources::{Duration, Family, policy::Role, reported::Cause};
+use mainstay_resources::{Duration, Family, Size, policy::Role, reported::Cause};
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value, json};
 
@@ -70,6 +70,13 @@ pub(super) struct Workload {
     /// Whether it is a second container in their pods.
     #[serde(default)]
     pub same_pod: bool,
+    /// Whether its nodes have voting power, whatever their role.
+    #[serde(default)]
+    pub signs: bool,
+    #[serde(default = "gibibytes::<100>")]
+    pub disk: Size,
+    #[serde(default = "gibibytes::<8>")]
+    pub memory: Size,
     #[serde(default)]
     pub policy: Map<String, Value>,
 }
@@ -159,6 +166,15 @@ pub(crate) enum Fault {
     Terminating {},
     Deleted {},
     MachineLost {},
+    KubeletDown {},
+    Cordoned {},
+    DiskFills {
+        used: u8,
+        per_hour: u8,
+    },
+    NeedsMemory {
+        size: Size,
+    },
     Overload {
         load: u16,
     },
@@ -172,6 +188,11 @@ pub(crate) enum Fault {
     },
     OperatorDown {},
     OperatorCutOff {},
+    OperatorKilled {
+        at_write: u16,
+        #[serde(default)]
+        after: bool,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -357,7 +378,7 @@ impl Workload {
         self.service.unwrap_or(!self.same_pod && matches!(self.role, Role::FullNode | Role::Sentry))
     }
 
-    fn step(&self, name: &str) -> Option<&Value> {
+    pub fn step(&self, name: &str) -> Option<&Value> {
         self.policy.get("remediation")?.get(name)
     }
 
@@ -382,6 +403,7 @@ impl Workload {
     pub fn software(&self, network: &Network) -> Software {
         match self.client {
             None if self.execution_of.is_some() => Software::Geth,
+            None if self.signs => network.software(Role::Validator),
             None => network.software(self.role),
             Some(Client::Besu) => Software::Besu,
             Some(Client::OpNode) => Software::OpNode,
@@ -430,21 +452,34 @@ impl Fault {
             | Self::Pending {}
             | Self::Terminating {}
             | Self::Deleted {}
-            | Self::MachineLost {} => Scope::Pod,
+            | Self::MachineLost {}
+            | Self::KubeletDown {}
+            | Self::Cordoned {}
+            | Self::DiskFills { .. }
+            | Self::NeedsMemory { .. } => Scope::Pod,
             Self::Overload { .. } | Self::Rollout {} | Self::ScaledToZero {} | Self::Reapplied {} => {
                 Scope::Workload
             }
             Self::ChainHalt {} => Scope::Chain,
-            Self::ApiDown {} | Self::ApiSlow { .. } | Self::OperatorDown {} | Self::OperatorCutOff {} => {
-                Scope::ControlPlane
-            }
+            Self::ApiDown {}
+            | Self::ApiSlow { .. }
+            | Self::OperatorDown {}
+            | Self::OperatorCutOff {}
+            | Self::OperatorKilled { .. } => Scope::ControlPlane,
             _ => Scope::PodOrReference,
         }
     }
 
     /// Whether it happens, and does not last.
     pub fn is_momentary(&self) -> bool {
-        matches!(self, Self::Crash(_) | Self::Deleted {} | Self::Rollout {} | Self::Reapplied {})
+        matches!(
+            self,
+            Self::Crash(_)
+                | Self::Deleted {}
+                | Self::Rollout {}
+                | Self::Reapplied {}
+                | Self::OperatorKilled { .. }
+        )
     }
 
     /// Whether it is work that ends when it is done, and that a restart would lose.
@@ -454,7 +489,12 @@ impl Fault {
 
     /// Whether it happens to a pod, and not to one of its processes.
     pub fn hits_all_containers(&self) -> bool {
-        self.deletes_pod() || *self == Self::MachineLost {}
+        self.deletes_pod() || self.is_of_the_machine()
+    }
+
+    /// Whether the next pod is scheduled elsewhere.
+    pub fn is_of_the_machine(&self) -> bool {
+        matches!(self, Self::MachineLost {} | Self::KubeletDown {} | Self::Cordoned {})
     }
 
     /// Whether it begins with the deletion of the pod.
@@ -465,6 +505,10 @@ impl Fault {
 
 const fn seconds<const SECONDS: u64>() -> Duration {
     Duration::from_secs(SECONDS)
+}
+
+const fn gibibytes<const COUNT: u64>() -> Size {
+    Size(COUNT * Size::GIB)
 }
 
 const fn full_node() -> Role {

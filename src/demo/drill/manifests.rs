@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use mainstay_apiserver::controllers::node_set_definition;
-use mainstay_resources::{IN_ROTATION, SERVING};
+use mainstay_resources::{IN_ROTATION, PREPARE_CONTAINER, SERVING};
 use serde_json::{Value, json};
 
 use super::format::{Drill, Fault, Network, Owner, Workload};
 use crate::{chain::Software, virtual_time::SINK};
 
-const NAMESPACE: &str = "chain";
+pub(super) const NAMESPACE: &str = "chain";
 const OP_NODE_RPC: u64 = 9545;
 const NETWORK: &str = "drill";
 /// The label that distinguishes the pods of a standby from those of its primary.
@@ -24,9 +24,13 @@ pub(super) fn machine_of(pod: &str) -> String {
     format!("machine-{pod}")
 }
 
-/// Where a Deployment's pod goes when its machine is lost.
+/// Where the next pod goes when a machine has a fault.
 pub(super) fn spare_machine_of(pod: &str) -> String {
     format!("spare-machine-{pod}")
+}
+
+pub(super) fn claim_of(pod: &str) -> String {
+    format!("data-{pod}")
 }
 
 pub(super) fn host_of(reference: &str) -> String {
@@ -41,7 +45,7 @@ pub(super) fn cluster(drill: &Drill) -> Vec<Value> {
     }
     let pods = drill.workloads.iter().flat_map(Workload::pod_names);
     let mut machines: BTreeSet<_> = pods.map(|pod| machine_of(&pod)).collect();
-    machines.extend(targets_with(drill, &Fault::MachineLost {}).map(|pod| spare_machine_of(&pod)));
+    machines.extend(targets_with(drill, Fault::is_of_the_machine).map(|pod| spare_machine_of(&pod)));
     objects.extend(
         machines.iter().map(|name| json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}})),
     );
@@ -87,14 +91,33 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
             "terminationMessagePolicy": "FallbackToLogsOnError"})
     });
     let mut pod = json!({"containers": containers.collect::<Vec<_>>()});
-    if targets_with(drill, &Fault::Initializing {}).any(|target| workload.pod_names().contains(&target)) {
-        pod["initContainers"] = json!([{"name": "download", "image": "simulated"}]);
+    let has = |fault: fn(&Fault) -> bool| {
+        targets_with(drill, fault).any(|target| workload.pod_names().contains(&target))
+    };
+    let sources = || workload.step("resync").and_then(|step| step["from"].as_array()).into_iter().flatten();
+    let prepares =
+        drill.workloads.iter().any(|of| of.owner_name() == workload.name && of.step("resync").is_some());
+    let inits = [("download", has(|of| *of == Fault::Initializing {})), (PREPARE_CONTAINER, prepares)];
+    let inits: Vec<_> =
+        inits.iter().filter(|of| of.1).map(|of| json!({"name": of.0, "image": "simulated"})).collect();
+    if !inits.is_empty() {
+        pod["initContainers"] = json!(inits);
+    }
+    if has(|of| matches!(of, Fault::NeedsMemory { .. })) || workload.step("memory").is_some() {
+        pod["containers"][0]["resources"] = json!({"limits": {"memory": workload.memory}});
     }
     let mut owner = owner(workload);
     owner["spec"] = json!({"replicas": workload.pods, "selector": {"matchLabels": {"app": workload.name}},
         "template": {"metadata": {"labels": labels}, "spec": pod}});
     if workload.owner != Owner::Deployment {
         owner["spec"]["podManagementPolicy"] = json!("Parallel");
+    }
+    let snapshot = sources().find_map(|source| source.get("snapshot"));
+    let needs_disk =
+        has(|of| matches!(of, Fault::DiskFills { .. })) || workload.step("grow").or(snapshot).is_some();
+    if needs_disk && workload.owner == Owner::StatefulSet {
+        owner["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": workload.disk}}}}]);
+        objects.extend(snapshot.into_iter().flat_map(|source| snapshots(workload, source)));
     }
     if let Some(name) = workload.standby() {
         let mut standby = owner.clone();
@@ -108,6 +131,18 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     objects.push(owner);
     objects.extend(policy);
     objects
+}
+
+/// One of each claim, with the labels that the policy's source asks for.
+fn snapshots(workload: &Workload, source: &Value) -> Vec<Value> {
+    let snapshot = |pod: &String| {
+        let labels = source.get("matchLabels").cloned().unwrap_or_else(|| json!({}));
+        json!({"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot",
+            "metadata": {"name": format!("snapshot-of-{pod}"), "namespace": NAMESPACE, "labels": labels},
+            "spec": {"source": {"persistentVolumeClaimName": claim_of(pod)}},
+            "status": {"readyToUse": true, "restoreSize": workload.disk}})
+    };
+    workload.pod_names().iter().map(snapshot).collect()
 }
 
 /// The object that has the pod template, without its spec.
@@ -141,8 +176,8 @@ fn metadata(workload: &Workload) -> Value {
     json!({"name": workload.name, "namespace": NAMESPACE})
 }
 
-fn targets_with<'a>(drill: &'a Drill, fault: &'a Fault) -> impl Iterator<Item = String> + 'a {
-    drill.events.iter().filter(move |event| event.fault == *fault).flat_map(|event| drill.targets_of(event))
+fn targets_with(drill: &Drill, fault: fn(&Fault) -> bool) -> impl Iterator<Item = String> {
+    drill.events.iter().filter(move |event| fault(&event.fault)).flat_map(|event| drill.targets_of(event))
 }
 
 /// The usual port of the software, and every port that the policy names.

@@ -10,11 +10,14 @@ mod node;
 mod own_policies;
 mod pairs;
 mod referee;
+mod repairs;
 mod report;
+mod resources;
 mod run;
 mod scenarios;
 mod synthetic_telemetry;
 mod validate;
+mod with_repairs;
 
 pub use format::Drill;
 pub(crate) use format::Fault;
@@ -22,7 +25,7 @@ pub(crate) use format::Repair;
 pub use own_policies::OwnPolicies;
 pub use report::{BrokenPromise, Outcome, Promise, Report, Times};
 pub use run::{run, run_all};
-pub use scenarios::{SCENARIOS, resized_scenario, scenario};
+pub use scenarios::{REPAIRS, SCENARIOS, repair, resized_scenario, scenario};
 use serde::Deserialize;
 pub use synthetic_telemetry::SyntheticTelemetry;
 
@@ -40,6 +43,10 @@ const CATALOGUE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/catalogue
 pub struct FormatError {
     file: String,
     problem: String,
+}
+
+fn text(value: &serde_json::Value) -> &str {
+    value.as_str().unwrap_or_default()
 }
 
 /// The drills that are built in.

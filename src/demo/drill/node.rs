@@ -10,6 +10,7 @@ use mainstay_core::policy::two_epochs;
 use super::{
     MINUTE, SECOND,
     format::{Crash, Event, Fault},
+    resources::Resources,
 };
 use crate::{
     Condition,
@@ -102,6 +103,9 @@ pub(super) struct Node<'a> {
     pub is_optimistic: bool,
     /// For an oracle with a feed, when that is late without a further update; else 0.
     pub feed_is_late_at: u64,
+    pub resources: Resources,
+    /// The termination message of its init containers.
+    pub init_message: String,
     /// `None` while it has no pod, or that is not scheduled.
     process: Option<Process>,
     /// `None` at the head of the chain.
@@ -128,6 +132,8 @@ impl<'a> Node<'a> {
             connection: None,
             is_optimistic: false,
             feed_is_late_at: 0,
+            resources: Resources::default(),
+            init_message: String::new(),
             process,
             head,
             import_time,
@@ -152,7 +158,8 @@ impl<'a> Node<'a> {
     pub fn start(&mut self, starts_in: u64, is_open: bool, at: Moment) {
         let state =
             if self.has(&Fault::Initializing {}) { ContainerState::Initializing } else { ContainerState::Running };
-        let container = Container { state, since: at.wall, restarts: 0, last_exit: None };
+        let container =
+            Container { state, since: at.wall, restarts: 0, last_exit: None, init_message: String::new() };
         self.process =
             Some(Process { container, since: at.now, since_height: at.tip, starts_in, is_open, exits: 0 });
         self.syncs_after_start = true;
@@ -160,6 +167,16 @@ impl<'a> Node<'a> {
 
     pub fn stop(&mut self) {
         self.process = None;
+    }
+
+    /// The kubelet starts a container with new resources at once.
+    pub fn end_back_off(&mut self) {
+        self.process.iter_mut().for_each(|process| process.exits = 0);
+    }
+
+    /// With new data, it begins at the head of the chain.
+    pub fn skip_to_the_head(&mut self) {
+        self.head = None;
     }
 
     pub fn begin_fault(&mut self, index: usize, event: &'a Event, at: Moment) {
@@ -207,6 +224,7 @@ impl<'a> Node<'a> {
 
     /// Lets the time pass until `at`.
     pub fn advance(&mut self, at: Moment) {
+        self.resources.advance(&self.faults, at.now - self.last.now);
         self.advance_head(at);
         self.advance_container(at);
         let (process, is_at_tip) = (self.process.as_ref(), self.head.is_none());
@@ -252,6 +270,7 @@ impl<'a> Node<'a> {
 
     fn advance_container(&mut self, at: Moment) {
         let initializes = self.has(&Fault::Initializing {});
+        let shortage = self.resources.find_crash(&self.faults);
         let crash = self.faults.iter().find_map(|active| match &active.event.fault {
             Fault::CrashLoop(crash) => Some(crash),
             _ => None,
@@ -267,7 +286,7 @@ impl<'a> Node<'a> {
             ContainerState::Running => {
                 let runs_for =
                     |crash: &Crash| crash.after.map_or(2 * SECOND, mainstay_resources::Duration::as_millis);
-                if let Some(crash) = crash.filter(|crash| age >= runs_for(crash)) {
+                if let Some(crash) = crash.or(shortage.as_ref()).filter(|crash| age >= runs_for(crash)) {
                     self.exit(crash, at);
                 }
             }
@@ -355,6 +374,9 @@ impl<'a> Node<'a> {
         let is_harmless = |active: &ActiveFault<'_>| match active.event.fault {
             Fault::Slow { latency } if latency.as_std() < TOO_SLOW => true,
             Fault::Overload { .. } => self.excess < FAILING,
+            Fault::DiskFills { .. } | Fault::NeedsMemory { .. } => {
+                self.resources.find_crash(&self.faults).is_none()
+            }
             ref fault => fault.is_progress() || active.event.requests.is_some_and(|percent| percent < FAILING),
         };
         if self.failing_percent(at) < FAILING {
@@ -380,7 +402,8 @@ impl<'a> Node<'a> {
 
     /// What its pod does; `None` while that is not scheduled.
     pub fn script(&self, now: u64) -> Option<Script> {
-        let Process { container, since_height: started_at, .. } = self.process.clone()?;
+        let Process { mut container, since_height: started_at, .. } = self.process.clone()?;
+        container.init_message.clone_from(&self.init_message);
         let mut symptoms = Symptoms {
             request_faults: self.request_faults(now),
             started_at,
@@ -402,7 +425,9 @@ impl<'a> Node<'a> {
                 Fault::Backlog {} => symptoms.backlog_since = Some(*height),
                 Fault::LosesL1 {} => symptoms.lost_l1_at = Some(*height),
                 Fault::Unready {} => symptoms.is_unready = true,
-                Fault::Terminating {} | Fault::MachineLost {} => symptoms.cannot_be_removed = true,
+                Fault::Terminating {} | Fault::MachineLost {} | Fault::KubeletDown {} => {
+                    symptoms.cannot_be_removed = true;
+                }
                 _ => {}
             }
         }

@@ -117,6 +117,12 @@ impl OwnPolicies {
             ("", "joins"),
             ("", "needs"),
             ("/remediation", "switchUpstream"),
+            ("", "volume"),
+            ("/remediation/memory", "container"),
+            ("/remediation/resync/from/0/snapshot", "cronJob"),
+            ("/remediation/resync/from/1/snapshot", "cronJob"),
+            ("/remediation/resync/from/2/snapshot", "cronJob"),
+            ("/remediation/resync/from/3/snapshot", "cronJob"),
         ] {
             if spec.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|of| of.remove(field)).is_some() {
                 leave_out(format!("`{field}`"));

@@ -8,10 +8,11 @@ use serde_json::{Value, json};
 use super::{
     MINUTE, SECOND,
     fleet::Fleet,
-    format::{Drill, Event, Expectation, Fault, Scope},
+    format::{Drill, Event, Expectation, Fault, Repair, Scope},
     node::{Moment, Node, Work},
     pairs::only_suffers,
     report::{BrokenPromise, Entry, Outcome, Page, Promise, Report, Times},
+    text,
 };
 
 /// Of clients to each Service.
@@ -88,10 +89,6 @@ pub(super) struct Referee<'a> {
     report: Report,
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
 impl<'a> Referee<'a> {
     pub fn new(drill: &'a Drill, zero: u64, nodes: usize) -> Self {
         let is_outside = |event: &&Event| event.fault.scope() != Scope::ControlPlane;
@@ -153,7 +150,7 @@ impl<'a> Referee<'a> {
         }
     }
 
-    fn note_harm(&mut self, now: u64, how: String) {
+    pub fn note_harm(&mut self, now: u64, how: String) {
         self.has_harmed = true;
         self.break_promise(Promise::NoHarm, now, how);
     }
@@ -198,6 +195,39 @@ impl<'a> Referee<'a> {
         (self.histories[index].restart, self.histories[index].is_being_restarted) = (Some((now, is_needed)), true);
         self.report.restarts += 1;
         self.report.times.restart = self.report.times.restart.or(Some(self.seconds(now)));
+    }
+
+    /// Mainstay has removed the pod of this node to move it, or to replace its data.
+    pub fn note_removal(&mut self, fleet: &Fleet<'_>, index: usize, repair: Repair, now: u64) {
+        if self.histories[index].is_being_restarted {
+            return;
+        }
+        let (node, containers) = (&fleet.nodes[index], fleet.containers_of(index));
+        let signs = node
+            .workload
+            .map(|of| &self.drill.workloads[of])
+            .is_some_and(|of| of.signs || matches!(of.role, Role::Validator | Role::Signer));
+        let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
+        let is_ended_by = |wanted: &[Repair]| events().any(|of| of.ended_by.iter().any(|by| wanted.contains(by)));
+        let is_of_the_release =
+            is_ended_by(&[Repair::Image, Repair::Rollback]) && !is_ended_by(&[Repair::Restore, Repair::Rewind]);
+        let harm = match repair {
+            _ if signs => Some("although it signs"),
+            _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
+                Some("although it worked, started or synced")
+            }
+            Repair::Move => None,
+            _ => is_of_the_release.then_some("although its release was at fault"),
+        };
+        let done = if repair == Repair::Move { "moved" } else { "resynced" };
+        if let Some(harm) = harm {
+            self.note_harm(now, format!("{} was {done} {harm}", node.name));
+        }
+        self.note(now, format!("Mainstay removes the pod {}", node.name));
+        for container in containers {
+            let history = &mut self.histories[container];
+            (history.repair_began, history.is_being_restarted) = (Some(now), true);
+        }
     }
 
     pub fn note_replacement(&mut self, index: usize, ended_a_fault: bool) {

@@ -13,18 +13,20 @@ use std::{
 
 use mainstay_apiserver::{Object, Refusal};
 use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
 use super::{
     FIRST_HEIGHT, MINUTE, SECOND,
     control_plane::ControlPlane,
     fleet::{Change, Fleet, ListedPod},
-    format::{Drill, Fault},
+    format::{Drill, Fault, Repair},
     manifests,
     node::{Moment, Work},
     referee::Referee,
+    repairs::{Repairs, find_removing_step},
     report::Report,
+    text,
 };
 use crate::{
     DemoError,
@@ -92,13 +94,10 @@ struct Run<'a> {
     control_plane: ControlPlane,
     fleet: Fleet<'a>,
     referee: Referee<'a>,
+    repairs: Repairs,
     /// The workloads that have no pods.
     scaled_down: BTreeSet<usize>,
     notices_read: usize,
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }
 
 fn refused(refusal: Refusal) -> DemoError {
@@ -130,7 +129,16 @@ impl<'a> Run<'a> {
         let fleet = Fleet::new(drill, ZERO, moment(drill, &cluster, 0));
         let referee = Referee::new(drill, ZERO, fleet.nodes.len());
         let (control_plane, scaled_down) = (ControlPlane::default(), BTreeSet::new());
-        Ok(Self { drill, cluster, control_plane, fleet, referee, scaled_down, notices_read: 0 })
+        Ok(Self {
+            drill,
+            cluster,
+            control_plane,
+            fleet,
+            referee,
+            repairs: Repairs::default(),
+            scaled_down,
+            notices_read: 0,
+        })
     }
 
     fn step(&mut self, now: u64) -> Result<(), DemoError> {
@@ -160,6 +168,10 @@ impl<'a> Run<'a> {
                 ended_a_fault,
             );
         }
+        self.repairs.follow_resources(&self.cluster, &pods, &mut self.fleet, &mut self.referee, now);
+        if let Some(request) = self.control_plane.take_fatal_request() {
+            self.referee.note(now, format!("Mainstay is killed at {request}"));
+        }
         self.scale_workloads()?;
         self.run_scripts(&listed, at);
         if now >= OPERATOR_STARTS {
@@ -184,6 +196,15 @@ impl<'a> Run<'a> {
                 let target = node.map(|node| format!(" of {}", node.name)).unwrap_or_default();
                 let log = event.log.as_ref().map(|line| format!("; it logs: {line}")).unwrap_or_default();
                 self.referee.note(now, format!("fault{target}: {}{log}", event.fault.name()));
+                if let Fault::OperatorKilled { at_write, after } = event.fault {
+                    self.control_plane.kill_at(at_write, after);
+                }
+                if let Some(pod) =
+                    node.and_then(|node| node.pod.as_ref()).filter(|_| event.fault == Fault::Cordoned {})
+                {
+                    let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": pod.machine}});
+                    self.cluster.api.merge(&machine, json!({"spec": {"unschedulable": true}})).map_err(refused)?;
+                }
                 if let Some(workload) =
                     node.and_then(|node| node.workload).filter(|_| event.fault == Fault::Rollout {})
                 {
@@ -202,10 +223,23 @@ impl<'a> Run<'a> {
                 }
             }
             Change::PodDeleted { node, pod, uid } if self.control_plane.has_removed(&pod) => {
-                self.referee.note_restart(&self.fleet, node, uid, needed, now);
+                match find_removing_step(&self.cluster, &pod) {
+                    Some(repair) => self.referee.note_removal(&self.fleet, node, repair, now),
+                    None => self.referee.note_restart(&self.fleet, node, uid, needed, now),
+                }
             }
             Change::PodDeleted { .. } => {}
-            Change::PodReplaced { node, ended_a_fault } => self.referee.note_replacement(node, ended_a_fault),
+            Change::PodReplaced { node, ended_a_fault } => {
+                // Kubernetes may have deleted the pod before Mainstay did so by force.
+                let name = &self.fleet.nodes[node].name;
+                if self.control_plane.has_removed(name)
+                    && find_removing_step(&self.cluster, name) == Some(Repair::Move)
+                {
+                    self.referee.note_removal(&self.fleet, node, Repair::Move, now);
+                }
+                self.referee.note_replacement(node, ended_a_fault);
+                self.repairs.prepare(&self.cluster, node, &mut self.fleet, &mut self.referee, now);
+            }
             Change::FailedOver { node, ended_a_fault } => {
                 self.referee.note_failover(node, &self.fleet.nodes[node].name, ended_a_fault, now);
             }
@@ -237,9 +271,14 @@ impl<'a> Run<'a> {
             if let Some(script) = node.script(at.now) {
                 let key = node.pod.as_ref().map_or_else(|| manifests::host_of(&node.name), |pod| pod.uid.clone());
                 let is_sidecar = node.workload.is_some_and(|of| self.drill.workloads[of].same_pod);
+                if !is_sidecar && self.drill.events.iter().any(|event| event.log.is_some()) {
+                    let lines = node.faults.iter().filter_map(|active| active.event.log.as_deref());
+                    self.cluster.api.set_log(&key, lines.flat_map(|line| [line, "\n"]).collect());
+                }
                 machines.run_script(&if is_sidecar { sidecar_of(&key) } else { key }, script);
             }
-            if node.workload.is_some_and(|index| self.drill.workloads[index].role == Role::Validator) {
+            let workload = node.workload.map(|index| &self.drill.workloads[index]);
+            if workload.is_some_and(|of| of.role == Role::Validator || of.signs) {
                 let is_only_slow =
                     matches!(&node.faults[..], [only] if matches!(only.event.fault, Fault::Slow { .. }));
                 let signs = node.work(at) == Work::Works || (is_only_slow && node.keeps_connections(at.now));
@@ -254,6 +293,7 @@ impl<'a> Run<'a> {
 
     /// Shows the referee what Mainstay has reported.
     fn read_reports(&mut self, now: u64) {
+        self.repairs.read_reports(&self.cluster, &mut self.referee, now);
         for notice in self.cluster.notices_from(self.notices_read) {
             self.notices_read += 1;
             self.referee.note_notice(u64::try_from(notice.at.as_millis()).unwrap_or(now), &notice.body);

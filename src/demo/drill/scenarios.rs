@@ -6,16 +6,26 @@ use super::{Drill, FormatError, parse};
 
 pub const SCENARIOS: [&str; 8] = ["hung", "stuck", "wedged", "behind", "half", "all", "cut", "halt"];
 
+/// What a restart cannot repair. These take too long to be watched in real time.
+pub const REPAIRS: [&str; 5] = ["grow", "memory", "move", "resync", "snapshot"];
+
 const FILE: &str = "scenarios.yaml";
 /// The name of the workload of a resized scenario.
 const WORKLOAD: &str = "node";
 
 /// The drill of one of [`SCENARIOS`]. It has one workload and one event.
 pub fn scenario(name: &str) -> Result<Drill, FormatError> {
-    let mut drills = parse(FILE, include_str!("../drills/scenarios.yaml"))?.into_iter();
-    drills
-        .find(|drill| drill.name.strip_prefix("scenario-") == Some(name))
-        .ok_or_else(|| FormatError { file: FILE.into(), problem: format!("no scenario is named {name}") })
+    find(FILE, include_str!("../drills/scenarios.yaml"), &format!("scenario-{name}"))
+}
+
+/// The drill of one of [`REPAIRS`].
+pub fn repair(name: &str) -> Result<Drill, FormatError> {
+    find("repairs.yaml", include_str!("../drills/repairs.yaml"), &format!("repair-{name}"))
+}
+
+fn find(file: &str, text: &str, name: &str) -> Result<Drill, FormatError> {
+    let found = parse(file, text)?.into_iter().find(|drill| drill.name == name);
+    found.ok_or_else(|| FormatError { file: file.into(), problem: format!("no drill is named {name}") })
 }
 
 /// A scenario with the pods `node-0` and following. Its fault still hits one of them, half or all.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use mainstay_core::policy::{self, ChainKind};
-use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, policy::Role};
+use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, Size, policy::Role};
 
 use super::{
     MINUTE, SECOND,
@@ -63,6 +63,13 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
     }
     check_pair(drill, workload)?;
+    for (field, size) in [("disk", workload.disk), ("memory", workload.memory)] {
+        require((Size::GIB..=Size::GIB << 16).contains(&size.0), &format!("{field}: write 1Gi to 64Ti"))?;
+    }
+    require(
+        !workload.signs || drill.network.family() == Family::CometBFT,
+        "signs: only nodes of CometBFT show their voting power",
+    )?;
     let network = drill.network_of(workload);
     match workload.client {
         None => {}
@@ -190,6 +197,10 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
                 ),
                 "a health check of its own: Besu, a beacon node, Web3Signer or Chainlink",
             ),
+            Fault::DiskFills { .. } => {
+                (workload.owner == Owner::StatefulSet && !workload.same_pod, "a StatefulSet")
+            }
+            Fault::NeedsMemory { .. } => (!workload.same_pod, "the first container of a pod"),
             Fault::Overload { .. } => (workload.has_service(), "a workload with a Service"),
             _ => continue,
         };
@@ -213,6 +224,8 @@ fn check_parameters(event: &Event) -> Result<(), String> {
         Fault::Lagging { speed: Some(speed), .. } => {
             require((1..100).contains(speed), "fault: `speed` is 1 to 99")
         }
+        Fault::DiskFills { used, .. } => require(*used <= 100, "fault: `used` is 0 to 100"),
+        Fault::OperatorKilled { at_write, .. } => require(*at_write > 0, "fault: `atWrite` counts from 1"),
         Fault::Crash(crash) => require(crash.after.is_none(), "fault: `after` is for crashLoop"),
         _ => Ok(()),
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, env, fs};
 
 use mainstay_demo::{
     DemoError,
-    drill::{self, Report},
+    drill::{self, Drill, Report},
 };
 use mainstay_test_support::repository;
 use serde_json::json;
@@ -29,10 +29,24 @@ fn describe(report: &Report) -> String {
 #[test]
 #[ignore = "simulates days"]
 fn every_drill_ends_as_recorded() {
+    compare_with_record(&drill::catalogue().unwrap(), "outcomes.txt");
+}
+
+#[test]
+#[ignore = "simulates days"]
+fn every_incident_ends_as_recorded_with_all_repairs() {
+    let incidents = drill::catalogue().unwrap().into_iter().filter(|drill| drill.source.is_some());
+    compare_with_record(
+        &incidents.map(|drill| drill.with_repairs()).collect::<Vec<_>>(),
+        "outcomes-with-repairs.txt",
+    );
+}
+
+fn compare_with_record(drills: &[Drill], file: &str) {
     let mut today = BTreeSet::new();
     let note = |_, report: Result<Report, DemoError>| report.map(|report| today.extend([describe(&report)]));
-    drill::run_all(&drill::catalogue().unwrap(), 1, note).unwrap();
-    let path = repository("tests/integration/drills/outcomes.txt");
+    drill::run_all(drills, 1, note).unwrap();
+    let path = repository(&format!("tests/integration/drills/{file}"));
     if env::var_os("UPDATE_DRILLS").is_some() {
         fs::write(&path, today.iter().map(|line| line.clone() + "\n").collect::<String>()).unwrap();
     }

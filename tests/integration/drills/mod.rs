@@ -17,6 +17,7 @@ mod random_drill;
 mod random_fleets;
 mod random_partners;
 mod relayers;
+mod repairs;
 mod rollups;
 mod scenarios;
 

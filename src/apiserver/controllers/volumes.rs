@@ -1,0 +1,91 @@
+//! PURE. Claims and volumes, with a storage driver that provisions and enlarges at once.
+//!
+//! Follows `pkg/controller/volume/persistentvolume` and `pvcprotection` of Kubernetes 1.36.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::{ClusterAccess, at, is_ending, text};
+use crate::{
+    kinds::{Kind, PODS},
+    store::Object,
+};
+
+const CLAIMS: &str = "persistentvolumeclaims";
+const PROTECTION: &str = "kubernetes.io/pvc-protection";
+
+/// Gives a new pod of a `StatefulSet` its claims. Returns false while one of them is being deleted.
+pub(super) fn add_claims(hands: &mut ClusterAccess<'_>, set: &Value, pod: &mut Value) -> bool {
+    let (Some(kind), namespace) = (hands.kind("", CLAIMS), text(&set["metadata"]["namespace"])) else {
+        return true;
+    };
+    for template in set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten() {
+        let volume = &template["metadata"]["name"];
+        let name = format!("{}-{}", text(volume), text(&pod["metadata"]["name"]));
+        match hands.list(&kind, namespace).iter().find(|claim| claim["metadata"]["name"] == name) {
+            Some(claim) if is_ending(claim) => return false,
+            Some(_) => {}
+            None => hands.create(&kind, namespace, json!({"metadata": {"name": name}, "spec": template["spec"]})),
+        }
+        let mut volumes = pod["spec"]["volumes"].as_array().cloned().unwrap_or_default();
+        volumes.push(json!({"name": volume, "persistentVolumeClaim": {"claimName": name}}));
+        pod["spec"]["volumes"] = json!(volumes);
+    }
+    true
+}
+
+pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
+    let [Some(claims), Some(volumes), Some(pods)] =
+        [CLAIMS, "persistentvolumes", PODS].map(|of| hands.kind("", of))
+    else {
+        return;
+    };
+    for claim in hands.list(&claims, "") {
+        let mounts = |pod: &Object| {
+            let mut volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
+            volumes.any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim["metadata"]["name"])
+        };
+        if !is_ending(&claim) {
+            let mut next = (*claim).clone();
+            next["metadata"]["finalizers"] = json!([PROTECTION]);
+            if claim["spec"]["volumeName"].is_null() {
+                next["spec"]["volumeName"] = bind(hands, &volumes, &claim);
+            }
+            next["status"] = json!({"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]});
+            hands.write(&claims, &claim, next);
+        } else if !hands.list(&pods, text(&claim["metadata"]["namespace"])).iter().any(mounts) {
+            hands.cluster.remove(&at(&claims, &claim));
+        }
+    }
+    let alive = hands.list(&claims, "");
+    for volume in hands.list(&volumes, "") {
+        let uid = &volume["spec"]["claimRef"]["uid"];
+        let is_released = uid.is_string() && !alive.iter().any(|claim| claim["metadata"]["uid"] == *uid);
+        if is_released && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" {
+            hands.delete(&volumes, &volume);
+        }
+    }
+}
+
+/// Returns the name of the volume: one that is reserved for the claim's name, or else a new one.
+fn bind(hands: &mut ClusterAccess<'_>, volumes: &Arc<Kind>, claim: &Value) -> Value {
+    let metadata = &claim["metadata"];
+    let reference = json!({"namespace": metadata["namespace"], "name": metadata["name"], "uid": metadata["uid"]});
+    let is_reserved = |volume: &Object| {
+        let of = &volume["spec"]["claimRef"];
+        of["uid"].is_null() && of["namespace"] == metadata["namespace"] && of["name"] == metadata["name"]
+    };
+    if let Some(volume) = hands.list(volumes, "").into_iter().find(is_reserved) {
+        let mut next = (*volume).clone();
+        next["spec"]["claimRef"] = reference;
+        hands.write(volumes, &volume, next);
+        return volume["metadata"]["name"].clone();
+    }
+    let name = json!(format!("pvc-{}", text(&metadata["uid"])));
+    let attributes = json!({"snapshot": text(&claim["spec"]["dataSource"]["name"])});
+    let spec = json!({"capacity": claim["spec"]["resources"]["requests"], "claimRef": reference,
+        "persistentVolumeReclaimPolicy": "Delete", "csi": {"driver": "memory", "volumeAttributes": attributes}});
+    hands.create(volumes, "", json!({"metadata": {"name": name}, "spec": spec}));
+    name
+}

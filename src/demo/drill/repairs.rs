@@ -1,0 +1,170 @@
+//! What the steps `grow`, `memory`, `move` and `resync` do to the nodes of a drill.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mainstay_apiserver::Object;
+use mainstay_core::{plan::Step, steps::StepSpec};
+use mainstay_resources::{Action, GROUP, RESYNC_ORDERS, ResyncOrder, ResyncReport, Size, VERSION};
+use serde_json::{Value, json};
+
+use super::{
+    fleet::Fleet,
+    format::{Fault, Repair},
+    manifests::{NAMESPACE, claim_of},
+    referee::Referee,
+    text,
+};
+use crate::virtual_time::VirtualCluster;
+
+#[derive(Default)]
+pub(super) struct Repairs {
+    /// The volume of each node's claim.
+    volumes: BTreeMap<usize, String>,
+    /// Those that have been replaced.
+    old_volumes: BTreeSet<String>,
+    orders_done: BTreeSet<String>,
+    /// The uids of the remediations that the timeline has, each with its last phase.
+    phases: BTreeMap<String, String>,
+    /// What the conditions of each policy have said.
+    said: BTreeSet<String>,
+}
+
+fn size(value: &Value) -> Option<Size> {
+    value.as_str()?.parse().ok()
+}
+
+/// The step and its action, if it is one of these four.
+fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
+    let action = &remediation["spec"]["action"];
+    ["grow", "memory", "move", "resync"].iter().find_map(|step| action.get(step))?;
+    let action = serde_json::from_value(action.clone()).ok()?;
+    Some((Step::of(&action).spec(), action))
+}
+
+/// Which of `move` and `resync` is under way for this pod.
+pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<Repair> {
+    let all = cluster.api.list(GROUP, VERSION, "noderemediations");
+    let is_under_way = |of: &&Object| matches!(text(&of["status"]["phase"]), "Acting" | "Verifying");
+    all.iter().filter(is_under_way).filter(|of| of["spec"]["target"]["pod"] == pod).find_map(|of| {
+        let has = |step| of["spec"]["action"].get(step).is_some();
+        has("move").then_some(Repair::Move).or(has("resync").then_some(Repair::Restore))
+    })
+}
+
+impl Repairs {
+    /// Gives each node the claim and the memory limit that its pod has.
+    pub fn follow_resources(
+        &mut self,
+        cluster: &VirtualCluster,
+        pods: &[Object],
+        fleet: &mut Fleet<'_>,
+        referee: &mut Referee<'_>,
+        now: u64,
+    ) {
+        let claims = cluster.api.list("", "v1", "persistentvolumeclaims");
+        for index in 0..fleet.nodes.len() {
+            let node = &mut fleet.nodes[index];
+            let (name, uid) = (node.name.clone(), node.pod.as_ref().map(|pod| pod.uid.as_str()));
+            let pod = pods.iter().find(|pod| pod["metadata"]["uid"].as_str() == uid);
+            let limit = pod.and_then(|pod| size(&pod["spec"]["containers"][0]["resources"]["limits"]["memory"]));
+            if let Some(limit) = limit.filter(|limit| limit.0 != node.resources.memory_limit) {
+                let lacked = node.resources.memory_limit > 0 && node.resources.lacks_memory(&node.faults);
+                node.resources.memory_limit = limit.0;
+                node.end_back_off();
+                if lacked && !node.resources.lacks_memory(&node.faults) {
+                    referee.note_repair(now, format!("{name} has enough memory"), true);
+                }
+            }
+            let Some(claim) = claims.iter().find(|claim| claim["metadata"]["name"] == claim_of(&name)) else {
+                continue;
+            };
+            let Some(capacity) = size(&claim["status"]["capacity"]["storage"]) else { continue };
+            if (1..capacity.0).contains(&node.resources.capacity) {
+                let fills = node.faults.iter().any(|of| matches!(of.event.fault, Fault::DiskFills { .. }));
+                referee.note_repair(now, format!("the disk of {name} has {capacity}"), fills);
+            }
+            node.resources.set_capacity(capacity);
+            cluster.disk_usage.set(NAMESPACE, &claim_of(&name), node.resources.used_share());
+            let volume = text(&claim["spec"]["volumeName"]);
+            if let Some(old) = self.volumes.insert(index, volume.to_owned()).filter(|old| old != volume) {
+                self.old_volumes.insert(old);
+                let volumes = cluster.api.list("", "v1", "persistentvolumes");
+                let new = volumes.iter().find(|of| of["metadata"]["name"] == volume);
+                match new.map_or("", |new| text(&new["spec"]["csi"]["volumeAttributes"]["snapshot"])) {
+                    "" => referee.note_harm(now, format!("{name} has got an empty volume")),
+                    snapshot => {
+                        let ended_a_fault = fleet.replace_data(index, Repair::Restore);
+                        referee.note_repair(
+                            now,
+                            format!("{name} starts on a volume from {snapshot}"),
+                            ended_a_fault,
+                        );
+                    }
+                }
+            }
+        }
+    }
+
+    /// What the init container of a new pod does.
+    pub fn prepare(
+        &mut self,
+        cluster: &VirtualCluster,
+        index: usize,
+        fleet: &mut Fleet<'_>,
+        referee: &mut Referee<'_>,
+        now: u64,
+    ) {
+        let name = fleet.nodes[index].pod.as_ref().map(|pod| pod.name.clone()).unwrap_or_default();
+        let maps = cluster.api.list("", "v1", "configmaps");
+        let orders = maps.iter().find(|map| map["metadata"]["name"] == RESYNC_ORDERS);
+        let order = orders.and_then(|map| serde_json::from_str::<ResyncOrder>(text(&map["data"][&name])).ok());
+        let report = order.as_ref().map(|order| json!(ResyncReport { id: order.id.clone(), failure: None }));
+        fleet.nodes[index].init_message = report.map(|report| report.to_string()).unwrap_or_default();
+        if let Some(order) = order.filter(|order| self.orders_done.insert(order.id.clone())) {
+            let repair = if order.method == "rollback" { Repair::Rewind } else { Repair::Restore };
+            let ended_a_fault = fleet.replace_data(index, repair);
+            referee.note_repair(
+                now,
+                format!("the init container of {name} does the {}", order.method),
+                ended_a_fault,
+            );
+        }
+    }
+
+    /// Adds what Mainstay says about these steps to the timeline, and checks that no old volume is lost.
+    pub fn read_reports(&mut self, cluster: &VirtualCluster, referee: &mut Referee<'_>, now: u64) {
+        let mut keeps_old = false;
+        for remediation in cluster.api.list(GROUP, VERSION, "noderemediations") {
+            let Some((step, action)) = decode(&remediation) else { continue };
+            let (status, pod) = (&remediation["status"], text(&remediation["spec"]["target"]["pod"]));
+            let (uid, phase) = (text(&remediation["metadata"]["uid"]), text(&status["phase"]));
+            keeps_old |= action.resync.as_ref().is_some_and(|of| of.keep_old.as_millis() > now);
+            let before = self.phases.insert(uid.to_owned(), phase.to_owned());
+            if before.is_none() {
+                referee.note(
+                    now,
+                    format!("{} of {pod}: {}", step.name, (step.describe)(&action).unwrap_or_default()),
+                );
+            }
+            if before.as_deref() != Some(phase) && !matches!(phase, "" | "Pending" | "Acting" | "Verifying") {
+                referee.note(now, format!("{} of {pod}: {phase}: {}", step.name, text(&status["message"])));
+            }
+        }
+        for policy in cluster.api.list(GROUP, VERSION, "nodehealthpolicies") {
+            let conditions = policy["status"]["conditions"].as_array().into_iter().flatten();
+            for condition in
+                conditions.filter(|of| matches!(text(&of["type"]), "AheadOfTemplate" | "RepairBlocked"))
+            {
+                let line = format!("condition {}: {}", text(&condition["type"]), text(&condition["message"]));
+                if condition["status"] == "True" && self.said.insert(line.clone()) {
+                    referee.note(now, line);
+                }
+            }
+        }
+        let volumes = cluster.api.list("", "v1", "persistentvolumes");
+        let is_gone = |name: &&String| !volumes.iter().any(|of| of["metadata"]["name"] == **name);
+        if let Some(name) = self.old_volumes.iter().find(is_gone).filter(|_| keeps_old) {
+            referee.note_harm(now, format!("the old volume {name} was deleted before keepOld was over"));
+        }
+    }
+}
