@@ -10,6 +10,8 @@ mod presets;
 mod readiness;
 mod relayers;
 mod removals;
+mod repairs;
+mod repeated;
 mod reroute;
 mod sink;
 mod smoke;

@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 use crate::chart::grants::{Grant, grants};
 
 /// Permissions that a run of all scenarios may not use, and why they are needed.
-const RARE: [(&str, &str); 8] = [
+const RARE: [(&str, &str); 9] = [
+    ("watched: create configmaps mainstay-resync", "by a server-side apply, which the audit log has as a patch"),
     ("watched: patch events.events.k8s.io", "only for an Event that repeats within six minutes"),
     (
         "watched: delete noderemediations.mainstay.dev",
@@ -76,8 +77,11 @@ fn needed(line: &Value, granted: &BTreeSet<Grant>) -> Option<Grant> {
 
 /// The chart's permissions, with all options that any scenario enables.
 fn granted() -> BTreeSet<Grant> {
-    let values = json!({"namespaces": ["watched"], "jobs": {"enabled": true}, "rotation": {"readinessGate": true},
-        "failover": {"enabled": true}, "standby": {"enabled": true}});
+    let mut values = render::repair_values();
+    (values["namespaces"], values["rotation"]) = (json!(["watched"]), json!({"readinessGate": true}));
+    for switch in ["jobs", "failover", "standby"] {
+        values[switch] = json!({"enabled": true});
+    }
     grants(&render::manifests(&values)).into_iter().map(in_general).collect()
 }
 

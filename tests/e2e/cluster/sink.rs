@@ -3,12 +3,12 @@
 use std::{
     collections::BTreeSet,
     io::{BufRead, BufReader, Read, Write},
-    net::{TcpListener, TcpStream, UdpSocket},
+    net::{TcpListener, TcpStream},
     sync::{Arc, Mutex, PoisonError},
     thread,
 };
 
-use mainstay_test_support::cluster::control::server;
+use mainstay_test_support::cluster::control::own_address;
 use serde_json::Value;
 
 /// The webhook's server. It runs until the test's process ends.
@@ -19,12 +19,9 @@ pub struct Sink {
 }
 
 impl Sink {
-    /// Listens at this machine's address in the network of the cluster, which pods can reach.
+    /// Listens where pods reach it.
     pub fn listen() -> Self {
-        let probe = UdpSocket::bind("0.0.0.0:0").expect("a socket");
-        probe.connect(server()).expect("a route to the cluster");
-        let here = probe.local_addr().expect("an address").ip();
-        let listener = TcpListener::bind((here, 0)).expect("a port");
+        let listener = TcpListener::bind((own_address(), 0)).expect("a port");
         let url = format!("http://{}/hook", listener.local_addr().expect("an address"));
         let notices = Arc::new(Mutex::new(Vec::new()));
         let known = Arc::clone(&notices);

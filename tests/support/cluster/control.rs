@@ -52,6 +52,13 @@ pub fn kubectl_with_input(args: &[&str], input: &str) -> Result<String, String> 
     run(Command::new(launcher()).arg("kubectl").args(args), Some(input))
 }
 
+/// As Argo CD and Flux do.
+pub fn apply_by_force(namespace: &str, manifests: &[Value]) {
+    let list = serde_json::json!({"apiVersion": "v1", "kind": "List", "items": manifests}).to_string();
+    let args = ["apply", "-n", namespace, "--server-side", "--force-conflicts", "--validate=false", "-f", "-"];
+    kubectl_with_input(&args, &list).expect("manifests");
+}
+
 /// Installs or upgrades the chart as `mainstay` in `system` for `namespaces` (empty: all), with `more` arguments for Helm.
 pub fn install(system: &str, namespaces: &[&str], crds: bool, more: &[&str]) -> Result<(), String> {
     let helm = cluster(&["tool", "helm"])?;
@@ -175,6 +182,13 @@ pub fn server() -> SocketAddr {
     url.trim().trim_start_matches("https://").parse().expect("an address and a port")
 }
 
+/// This machine's address in the network of the cluster, which pods can reach.
+pub fn own_address() -> std::net::IpAddr {
+    let probe = std::net::UdpSocket::bind("0.0.0.0:0").expect("a socket");
+    probe.connect(server()).expect("a route to the cluster");
+    probe.local_addr().expect("an address").ip()
+}
+
 /// The audit log's lines of the operator processes in namespaces with this prefix.
 pub fn audit(system: &str) -> Vec<Value> {
     audit_of(&state().join("audit.log"), system)
@@ -200,7 +214,8 @@ pub fn removals(system: &str) -> Vec<(String, i64)> {
         let eviction = line["verb"] == "create" && object["subresource"] == "eviction";
         let delete = line["verb"] == "delete" && object["resource"] == "pods";
         let code = line["responseStatus"]["code"].as_u64().unwrap_or(0);
-        (eviction || delete) && (200..300).contains(&code)
+        let is_dry_run = line["requestURI"].as_str().is_some_and(|uri| uri.contains("dryRun"));
+        (eviction || delete) && !is_dry_run && (200..300).contains(&code)
     };
     let lines = audit(system);
     let removals = lines

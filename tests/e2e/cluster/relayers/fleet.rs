@@ -3,12 +3,13 @@
 use std::{fs, path::Path, process::Command, time::Duration};
 
 use mainstay_test_support::cluster::{
-    control::{cluster, get, kubectl, kubectl_with_input, run, state, wait_for},
+    control::{apply_by_force, cluster, get, kubectl, kubectl_with_input, run, state, wait_for},
     scenario::Scenario,
 };
 use serde_json::{Value, json};
 
-use super::{repeated::Repeated, transfers::Transfers};
+use super::transfers::Transfers;
+use crate::cluster::repeated::Repeated;
 use crate::{
     chains::hermes::{self, Upstream},
     cluster::sink::Sink,
@@ -116,13 +117,6 @@ impl Drop for Fleet {
         drop(kubectl(&["delete", "network,networkledger", &other, "--wait=false"]));
         drop(cluster(&["chain", "down", "--namespace", &other]));
     }
-}
-
-/// As Argo CD and Flux do.
-pub fn apply_by_force(namespace: &str, manifests: &[Value]) {
-    let list = json!({"apiVersion": "v1", "kind": "List", "items": manifests}).to_string();
-    let args = ["apply", "-n", namespace, "--server-side", "--force-conflicts", "--validate=false", "-f", "-"];
-    kubectl_with_input(&args, &list).expect("manifests");
 }
 
 /// Returns its only validator.

@@ -2,14 +2,13 @@
 //! are applied by force again and again.
 
 mod fleet;
-mod repeated;
 mod transfers;
 
-use mainstay_test_support::cluster::control::{audit, block, component_pid, now, pid, wait_for};
+use mainstay_test_support::cluster::control::{apply_by_force, audit, block, component_pid, now, pid, wait_for};
 use serde_json::{Value, json};
 
 use super::failover::frozen::Frozen;
-use fleet::{Fleet, apply_by_force};
+use fleet::Fleet;
 
 #[test]
 #[ignore = "needs Hermes, wasmd and the local cluster of two nodes"]

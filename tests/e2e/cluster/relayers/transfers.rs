@@ -8,11 +8,11 @@ use mainstay_test_support::cluster::{
 };
 use serde_json::Value;
 
-use super::repeated::Repeated;
 use crate::chains::{
     hermes::Upstream,
     process::{Process, program},
 };
+use crate::cluster::repeated::Repeated;
 
 const REST: u16 = 1317;
 

@@ -1,0 +1,198 @@
+//! The steps `grow`, `memory`, `move` and `resync` with real kubelets and `CometBFT`, at the presets' pace. All manifests are
+//! applied by force every five seconds.
+
+mod fleet;
+mod prometheus;
+mod storage;
+
+use std::{fs, time::Duration};
+
+use mainstay_test_support::cluster::{
+    control::{block, component_pid, get, kubectl, pid, signal, wait_at_most, wait_for},
+    scenario::PRESET_PATIENCE,
+};
+use serde_json::{Value, json};
+
+use super::{failover::frozen::Frozen, repeated::Repeated};
+use fleet::{Fleet, POLICY, Setup};
+use prometheus::Prometheus;
+use storage::MIB;
+
+#[test]
+#[ignore = "needs Prometheus and the local cluster of two nodes"]
+fn file_system_that_fills_grows_before_the_node_fails() {
+    let prometheus = Prometheus::start(|| storage::measure_small_disk("e2e-grow"));
+    let values = format!("grow.enabled=true,grow.max=1Gi,config.prometheus.url={}", prometheus.url);
+    let steps = json!({"grow": {"max": "1Gi"}});
+    let fleet = Fleet::start(Setup { has_small_disk: true, ..Setup::new("grow", &values, steps) }, |_| ());
+    fleet.scenario.wait_until_healthy(POLICY, 2);
+    let (uid, disk) = (fleet.pod("full-1")["metadata"]["uid"].clone(), fleet.storage.small_disk());
+
+    // Without more room, this fills it in five minutes.
+    disk.append(80 * MIB);
+    let writer = Repeated::start(Duration::from_secs(15), move || disk.append(MIB));
+    let growth = fleet.scenario.wait_for_success("full-1", "grow");
+    writer.stop();
+    assert_eq!(growth["spec"]["action"]["grow"]["to"], "125Mi");
+    let disk = fleet.storage.small_disk();
+    disk.append(105 * MIB - disk.used());
+
+    fleet.wait_for_condition("AheadOfTemplate", "commit storage: 125Mi");
+    fleet.wait_for_new_blocks("full-1");
+    let pod = fleet.pod("full-1");
+    assert_eq!(
+        (&pod["metadata"]["uid"], &pod["status"]["containerStatuses"][0]["restartCount"]),
+        (&uid, &json!(0))
+    );
+    let claim = get(&["-n", &fleet.scenario.namespace, "pvc", "data-full-1"]);
+    assert_eq!(claim["spec"]["resources"]["requests"]["storage"], "125Mi");
+    fleet.finish(&[]);
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes"]
+fn container_that_is_killed_for_memory_runs_again_with_more() {
+    let setup = Setup::new("memory", "memory.enabled=true,memory.max=1Gi", json!({"memory": {"max": "1Gi"}}));
+    let fleet = Fleet::start(setup, |pod| {
+        // Before it becomes the node, it computes for some seconds and fills a buffer of 64 MiB, which takes twice as much.
+        let node = &mut pod["containers"][0];
+        let fill = "(n=0; while [ $n -lt 2000000 ]; do n=$((n+1)); done; x=12345678; \
+             for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23; do x=$x$x; done)";
+        node["command"] =
+            json!(["/bin/sh", "-c", format!("{} && exec cometbft \"$@\"", fill.replace('$', "$$")), "sh"]);
+        node["resources"]["limits"] = json!({"memory": "120Mi"});
+    });
+    let healthy = || mainstay_test_support::cluster::control::all_healthy(&fleet.scenario.namespace, POLICY, 2);
+    wait_at_most("two healthy nodes", PRESET_PATIENCE, healthy).expect("a repair");
+
+    for name in ["full-0", "full-1"] {
+        let status = fleet.pod(name)["status"]["containerStatuses"][0].clone();
+        assert_eq!(status["lastState"]["terminated"]["reason"], "OOMKilled");
+        assert_ne!(status["resources"]["limits"]["memory"], "120Mi");
+        fleet.wait_for_new_blocks(name);
+    }
+    fleet.wait_for_condition("AheadOfTemplate", "whose template has 120Mi");
+    fleet.finish(&[]);
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes"]
+fn pod_leaves_a_machine_that_is_gone_and_stays_where_only_the_kubelet_died() {
+    let values = r"move.enabled=true,replicas=2,nodeSelector.kubernetes\.io/hostname=node1";
+    let fleet = Fleet::start(Setup::new("move", values, json!({"move": {}})), |pod| {
+        let rule = json!({"key": "kubernetes.io/hostname", "operator": "In", "values": ["node2"]});
+        pod["affinity"] = json!({"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution":
+            [{"weight": 100, "preference": {"matchExpressions": [rule]}}]}});
+    });
+    let (scenario, place) = (&fleet.scenario, |name| {
+        let pod = fleet.pod(name);
+        (pod["spec"]["nodeName"].clone(), pod["metadata"]["uid"].clone())
+    });
+    scenario.wait_until_healthy(POLICY, 2);
+    let (survivor, node_id) = (place("full-0"), fleet.node_id("full-1"));
+    assert_eq!([&survivor.0, &place("full-1").0], ["node2", "node2"]);
+
+    // To full-1 it happens as on a machine without power, and to full-0 as with a kubelet that has died.
+    let process = pid(&scenario.namespace, "full-1").expect("a process");
+    let kubelet = Frozen::process(component_pid("kubelet-2"));
+    block(&scenario.namespace, "full-1", "--dport", "26657", true).expect("a packet filter");
+    signal(process, "KILL").expect("a signal");
+    scenario.wait_for_success("full-1", "move");
+
+    assert_eq!((place("full-1").0, fleet.node_id("full-1")), (json!("node1"), node_id));
+    assert_eq!(place("full-0"), survivor);
+    fleet.wait_for_new_blocks("full-0");
+    kubelet.thaw();
+    kubectl(&["wait", "--for=condition=Ready", "node/node2", "--timeout=120s"]).expect("a kubelet");
+    // The second time by force.
+    fleet.finish(&["full-1", "full-1"]);
+}
+
+/// Damages the database of `full-1`, and waits until it serves again as the same node. Returns its remediation.
+fn damage_and_wait_for_resync(fleet: &Fleet) -> Value {
+    let (node_id, keys) = (fleet.node_id("full-1"), fleet.read_keys("full-1"));
+    let process = Frozen::process(pid(&fleet.scenario.namespace, "full-1").expect("a process"));
+    let database = fleet.storage.folder_of("data-full-1").join("data/blockstore.db");
+    for file in fs::read_dir(database).expect("a database").flatten() {
+        if file.file_name().to_string_lossy().starts_with("MANIFEST") {
+            fs::write(file.path(), "damaged").expect("a file");
+        }
+    }
+    process.kill();
+    let resync = fleet.scenario.wait_for_success("full-1", "resync");
+    assert_eq!((fleet.node_id("full-1"), fleet.read_keys("full-1")), (node_id, keys));
+    fleet.wait_for_new_blocks("full-1");
+    resync
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes"]
+fn damaged_database_is_reset_in_place() {
+    let steps = json!({"resync": {"from": [{"prepare": "reset"}]}});
+    let fleet = Fleet::start(Setup::new("reset", "logs.enabled=true,resync.enabled=true", steps), |pod| {
+        let orders = json!({"name": "orders", "configMap": {"name": "mainstay-resync", "optional": true}});
+        pod["volumes"].as_array_mut().expect("volumes").push(orders);
+        pod["initContainers"] = json!([{"name": "mainstay-prepare", "image": "mainstay:dev", "imagePullPolicy": "Never",
+            "args": ["prepare", "--home=/home/node", "--reset=data"],
+            "volumeMounts": [{"name": "data", "mountPath": "/home/node"}, {"name": "orders", "mountPath": "/etc/mainstay-resync"}]}]);
+    });
+    fleet.scenario.wait_until_healthy(POLICY, 2);
+    let resync = damage_and_wait_for_resync(&fleet);
+
+    let old = format!(".mainstay/{}/old/data/blockstore.db", resync["metadata"]["uid"].as_str().expect("a uid"));
+    assert!(fleet.storage.folder_of("data-full-1").join(old).is_dir());
+    let orders = || get(&["-n", &fleet.scenario.namespace, "configmap", "mainstay-resync"]);
+    wait_for("the removal of the order", || orders()["data"]["full-1"].is_null().then_some(()));
+    fleet.finish(&["full-1"]);
+}
+
+fn swap_volumes(name: &str, taken_of: &str, source: &Value, prepare: impl Fn(&Fleet)) {
+    let values = "logs.enabled=true,jobs.enabled=true,resync.enabled=true,resync.snapshots.enabled=true,\
+                  resync.snapshots.max=1Gi,resync.snapshots.claimPrefixes={data-full-}";
+    let fleet =
+        Fleet::start(Setup::new(name, values, json!({"resync": {"from": [{"snapshot": source}]}})), |_| ());
+    fleet.scenario.wait_until_healthy(POLICY, 2);
+    prepare(&fleet);
+    let paused = Frozen::process(pid(&fleet.scenario.namespace, taken_of).expect("a process"));
+    fleet.storage.take_snapshot(&format!("data-{taken_of}"));
+    paused.thaw();
+    fleet.wait_for_new_blocks(taken_of);
+    let old = fleet.storage.volume_of("data-full-1");
+    damage_and_wait_for_resync(&fleet);
+
+    let (new, reclaim) = (fleet.storage.volume_of("data-full-1"), "persistentVolumeReclaimPolicy");
+    let state = |volume: &str| {
+        let found = get(&["pv", volume]);
+        [found["status"]["phase"].clone(), found["spec"][reclaim].clone()]
+    };
+    wait_for("the new volume's own reclaim policy", || (state(&new) == ["Bound", "Delete"]).then_some(()));
+    assert_eq!(state(&old), ["Released", "Retain"]);
+    fleet.finish(&["full-1"]);
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes"]
+fn damaged_database_is_replaced_by_its_own_snapshot() {
+    swap_volumes("snapshot", "full-1", &json!({}), |_| ());
+}
+
+#[test]
+#[ignore = "needs the local cluster of two nodes"]
+fn damaged_database_is_replaced_by_the_snapshot_of_a_sibling_with_its_own_keys() {
+    swap_volumes("sibling", "full-0", &json!({"cronJob": "own-keys"}), |fleet| {
+        let [node_key, validator_key, _] = fleet.read_keys("full-1");
+        let config = fs::read_to_string(fleet.storage.folder_of("data-full-1").join("config/config.toml"));
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "stringData":
+            {"node_key.json": node_key, "priv_validator_key.json": validator_key, "config.toml": config.expect("a file")}});
+        let model = fleet.pod("full-1")["spec"].clone();
+        let container = json!({"name": "keys", "image": model["containers"][0]["image"], "imagePullPolicy": "Never",
+            "command": ["/bin/sh", "-c", "cp /keys/* /new/config/"],
+            "volumeMounts": [{"name": "keys", "mountPath": "/keys"}, {"name": "new", "mountPath": "/new"}]});
+        let pod = json!({"restartPolicy": "Never", "securityContext": model["securityContext"], "containers": [container],
+            "volumes": [{"name": "keys", "secret": {"secretName": "keys"}},
+                {"name": "new", "persistentVolumeClaim": {"claimName": format!("mainstay-resync-{POLICY}")}}]});
+        let cron_job = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "own-keys"},
+            "spec": {"schedule": "@yearly", "suspend": true, "jobTemplate": {"spec": {"template": {"spec": pod}}}}});
+        fleet.scenario.apply(vec![secret, cron_job]);
+    });
+}
