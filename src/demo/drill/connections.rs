@@ -1,7 +1,8 @@
 //! PURE. The pods of a workload that `uses` another stand still while what they are connected to does not work.
 
 use super::{
-    format::{Drill, Event, Fault},
+    fault::Fault,
+    format::{Drill, Event},
     node::{Moment, Node, Work},
 };
 

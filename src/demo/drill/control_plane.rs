@@ -12,7 +12,7 @@ use http::{Method, Request};
 use mainstay_operator::controller::RunError;
 use tokio::time::Instant;
 
-use super::{format::Fault, node::ActiveFault};
+use super::{fault::Fault, node::ActiveFault};
 use crate::virtual_time::{API_HOST, Interference, Replica, VirtualCluster};
 
 /// A pod that is deleted within this time after Mainstay asked for it was deleted by Mainstay.

@@ -6,8 +6,9 @@ use mainstay_resources::{Duration, policy::Role};
 
 use super::{
     MINUTE, SECOND, connections,
+    fault::Fault,
     feed::{Feed, find_feeds},
-    format::{Drill, Event, Fault, Owner, Repair},
+    format::{Drill, Event, Owner, Repair},
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
     pairs::{Pair, find_pairs},

@@ -6,7 +6,10 @@ use mainstay_apiserver::controllers::node_set_definition;
 use mainstay_resources::{IN_ROTATION, PREPARE_CONTAINER, SERVING};
 use serde_json::{Value, json};
 
-use super::format::{Drill, Fault, Network, Owner, Workload};
+use super::{
+    fault::Fault,
+    format::{Drill, Network, Owner, Workload},
+};
 use crate::{chain::Software, virtual_time::SINK};
 
 pub(super) const NAMESPACE: &str = "chain";

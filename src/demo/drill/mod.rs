@@ -2,6 +2,7 @@
 
 mod connections;
 mod control_plane;
+mod fault;
 mod feed;
 mod fleet;
 mod format;
@@ -19,8 +20,8 @@ mod synthetic_telemetry;
 mod validate;
 mod with_repairs;
 
+pub(crate) use fault::Fault;
 pub use format::Drill;
-pub(crate) use format::Fault;
 pub(crate) use format::Repair;
 pub use own_policies::OwnPolicies;
 pub use report::{BrokenPromise, Outcome, Promise, Report, Times};

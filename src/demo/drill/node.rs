@@ -9,7 +9,8 @@ use mainstay_core::policy::two_epochs;
 
 use super::{
     MINUTE, SECOND,
-    format::{Crash, Event, Fault},
+    fault::{Crash, Fault},
+    format::Event,
     resources::Resources,
 };
 use crate::{

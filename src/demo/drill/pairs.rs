@@ -5,7 +5,8 @@
 
 use super::{
     connections::stall,
-    format::{Drill, Event, Fault},
+    fault::Fault,
+    format::{Drill, Event},
     node::{Moment, Node},
 };
 

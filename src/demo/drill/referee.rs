@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::{
     MINUTE, SECOND,
+    fault::{Fault, Scope},
     fleet::Fleet,
-    format::{Drill, Event, Expectation, Fault, Repair, Scope},
+    format::{Drill, Event, Expectation, Repair},
     node::{Moment, Node, Work},
     pairs::only_suffers,
     report::{BrokenPromise, Entry, Outcome, Page, Promise, Report, Times},

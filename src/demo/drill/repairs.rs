@@ -8,8 +8,9 @@ use mainstay_resources::{Action, GROUP, RESYNC_ORDERS, ResyncOrder, ResyncReport
 use serde_json::{Value, json};
 
 use super::{
+    fault::Fault,
     fleet::Fleet,
-    format::{Fault, Repair},
+    format::Repair,
     manifests::{NAMESPACE, claim_of},
     referee::Referee,
     text,

@@ -4,7 +4,7 @@ use mainstay_resources::Size;
 
 use super::{
     MINUTE,
-    format::{Crash, Fault},
+    fault::{Crash, Fault},
     node::ActiveFault,
 };
 

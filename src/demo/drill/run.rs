@@ -19,8 +19,9 @@ use tokio::time::{Instant, sleep_until};
 use super::{
     FIRST_HEIGHT, MINUTE, SECOND,
     control_plane::ControlPlane,
+    fault::Fault,
     fleet::{Change, Fleet, ListedPod},
-    format::{Drill, Fault, Repair},
+    format::{Drill, Repair},
     manifests,
     node::{Moment, Work},
     referee::Referee,

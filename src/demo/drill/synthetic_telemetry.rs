@@ -14,8 +14,9 @@ use mainstay_resources::Family;
 
 use super::{
     FIRST_HEIGHT, MINUTE,
+    fault::Fault,
     fleet::{Fleet, ListedPod},
-    format::{Drill, Fault},
+    format::Drill,
     node::Moment,
 };
 use crate::{Condition, answers::solana, symptoms::RequestFault};

@@ -7,7 +7,8 @@ use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, Size, policy:
 
 use super::{
     MINUTE, SECOND,
-    format::{Client, Drill, Event, Expectation, Fault, Owner, REFERENCES, Scope, Workload},
+    fault::{Fault, Scope},
+    format::{Client, Drill, Event, Expectation, Owner, REFERENCES, Workload},
     manifests,
 };
 use crate::chain::Software;

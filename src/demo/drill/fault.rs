@@ -1,0 +1,169 @@
+//! PURE. The faults that a drill can have.
+
+use mainstay_resources::{Duration, Size};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// Every variant has braces, so that one rule reads a bare name and a name with parameters.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub(crate) enum Fault {
+    Hung {},
+    Closed {},
+    Slow {
+        latency: Duration,
+    },
+    Errors {
+        http: Option<u16>,
+        rpc: Option<i64>,
+        message: Option<String>,
+    },
+    Stalled {
+        #[serde(default)]
+        syncing: bool,
+        peers: Option<u8>,
+        #[serde(default)]
+        at_genesis: bool,
+    },
+    Lagging {
+        speed: Option<u8>,
+        #[serde(default)]
+        syncing: bool,
+    },
+    Syncing {
+        #[serde(default)]
+        first: bool,
+    },
+    Forked {},
+    WrongState {},
+    MissesDuties {},
+    Backlog {},
+    LosesL1 {},
+    Unready {},
+    Crash(Crash),
+    CrashLoop(Crash),
+    Starting {},
+    Initializing {},
+    Pending {},
+    Terminating {},
+    Deleted {},
+    MachineLost {},
+    KubeletDown {},
+    Cordoned {},
+    DiskFills {
+        used: u8,
+        per_hour: u8,
+    },
+    NeedsMemory {
+        size: Size,
+    },
+    Overload {
+        load: u16,
+    },
+    Rollout {},
+    ScaledToZero {},
+    Reapplied {},
+    ChainHalt {},
+    ApiDown {},
+    ApiSlow {
+        latency: Duration,
+    },
+    OperatorDown {},
+    OperatorCutOff {},
+    OperatorKilled {
+        at_write: u16,
+        #[serde(default)]
+        after: bool,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub(crate) struct Crash {
+    pub exit_code: u8,
+    pub reason: String,
+    pub message: String,
+    pub after: Option<Duration>,
+}
+
+/// What a fault can happen to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    PodOrReference,
+    Pod,
+    Workload,
+    Chain,
+    ControlPlane,
+}
+
+impl Default for Crash {
+    fn default() -> Self {
+        Self { exit_code: 1, reason: "Error".into(), message: String::new(), after: None }
+    }
+}
+
+impl Fault {
+    /// As a file has it.
+    pub fn name(&self) -> String {
+        json!(self).as_object().and_then(|fault| fault.keys().next().cloned()).unwrap_or_default()
+    }
+
+    pub fn scope(&self) -> Scope {
+        match self {
+            Self::Crash(_)
+            | Self::CrashLoop(_)
+            | Self::Starting {}
+            | Self::Initializing {}
+            | Self::Pending {}
+            | Self::Terminating {}
+            | Self::Deleted {}
+            | Self::MachineLost {}
+            | Self::KubeletDown {}
+            | Self::Cordoned {}
+            | Self::DiskFills { .. }
+            | Self::NeedsMemory { .. } => Scope::Pod,
+            Self::Overload { .. } | Self::Rollout {} | Self::ScaledToZero {} | Self::Reapplied {} => {
+                Scope::Workload
+            }
+            Self::ChainHalt {} => Scope::Chain,
+            Self::ApiDown {}
+            | Self::ApiSlow { .. }
+            | Self::OperatorDown {}
+            | Self::OperatorCutOff {}
+            | Self::OperatorKilled { .. } => Scope::ControlPlane,
+            _ => Scope::PodOrReference,
+        }
+    }
+
+    /// Whether it happens, and does not last.
+    pub fn is_momentary(&self) -> bool {
+        matches!(
+            self,
+            Self::Crash(_)
+                | Self::Deleted {}
+                | Self::Rollout {}
+                | Self::Reapplied {}
+                | Self::OperatorKilled { .. }
+        )
+    }
+
+    /// Whether it is work that ends when it is done, and that a restart would lose.
+    pub fn is_progress(&self) -> bool {
+        matches!(self, Self::Starting {} | Self::Initializing {} | Self::Syncing { .. })
+    }
+
+    /// Whether it happens to a pod, and not to one of its processes.
+    pub fn hits_all_containers(&self) -> bool {
+        self.deletes_pod() || self.is_of_the_machine()
+    }
+
+    /// Whether the next pod is scheduled elsewhere.
+    pub fn is_of_the_machine(&self) -> bool {
+        matches!(self, Self::MachineLost {} | Self::KubeletDown {} | Self::Cordoned {})
+    }
+
+    /// Whether it begins with the deletion of the pod.
+    pub fn deletes_pod(&self) -> bool {
+        matches!(self, Self::Initializing {} | Self::Pending {} | Self::Terminating {} | Self::Deleted {})
+    }
+}
