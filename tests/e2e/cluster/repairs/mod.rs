@@ -5,11 +5,11 @@ mod fleet;
 mod prometheus;
 mod storage;
 
-use std::{fs, time::Duration};
+use std::{fs, sync::mpsc, time::Duration};
 
 use mainstay_test_support::cluster::{
-    control::{block, component_pid, get, kubectl, pid, signal, wait_at_most, wait_for},
-    scenario::PRESET_PATIENCE,
+    control::{all_healthy, block, component_pid, get, kubectl, pid, signal, wait_at_most, wait_for},
+    scenario::{PRESET_PATIENCE, get_json},
 };
 use serde_json::{Value, json};
 
@@ -62,7 +62,7 @@ fn container_that_is_killed_for_memory_runs_again_with_more() {
             json!(["/bin/sh", "-c", format!("{} && exec cometbft \"$@\"", fill.replace('$', "$$")), "sh"]);
         node["resources"]["limits"] = json!({"memory": "120Mi"});
     });
-    let healthy = || mainstay_test_support::cluster::control::all_healthy(&fleet.scenario.namespace, POLICY, 2);
+    let healthy = || all_healthy(&fleet.scenario.namespace, POLICY, 2);
     wait_at_most("two healthy nodes", PRESET_PATIENCE, healthy).expect("a repair");
 
     for name in ["full-0", "full-1"] {
@@ -137,8 +137,20 @@ fn damaged_database_is_reset_in_place() {
             "volumeMounts": [{"name": "data", "mountPath": "/home/node"}, {"name": "orders", "mountPath": "/etc/mainstay-resync"}]}]);
     });
     fleet.scenario.wait_until_healthy(POLICY, 2);
+    let (namespace, (sender, seen)) = (fleet.scenario.namespace.clone(), mpsc::channel());
+    let reader = Repeated::start(Duration::from_secs(5), move || {
+        let order =
+            kubectl(&["-n", &namespace, "get", "configmap", "mainstay-resync", "-o=jsonpath={.data.full-1}"]);
+        drop(sender.send(order.unwrap_or_default()));
+    });
     let resync = damage_and_wait_for_resync(&fleet);
+    reader.stop();
 
+    let order = seen.iter().find_map(|order| serde_json::from_str::<Value>(&order).ok()).expect("an order");
+    let trusted = &order["trustedBlock"];
+    let block =
+        get_json((&fleet.scenario.address("val-0"), 26657), &format!("/block?height={}", trusted["height"]));
+    assert_eq!(trusted["hash"].as_str().expect("a hash"), block["result"]["block_id"]["hash"]);
     let old = format!(".mainstay/{}/old/data/blockstore.db", resync["metadata"]["uid"].as_str().expect("a uid"));
     assert!(fleet.storage.folder_of("data-full-1").join(old).is_dir());
     let orders = || get(&["-n", &fleet.scenario.namespace, "configmap", "mainstay-resync"]);
