@@ -116,7 +116,7 @@ validations:
   message: an order in this ConfigMap replaces the data of a node, which needs the verb delete on persistentvolumeclaims
 {{- end }}
 
-{{/* Whether a known line is found in a log tells a little about that log. */}}
+{{/* Whether a known line is found in a log reveals a little about that log. */}}
 {{- define "mainstay.repairBound.log-lines" -}}
 validations:
 - expression: authorizer.group('').resource('pods').subresource('log').namespace(request.namespace).check('get').allowed()

@@ -1,4 +1,4 @@
-//! Causes that the log of a pod tells. Nothing of it is kept but the text that was looked for.
+//! Causes that the log of a pod shows. Nothing of it is kept but the text that was looked for.
 
 use super::{Case, Cause, Diagnosis, has_not_recovered_from_exit};
 use crate::{

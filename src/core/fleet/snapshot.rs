@@ -57,7 +57,7 @@ pub struct TargetSnapshot {
     pub is_optimistic: bool,
     /// Whether its process took the last connection, whatever it then answered.
     pub accepts_connections: bool,
-    /// What its log tells about the present outage.
+    /// What its log shows about the present outage.
     pub logged: Option<LoggedCause>,
     pub inspection: Option<Arc<Inspection>>,
     /// The state of its pod according to the cache.

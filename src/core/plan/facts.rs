@@ -84,7 +84,7 @@ pub struct TargetFacts {
     /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_signed: bool,
-    /// What its log tells, if a restart cannot repair that.
+    /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,
     /// Whether the step was requested manually, so that the mode does not matter.

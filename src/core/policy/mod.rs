@@ -74,7 +74,7 @@ pub struct Policy {
     pub sinks: Vec<String>,
 }
 
-/// A line by which the policy tells a cause.
+/// A line by which the policy recognises a cause.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OwnLine {
     /// In lower case.

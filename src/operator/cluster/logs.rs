@@ -32,7 +32,7 @@ pub async fn read_log(
         ..LogParams::default()
     };
     let request = collection(&pod.namespace, "pods").logs(&pod.name, &params).map_err(unsent(DOING))?;
-    // As bytes: a log need not be UTF-8, and one that breaks off still tells.
+    // As bytes: a log need not be UTF-8, and one that breaks off is still of use.
     let read = async {
         let (stream, mut bytes) = (client.request_stream(request).await?, Vec::new());
         drop(Box::pin(stream.take(MOST_BYTES.into())).read_to_end(&mut bytes).await);

@@ -1,4 +1,4 @@
-//! The steps that repair what a restart cannot, and the lines by which a policy tells their causes.
+//! The steps that repair what a restart cannot, and the lines by which a policy recognises their causes.
 
 use std::collections::BTreeMap;
 
@@ -122,7 +122,7 @@ pub struct SnapshotSource {
     pub cron_job: Option<String>,
 }
 
-/// A line by which a client tells why it fails.
+/// A line by which a client reports why it fails.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LogLine {

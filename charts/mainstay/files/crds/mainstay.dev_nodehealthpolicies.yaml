@@ -353,7 +353,7 @@ spec:
                   Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
                   chart's `logs.enabled`, in the end of its log.
                 items:
-                  description: A line by which a client tells why it fails.
+                  description: A line by which a client reports why it fails.
                   properties:
                     cause:
                       description: |-
