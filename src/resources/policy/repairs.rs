@@ -113,6 +113,7 @@ pub struct DataSource {
 pub struct SnapshotSource {
     /// Labels that it must have.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 16, "additionalProperties" = {"type": "string", "maxLength": 63}))]
     pub match_labels: BTreeMap<String, String>,
     /// Its highest age. Default: 48h.
     pub max_age: Option<Duration>,

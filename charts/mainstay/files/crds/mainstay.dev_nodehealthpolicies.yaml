@@ -818,8 +818,10 @@ spec:
                                   type: string
                                 matchLabels:
                                   additionalProperties:
+                                    maxLength: 63
                                     type: string
                                   description: Labels that it must have.
+                                  maxProperties: 16
                                   type: object
                                 maxAge:
                                   description: 'Its highest age. Default: 48h.'
