@@ -35,7 +35,7 @@ pub const PODS: &str = "/api/v1/namespaces/chain/pods";
 pub const STOP: &str = "/api/v1/namespaces/mainstay-system/configmaps/mainstay-stop";
 
 /// What the chart grants with its default values.
-const PERMISSIONS: &str = "tests/e2e/chart/snapshots";
+const PERMISSIONS: &str = "tests/e2e/chart/snapshots/e2e__chart__rights__permissions_match_the_reviewed_list.snap";
 /// Resources that the chart grants only with the values for failover, jobs, readiness gates or logs.
 const OPTIONAL: [&str; 8] = [
     "failovergroups",
@@ -348,9 +348,7 @@ impl Scenario {
     #[track_caller]
     pub fn finish(&self) {
         assert_eq!(self.count_locks(), 0, "{}", self.describe());
-        let files = fs::read_dir(repository(PERMISSIONS)).expect("the snapshots of the chart").flatten();
-        let mut lists = files.filter(|file| file.file_name().to_string_lossy().contains("permissions"));
-        let granted = fs::read_to_string(lists.next().expect("the reviewed permissions").path()).expect("a text");
+        let granted = fs::read_to_string(repository(PERMISSIONS)).expect("the reviewed permissions");
         let requests = self.api_requests();
         let denied = requests.iter().filter(|request| !is_permitted(request, &granted));
         let denied: BTreeSet<_> = denied.map(|request| format!("{} {}", request.method, request.uri)).collect();
