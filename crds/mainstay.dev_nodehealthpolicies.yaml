@@ -858,6 +858,34 @@ spec:
                     required:
                     - from
                     type: object
+                  rollout:
+                    description: 'Under `updateStrategy: OnDelete`, replace outdated pods one at a time, and stop at the first that fails.'
+                    properties:
+                      rollbackTo:
+                        description: |-
+                          The former images that can read the data of their successors: a pod that fails gets such an image back. A `*` at the
+                          end stands for any text. It needs the chart's `upgrade.enabled`.
+                        items:
+                          maxLength: 512
+                          minLength: 2
+                          type: string
+                        maxItems: 16
+                        type: array
+                      soak:
+                        description: 'For how long a new pod must work before the next is replaced. Default: 10m.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      within:
+                        description: 'Time from the removal of a pod to a healthy replacement. Default: 30m.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
                   standby:
                     description: |-
                       Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
@@ -912,6 +940,30 @@ spec:
                         description: |-
                           For how long a more wanted pod must be healthy, and the upstream must have served, before the first takes its place.
                           Default: 1h.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
+                  upgrade:
+                    description: |-
+                      Pull the image that the Network declares for an upgrade, and switch each pod to it after its own halt. Only for
+                      `FullNode`, `Sentry` and `Validator`. It needs the chart's `upgrade.enabled`.
+                    properties:
+                      approved:
+                        description: In mode `Approve`, the images that need no further approval. Changing this needs the verb `approve`.
+                        items:
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        type: array
+                      holdBack:
+                        description: 'Whether one full node or standby keeps its old release and data until the others have passed. Default: true.'
+                        type: boolean
+                      within:
+                        description: 'Time from the switch to a node that works again. Default: 2h.'
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:

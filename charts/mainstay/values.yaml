@@ -122,6 +122,13 @@ memory:
   # The highest limit of any container, such as 64Gi. Required if enabled.
   max: ""
 
+upgrade:
+  # Whether policies (remediation.upgrade, rollout.rollbackTo) may change the images of pods. Grants Mainstay the permission to
+  # set these images, and to have them pulled ahead. Needs logs.enabled and admission.enabled.
+  enabled: false
+  # The only images that the API server lets Mainstay set. A * at the end stands for any text: registry.example.org/gaia:*
+  images: []
+
 move:
   # Whether policies (remediation.move) may remove pods from lost machines. Grants Mainstay the permission to read claims and
   # volumes, and to delete a terminating pod by force.

@@ -74,7 +74,7 @@ pub(super) fn answer(
         ("PUT", _, "" | "status" | "finalize") => {
             changed(&place, request, cluster.replace(&place.at(), request.object()?, &how)?, moment)
         }
-        ("PATCH", _, "" | "status" | "resize") => {
+        ("PATCH", _, "" | "status" | "resize" | "ephemeralcontainers") => {
             changed(&place, request, cluster.patch(&place.at(), &request.patch()?, &how, moment)?, moment)
         }
         ("DELETE", _, "") => {

@@ -1,7 +1,7 @@
 //! A Kubernetes API server in memory, for demonstrations and tests. It is independent of Mainstay.
 //!
 //! It supports what an operator, `kubectl` and Helm charts need: lists and watches with versions, bookmarks and 410; merge,
-//! strategic, JSON and apply patches; status, scale, resize and eviction; preconditions, finalizers and graceful deletion; custom
+//! strategic, JSON and apply patches; status, scale, resize, ephemeral containers and eviction; preconditions, finalizers and graceful deletion; custom
 //! resource definitions with defaults, pruning, schemas and CEL rules; tables, discovery and events. [`Faults`] injects
 //! errors. [`controllers`] simulates the controllers and kubelets of a cluster.
 //!

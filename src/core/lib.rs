@@ -15,3 +15,4 @@ pub mod policy;
 pub mod remediation;
 pub mod signal;
 pub mod steps;
+pub mod upgrade;

@@ -4,6 +4,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 
+/// The name of the upgrade that a drill can plan.
+pub(super) const UPGRADE: &str = "v2";
 /// The software of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Software {
@@ -53,6 +55,8 @@ pub enum Condition {
 /// The demonstration has two chains with the same heights, which differ in their block time. A drill has one.
 #[derive(Clone, Debug)]
 pub(super) struct Chain {
+    /// The height of the plan in its state.
+    pub upgrade_height: Option<u64>,
     /// What the nodes report; `None` for the ids of the demonstration.
     pub id: Option<Arc<str>>,
     /// What the execution clients of beacon nodes report instead.
@@ -125,6 +129,7 @@ impl Default for Chain {
             first_height: 1_000,
             block_time: 1_000,
             ethereum_block_time: 2_000,
+            upgrade_height: None,
             halted: None,
             ethereum_halted: None,
             follows_clock: true,

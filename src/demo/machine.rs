@@ -215,6 +215,10 @@ impl Machines {
         state.votes.set(name, votes, height);
     }
 
+    pub(super) fn set_upgrade_height(&self, height: Option<u64>) {
+        self.state().chain.upgrade_height = height;
+    }
+
     pub(super) fn set_lost(&self, machines: BTreeSet<String>) {
         self.state().lost = machines;
     }

@@ -27,6 +27,8 @@ pub(super) struct Symptoms {
     pub forked_at: Option<u64>,
     /// Its state after its last block is not the chain's.
     pub has_wrong_state: bool,
+    /// Its application has not executed its last block.
+    pub has_halted: bool,
     /// It is an execution client without a state yet: its latest block is 0, whatever it has downloaded.
     pub is_in_first_sync: bool,
     /// Its own health check fails.

@@ -10,7 +10,7 @@ pub struct Governance {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(min = 1, max = 128)))]
     pub voters: Vec<String>,
-    /// The images that nodes need for upgrades.
+    /// The images that nodes need for upgrades. `spec.declaredUpgrades` does the same for every family.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub images: Vec<UpgradeImage>,

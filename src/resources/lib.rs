@@ -28,6 +28,7 @@ mod signing;
 mod size;
 mod strict;
 mod threshold;
+mod upgrades;
 mod witnesses;
 
 pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
@@ -60,6 +61,7 @@ pub use signing::{
 pub use size::{Percent, Size};
 pub use strict::DecodeStrictly;
 pub use threshold::{HealthyShare, Threshold, ThresholdError};
+pub use upgrades::{DeclaredUpgrade, ImageAction, PULL_CONTAINER, PullAction, RolloutAction};
 pub use witnesses::{WitnessParty, Witnesses};
 
 /// The API group of every kind in this module.

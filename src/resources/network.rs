@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{Duration, Governance, Witnesses, policy::Budget};
+use super::{DeclaredUpgrade, Duration, Governance, Witnesses, policy::Budget};
 
 /// One chain: its identity, the namespaces that may use it, and external reference nodes.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -67,6 +67,10 @@ pub struct NetworkSpec {
     /// chains without readable upgrade plans.
     #[serde(default)]
     pub upgrades: Upgrades,
+    /// The images for upgrades, and the heights or times of those that the chain does not announce.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub declared_upgrades: Vec<DeclaredUpgrade>,
     /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none.
     #[serde(default = "default_max_concurrent")]
     #[schemars(range(min = 0, max = 1000))]
@@ -141,11 +145,13 @@ pub struct NetworkStatus {
     pub reference_head: Option<ReferenceHeadStatus>,
     /// The upgrade that the chain has planned.
     pub upgrade: Option<UpgradeStatus>,
+    /// The last planned upgrade that the chain has reached.
+    pub last_upgrade: Option<UpgradeStatus>,
     /// The last response of each reference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
     /// `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
-    /// those of forecasts, witnesses and governance exist only while they are true.
+    /// those of upgrades, forecasts, witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
@@ -174,6 +180,12 @@ pub struct UpgradeStatus {
     pub name: String,
     /// The height at which nodes of the old version halt.
     pub height: i64,
+    /// Whether the new release runs ahead of that height, and the chain does not halt.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_halt: bool,
+    /// When it is due at the measured block time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub due_at: Option<Time>,
 }
 
 /// The last response of a reference.

@@ -99,7 +99,7 @@ pub struct TargetIdentity {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, restart, move, resync, job, failover, standby and page"))]
+#[x_kube(validation = Rule::new("[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.upgrade), has(self.pull), has(self.rollback), has(self.rollout), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1").message("exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, upgrade, pull, rollback, rollout, restart, move, resync, job, failover, standby and page"))]
 pub struct Action {
     /// Make the pod the only one with the label `mainstay.dev/serving: "true"`.
     pub switch_upstream: Option<RotationAction>,
@@ -115,6 +115,14 @@ pub struct Action {
     pub grow: Option<GrowAction>,
     /// Raise the memory limit of a container.
     pub memory: Option<MemoryAction>,
+    /// Switch the pod to the declared image of an upgrade.
+    pub upgrade: Option<crate::ImageAction>,
+    /// Have the pod's machine pull that image ahead.
+    pub pull: Option<crate::PullAction>,
+    /// Give the pod its image of before a rollout back.
+    pub rollback: Option<crate::ImageAction>,
+    /// Remove the pod, so that its `StatefulSet` recreates it with a new revision.
+    pub rollout: Option<crate::RolloutAction>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<RestartAction>,
     /// Remove the pod from a lost or cordoned machine.
@@ -129,6 +137,13 @@ pub struct Action {
     pub standby: Option<StandbyAction>,
     /// Alert an operator.
     pub page: Option<PageAction>,
+}
+
+impl Action {
+    /// The change of an upgrade or a rollback.
+    pub fn image(&self) -> Option<&crate::ImageAction> {
+        self.upgrade.as_ref().or(self.rollback.as_ref())
+    }
 }
 
 /// Parameters of a change of rotation, at the time of the decision.

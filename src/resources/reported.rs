@@ -58,6 +58,7 @@ words! {
         VoteMissing,
         UpgradePlanned,
         UpgradeUnprepared,
+        UpgradeAtRisk,
         Slashing,
         SlashingChanged,
         GovernanceUnknown,
@@ -77,6 +78,8 @@ words! {
         DiskWatched,
         RepairBlocked,
         AheadOfTemplate,
+        RollingOut,
+        RolloutStopped,
         // Forecasts and anomalies, of policies and networks.
         RunningOut,
         Forecast,
@@ -157,6 +160,8 @@ words! {
         NotAllowed,
         MemoryShare,
         NotGranted,
+        PodsOutdated,
+        PodFailed,
         Resized,
         // Forecasts and anomalies.
         LimitNear,
@@ -221,6 +226,7 @@ words! {
         InRotation,
         HandedOver,
         Resized,
+        Pulled,
         Serving,
         DryRun,
         // Failed.
@@ -261,6 +267,8 @@ words! {
         /// Its blocks or its state are not the chain's.
         WrongState,
         UpgradeNeeded,
+        /// It has not worked since it got another release.
+        BadRelease,
         ChainHalted,
         Key,
         Wallet,

@@ -85,7 +85,7 @@ impl AnySource {
                 let others = references.iter().filter_map(|reference| reference.rest.clone());
                 let others = others.map(|url| Endpoint::new(client.clone(), Ok(url), timeout));
                 let asked: Vec<_> = rest.as_ref().map(|port| at(port, "")).into_iter().chain(others).collect();
-                let rest = (!asked.is_empty()).then(|| Rest::new(asked, chain.clone()));
+                let rest = (!asked.is_empty()).then(|| Rest::new(asked, rest.is_some(), chain.clone()));
                 Self::CometBft(Box::new(CometBft::new(endpoint(port), chain, rest)))
             }
             SourceKind::Execution(port) => Self::Execution(Box::new(Execution::new(endpoint(port), chain))),
@@ -156,7 +156,7 @@ impl AnySource {
         let rpc = endpoint(&reference.url);
         Some(match family {
             Family::CometBFT => {
-                let rest = reference.rest.as_ref().map(|url| Rest::new(vec![endpoint(url)], chain.clone()));
+                let rest = reference.rest.as_ref().map(|url| Rest::new(vec![endpoint(url)], true, chain.clone()));
                 Self::CometBft(Box::new(CometBft::new(rpc, chain, rest)))
             }
             Family::EthereumExecution => Self::Execution(Box::new(Execution::new(rpc, chain))),

@@ -27,8 +27,8 @@ pub struct Consensus {
     support: Support,
     spec: Option<Spec>,
     validators: Validators,
-    /// The epoch of the last fork that the node knows.
-    fork: Option<u64>,
+    /// The epochs of the forks that the node knows.
+    forks: Option<Vec<u64>>,
 }
 
 /// Constants of the chain.
@@ -128,7 +128,7 @@ impl Consensus {
             support: Support::new(),
             spec: None,
             validators: Validators::new(validators),
-            fork: None,
+            forks: None,
         }
     }
 
@@ -218,10 +218,10 @@ impl Node for Consensus {
         let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;
         Self::finality(session, slots / spec.slots_per_epoch, report).await;
         if refresh {
-            self.fork = forks::of_consensus(session).await;
+            self.forks = forks::of_consensus(session).await;
         }
         let begins = |epoch: u64| slot_at(epoch.saturating_mul(spec.slots_per_epoch)).unsigned_abs() / 1_000_000;
-        forks::report(self.fork.map(begins), report);
+        forks::report(self.forks.as_ref().map(|epochs| epochs.iter().copied().map(begins)), report);
         // The state of a node that catches up is old.
         if !syncing.is_syncing {
             self.validators.poll(session, report).await;

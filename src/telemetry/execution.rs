@@ -34,8 +34,8 @@ pub struct Execution {
     /// The last known head.
     last: Option<Header>,
     heights: Heights,
-    /// The Unix time of the last fork that the node knows.
-    fork: Option<u64>,
+    /// The Unix times of the forks that the node knows.
+    forks: Option<Vec<u64>>,
     pub(crate) peer_heads: PeerHeads,
 }
 
@@ -77,7 +77,7 @@ impl Execution {
             support: Support::new(),
             last: None,
             heights: Heights::new(),
-            fork: None,
+            forks: None,
             peer_heads: PeerHeads::new(),
         }
     }
@@ -210,9 +210,9 @@ impl Node for Execution {
         let ready = ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
         report.report(Signal::ClientReady, ready, flag);
         if refresh {
-            self.fork = forks::of_execution(session).await;
+            self.forks = forks::of_execution(session).await;
         }
-        forks::report(self.fork, report);
+        forks::report(self.forks.as_ref().map(|times| times.iter().copied()), report);
         Ok(())
     }
 }

@@ -119,6 +119,9 @@ fn configure(home: &Path, spec: &Spec, member: &Member, peers: &str) -> Result<(
         // Ten minutes, as the default of 100 blocks means, with any block time. A validator that misses half is jailed.
         let window = 600_000 / spec.block_time;
         genesis["app_state"]["slashing"]["params"]["signed_blocks_window"] = window.to_string().into();
+        // Tests wait for their proposals.
+        let governance = &mut genesis["app_state"]["gov"]["params"];
+        (governance["voting_period"], governance["expedited_voting_period"]) = ("12s".into(), "6s".into());
     }
     write(&path, format!("{genesis:#}\n"))
 }

@@ -1,7 +1,7 @@
 //! Images without a registry or a container engine: docker-archive files with one layer, identical for equal content.
 use crate::run::{Context, Failure, Result, command, make_dir, output};
 use crate::state_dir;
-use crate::tools::{GoModule, PAUSE};
+use crate::tools::{GoModule, NEXT_WASMD, PAUSE};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -52,6 +52,18 @@ pub fn pause() -> Result<PathBuf> {
 /// Writes the image of a chain's nodes into the cache, if it is not there.
 pub fn chain(kind: Kind) -> Result<PathBuf> {
     cached(GoModule::of(kind), &SHELL, &chain_name(kind)?, &format!("{USER}:{USER}"))
+}
+
+/// Writes the image of wasmd's next release into the cache, if it is not there. A script finds the file `/etc/next` in it.
+pub fn next_wasmd() -> Result<PathBuf> {
+    let folder = NEXT_WASMD.ensure()?;
+    let tar = archive(&folder, "-shell")?;
+    if !tar.is_file() {
+        let mut image = Image::of(NEXT_WASMD, &folder, &SHELL, &format!("{USER}:{USER}"))?;
+        image.files.insert("/etc/next".into(), Vec::new());
+        image.write("mainstay.test/wasmd:next", &tar)?;
+    }
+    Ok(tar)
 }
 
 /// Writes the same image with another program, for nodes that are started by a launcher. It is created every time, because

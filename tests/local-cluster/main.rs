@@ -122,6 +122,8 @@ enum Image {
         #[arg(long, value_name = "PROGRAM")]
         beside: Option<PathBuf>,
     },
+    /// The image of wasmd with a handler for the upgrade `v2`.
+    NextWasmd,
     /// A dynamically linked program with its libraries.
     Program {
         /// The program.
@@ -241,6 +243,7 @@ fn image(wanted: &Image) -> Result<()> {
         Image::Pause => say!("{}", image::pause()?.display()),
         Image::Chain { kind, beside: None } => say!("{}", image::chain(*kind)?.display()),
         Image::Chain { kind, beside: Some(other) } => say!("{}", image::chain_beside(*kind, other)?.display()),
+        Image::NextWasmd => say!("{}", image::next_wasmd()?.display()),
         Image::Program { bin, with, name, out } => {
             make_dir(out.parent().unwrap_or(out))?;
             image::program(bin, with, name, out)?;

@@ -1,10 +1,12 @@
 //! The programs of the cluster. Kubernetes, etcd and Helm come prebuilt. The others are built once from the Go modules in
 //! `tools/`, and cached by a hash of them.
 use crate::image;
-use crate::run::{Context, Failure, Result, command, make_dir, output, tail};
+use crate::run::{Context, Failure, Result, command, make_dir, output, tail, write};
 use crate::state_dir;
 use mainstay_local_cluster::kind::Kind;
+use serde_json::json;
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -19,6 +21,8 @@ pub struct GoModule {
     module: Option<&'static str>,
     /// The argument of `go build`: the module's `tool` lines or its own `main`.
     package: &'static str,
+    /// For a package of ours that adds files to a command of the module: that command.
+    extends: Option<&'static str>,
     /// Roughly how long a cold build takes on two cores.
     cold: &'static str,
 }
@@ -28,6 +32,7 @@ pub const CONTAINERD: GoModule = GoModule {
     name: "containerd",
     module: Some("github.com/containerd/containerd/v2"),
     package: "tool",
+    extends: None,
     cold: "1 minute",
 };
 /// The `CometBFT` node.
@@ -35,16 +40,19 @@ pub const COMETBFT: GoModule = GoModule {
     name: "cometbft",
     module: Some("github.com/cometbft/cometbft"),
     package: "tool",
+    extends: None,
     cold: "30 seconds",
 };
 /// The process that holds a pod's namespaces.
-pub const PAUSE: GoModule = GoModule { name: "pause", module: None, package: ".", cold: "5 seconds" };
+pub const PAUSE: GoModule =
+    GoModule { name: "pause", module: None, package: ".", extends: None, cold: "5 seconds" };
 
 /// Prometheus' own parser of metrics, to compare results and speed with Mainstay's. Not a part of the cluster.
 pub const PROMPARSE: GoModule = GoModule {
     name: "promparse",
     module: Some("github.com/prometheus/prometheus"),
     package: ".",
+    extends: None,
     cold: "20 seconds",
 };
 
@@ -55,12 +63,21 @@ pub const GETH: GoModule = GoModule {
     name: "geth",
     module: Some("github.com/ethereum/go-ethereum"),
     package: "tool",
+    extends: None,
     cold: "90 seconds",
 };
 /// A Cosmos SDK chain with slashing, governance and upgrades. Its virtual machine is a library of C that the linker
 /// takes from the module's own folder.
-pub const WASMD: GoModule =
-    GoModule { name: "wasmd", module: Some("github.com/CosmWasm/wasmd"), package: "tool", cold: "6 minutes" };
+pub const WASMD: GoModule = GoModule {
+    name: "wasmd",
+    module: Some("github.com/CosmWasm/wasmd"),
+    package: "tool",
+    extends: None,
+    cold: "6 minutes",
+};
+/// The same chain with a handler for the upgrade `v2`.
+pub const NEXT_WASMD: GoModule =
+    GoModule { package: "./next", extends: Some("github.com/CosmWasm/wasmd/cmd/wasmd"), ..WASMD };
 /// Programs for tests and other kinds of chains, built at their first use.
 pub const OTHERS: [GoModule; 3] = [PROMPARSE, GETH, WASMD];
 
@@ -127,6 +144,9 @@ impl GoModule {
         for file in ["go.mod", "go.sum", "main.go"] {
             hash.update(fs::read(self.sources().join(file)).unwrap_or_default());
         }
+        if self.extends.is_some() {
+            hash.update(fs::read(self.sources().join(self.package).join("upgrade.go")).unwrap_or_default());
+        }
         hash.update(self.ldflags());
         let hash = format!("{:x}", hash.finalize());
         Ok(state_dir::cache()?.join("bin").join(format!("{}-{version}-{hash:.12}", self.name)))
@@ -153,6 +173,19 @@ impl GoModule {
         Ok(dir)
     }
 
+    /// Lets Go find the files of the extended command in our package.
+    fn write_overlay(self, bin: &Path) -> Result<Option<PathBuf>> {
+        let Some(package) = self.extends else { return Ok(None) };
+        let mut list = command("go", ["list", "-f", "{{.Dir}}", package]);
+        let folder = output(list.current_dir(self.sources()).env("GOWORK", "off"))?;
+        let files = fs::read_dir(folder.trim()).context(format_args!("reading {package}"))?.flatten();
+        let ours = self.sources().join(self.package.trim_start_matches("./"));
+        let places: BTreeMap<_, _> = files.map(|file| (ours.join(file.file_name()), file.path())).collect();
+        let path = bin.join(format!("{}.overlay.json", self.name));
+        write(&path, json!({"Replace": places}).to_string())?;
+        Ok(Some(path))
+    }
+
     fn build(self, bin: &Path, dir: &Path) -> Result<()> {
         output(&mut command("go", ["version"]))
             .context("Go 1.26 or newer is needed to build the local cluster")?;
@@ -168,7 +201,8 @@ impl GoModule {
         let mut child = command("go", ["build", "-mod=readonly", "-trimpath", "-buildvcs=false", "-ldflags"])
             .arg(self.ldflags())
             .arg("-o")
-            .arg(format!("{}/", work.display()))
+            .arg(format!("{}/{}", work.display(), if self.extends.is_some() { name } else { "" }))
+            .args(self.write_overlay(bin)?.map(|path| format!("-overlay={}", path.display())))
             .arg(self.package)
             .current_dir(self.sources())
             .env("CGO_ENABLED", if self.is_linked() { "1" } else { "0" })

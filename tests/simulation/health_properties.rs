@@ -301,6 +301,7 @@ fn chain(references: usize) -> Chain {
         stalled_after: 120_000,
         max_concurrent: 1,
         upgrades: true,
+        declared: Vec::new(),
         host_network_namespaces: Vec::new(),
     })
 }

@@ -47,6 +47,8 @@ pub fn with_every_step(mut policy: Policy) -> Policy {
         "standby": {"primary": "hermes", "secondary": "spare"},
         "grow": {"max": "1Ti", "above": "80%", "fullWithin": "24h", "by": "25%", "within": "1m", "cooldown": "1h", "anyClaim": false},
         "memory": {"max": "64Gi", "by": "25%"},
+        "upgrade": {"holdBack": true, "within": "1m"},
+        "rollout": {"soak": "1m", "within": "1m", "rollbackTo": ["gaia:*"]},
         "move": {"after": "1m", "within": "1m"},
         "resync": {"from": [{"prepare": "reset"}], "causes": [], "withoutSibling": false, "keepOld": "1h", "within": "1m", "cooldown": "1h"},
         "page": true,

@@ -62,6 +62,7 @@ pub fn profiles() -> [(&'static str, Value); 3] {
 pub fn repair_values() -> Value {
     let snapshots = json!({"enabled": true, "claimPrefixes": ["data-full-"], "max": "2Ti"});
     json!({"logs": {"enabled": true}, "grow": {"enabled": true, "max": "1Ti"}, "memory": {"enabled": true, "max": "64Gi"},
+        "upgrade": {"enabled": true, "images": ["gaia:v2", "registry.example.org/osmosis:*"]},
         "move": {"enabled": true}, "resync": {"enabled": true, "snapshots": snapshots}})
 }
 
@@ -74,6 +75,7 @@ fn everything() -> Value {
         "memory": repairs["memory"],
         "move": repairs["move"],
         "resync": repairs["resync"],
+        "upgrade": repairs["upgrade"],
         "namespaces": ["cosmos", NAMESPACE],
         "replicas": 3,
         "standby": {"enabled": true},

@@ -133,13 +133,16 @@ env:
 {{/* The permissions for repairs that the values grant, separated by commas. */}}
 {{- define "mainstay.granted" -}}
 {{- $granted := list -}}
-{{- range list "logs" "grow" "memory" "move" "resync" -}}
+{{- range list "logs" "grow" "memory" "move" "resync" "upgrade" -}}
 {{- if (get $.Values . | default dict).enabled }}{{ $granted = append $granted . }}{{ end -}}
 {{- end -}}
 {{- range list "grow" "memory" -}}
 {{- if and (has . $granted) (not (get $.Values .).max) -}}
 {{- fail (printf "%s.max is not set: set it to the largest size that Mainstay may ask for" .) -}}
 {{- end -}}
+{{- end -}}
+{{- if and (has "upgrade" $granted) (not (and (has "logs" $granted) .Values.admission.enabled)) -}}
+{{- fail "upgrade.enabled needs logs.enabled, because a node that exits at an upgrade says so only in its log, and admission.enabled, without which Mainstay could run any image" -}}
 {{- end -}}
 {{- with (.Values.resync).snapshots -}}
 {{- if .enabled -}}

@@ -67,6 +67,11 @@
   resources: [pods/resize]
   verbs: [patch]
 {{- end }}
+{{- if has "upgrade" $granted }}
+- apiGroups: [""]
+  resources: [pods/ephemeralcontainers]
+  verbs: [patch]
+{{- end }}
 {{- if or (has "grow" $granted) (has "move" $granted) (has "snapshots" $granted) }}
 - apiGroups: [""]
   resources: [persistentvolumeclaims]

@@ -87,6 +87,43 @@ validations:
   message: Mainstay can only raise a memory limit, up to {{ .Values.memory.max }} (memory.max of its chart)
 {{- end }}
 
+{{/*
+The variables `after` and `before`, the containers of these lists, and a validation: each new image is one of upgrade.images.
+The list is in the policy itself: of several parameter objects all would have to agree, and a missing one would either allow
+any image or block every update of a pod.
+*/}}
+{{- define "mainstay.listedImages" -}}
+variables:
+{{- range $name, $object := dict "after" "object" "before" "oldObject" }}
+- {name: {{ $name }}, expression: "[]{{ range $.lists }} + dyn({{ $object }}.spec).?{{ . }}.orValue([]){{ end }}"}
+{{- end }}
+- name: changed
+  expression: variables.after.filter(new, !variables.before.exists(old, old.name == new.name && old.image == new.image))
+validations:
+- expression: >-
+    variables.changed.all(new, {{ toJson (.root.Values.upgrade.images | default list) }}.exists(listed, string(listed).endsWith('*')
+      ? new.image.startsWith(string(listed).substring(0, size(string(listed)) - 1)) : new.image == listed))
+  reason: Forbidden
+  message: Mainstay can use only the images that upgrade.images of its chart lists
+{{- end }}
+
+{{- define "mainstay.repairBound.images" -}}
+{{ include "mainstay.listedImages" (dict "root" . "lists" (list "containers" "initContainers")) }}
+{{- end }}
+
+{{/* Any other ephemeral container could run a command beside the node's keys. */}}
+{{- define "mainstay.repairBound.pulls" -}}
+{{ include "mainstay.listedImages" (dict "root" . "lists" (list "ephemeralContainers")) }}
+- expression: >-
+    variables.changed.all(new, new.name.startsWith('mainstay-pull-') && new.?command.orValue([]) == ['/dev/null'] &&
+      new.?securityContext.?allowPrivilegeEscalation.orValue(true) == false &&
+      new.?terminationMessagePath.orValue('') == '/dev/termination-log' &&
+      new.all(key, key in ['name', 'image', 'imagePullPolicy', 'command', 'resources', 'securityContext',
+        'terminationMessagePath', 'terminationMessagePolicy']))
+  reason: Forbidden
+  message: Mainstay can add an ephemeral container only to pull its image, without a command that can run
+{{- end }}
+
 {{/* The API server sets the grace period of a pod that has ended, or has no machine, to zero by itself. */}}
 {{- define "mainstay.repairBound.force" -}}
 variables:
@@ -191,6 +228,10 @@ validations:
 {{- end }}
 {{- if has "memory" $granted }}
 {{- include "mainstay.repairBound" (dict "root" . "name" "memory" "resources" "pods/resize" "operations" "UPDATE") }}
+{{- end }}
+{{- if has "upgrade" $granted }}
+{{- include "mainstay.repairBound" (dict "root" . "name" "images" "resources" "pods" "operations" "UPDATE") }}
+{{- include "mainstay.repairBound" (dict "root" . "name" "pulls" "resources" "pods/ephemeralcontainers" "operations" "UPDATE") }}
 {{- end }}
 {{- if has "move" $granted }}
 {{- include "mainstay.repairBound" (dict "root" . "name" "force" "resources" "pods" "operations" "DELETE") }}

@@ -69,6 +69,7 @@ spec:
   {{- range $right := list
     (dict "step" "grow" "would" "enlarge volumes" "verb" "patch" "resource" "persistentvolumeclaims")
     (dict "step" "memory" "would" "resize pods" "verb" "patch" "resource" "pods" "subresource" "resize")
+    (dict "step" "upgrade" "would" "change the images of pods" "verb" "patch" "resource" "pods")
     (dict "step" "resync" "would" "replace the data on volumes" "verb" "delete" "resource" "persistentvolumeclaims") }}
   - expression: >-
       variables.operator ||
@@ -81,6 +82,19 @@ spec:
       'Mainstay would {{ .would }} in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
       ', who may not: ask for a Role that allows the verb {{ .verb }} on {{ .resource }}{{ with .subresource }}/{{ . }}{{ end }} there, or leave {{ .step }} out'
   {{- end }}
+  - expression: >-
+      request.resource.resource != 'nodehealthpolicies' || !object.spec.?remediation.?rollout.?rollbackTo.hasValue() ||
+      authorizer.group('').resource('pods').namespace(request.namespace).check('patch').allowed()
+    reason: Forbidden
+    message: rollout.rollbackTo changes the images of pods, which needs the verb patch on pods in this namespace
+  - expression: >-
+      request.resource.resource != 'nodehealthpolicies' ||
+      object.spec.?remediation.?upgrade.?approved.orValue([]).all(image,
+        oldObject != null && oldObject.spec.?mode.orValue('') == object.spec.mode &&
+        image in oldObject.spec.?remediation.?upgrade.?approved.orValue([])) ||
+      authorizer.group('mainstay.dev').resource('noderemediations').namespace(request.namespace).check('approve').allowed()
+    reason: Forbidden
+    message: upgrade.approved approves remediations, which needs the verb approve on noderemediations in this namespace
   # Checked here because Mainstay creates the failover order under its own name.
   - expression: >-
       variables.operator ||
@@ -225,7 +239,12 @@ spec:
   {{- end }}
   validations:
   - expression: >-
+      {{- if (.Values.upgrade).enabled }}
+      {{- /* Of a container, the API server lets only the image change. admission-repairs.yaml limits that. */}}
+      {{- include "mainstay.equalExcept" (dict "a" "object.spec" "b" "oldObject.spec" "except" (list "containers" "initContainers")) | nindent 6 }} &&
+      {{- else }}
       object.spec == oldObject.spec &&
+      {{- end }}
       variables.after.all(key, key == 'mainstay.dev/in-rotation' ||
         key == 'mainstay.dev/serving' && variables.after[key] in ['true', 'false'] ||
         {{- if .Values.failover.enabled }}

@@ -48,6 +48,7 @@ pub fn synthetic_network(policy: &Policy) -> NetworkPlan {
         max_concurrent: 1,
         budget: Vec::new(),
         upgrades: false,
+        declared: Vec::new(),
         host_network_namespaces: Vec::new(),
     }
 }

@@ -30,6 +30,11 @@ pub trait Runtime: Send + Sync + 'static {
         let _ = pod;
         None
     }
+    /// Whether an image can be pulled.
+    fn has_image(&self, image: &str) -> bool {
+        let _ = image;
+        true
+    }
     /// Stops or kills the containers. Returns whether they have ended.
     fn stop(&self, pod: &Value, by_force: bool) -> bool;
     /// Whether the kubelet of a node reaches the API server.
@@ -93,8 +98,21 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
         {
             container.write_status(&mut next);
         }
+        if let Some(containers) = pod["spec"]["ephemeralContainers"].as_array() {
+            next["status"]["ephemeralContainerStatuses"] = containers.iter().map(|of| pull(of, runtime)).collect();
+        }
         hands.write(&pods, pod, next);
     }
+}
+
+/// The status of an ephemeral container. None runs here.
+fn pull(container: &Value, runtime: &impl Runtime) -> Value {
+    let state = if runtime.has_image(super::text(&container["image"])) {
+        json!({"terminated": {"exitCode": 128, "reason": "StartError"}})
+    } else {
+        json!({"waiting": {"reason": "ImagePullBackOff"}})
+    };
+    json!({"name": container["name"], "image": container["image"], "imageID": "", "ready": false, "restartCount": 0, "state": state})
 }
 
 fn unschedulable(pod: &Value, now: Timestamp) -> Value {

@@ -1,4 +1,4 @@
-//! Causes that the log of a pod shows. Nothing of it is kept but the text that was looked for.
+//! Causes that the log of a pod shows. Nothing of it is kept but the text that was looked for, and the name of an upgrade.
 
 use super::{Case, Cause, Diagnosis, has_not_recovered_from_exit};
 use crate::{
@@ -29,16 +29,45 @@ pub struct LoggedCause {
     pub has_exited: bool,
     /// Whether the node cannot start without data from elsewhere.
     pub lacks_data: bool,
+    pub needed_upgrade: Option<NeededUpgrade>,
     pub read_at: Mono,
+}
+
+/// The upgrade that a Cosmos SDK node asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NeededUpgrade {
+    pub name: String,
+    /// `None` if its data have passed the upgrade, and only its release is old.
+    pub height: Option<u64>,
+}
+
+impl NeededUpgrade {
+    /// The last such line. Loggers differ in how they escape quotes.
+    fn find(log: &str) -> Option<Self> {
+        let is_name = |name: &&str| {
+            (1..=64).contains(&name.len())
+                && name.chars().all(|of| of.is_ascii_alphanumeric() || "._+- ".contains(of))
+        };
+        log.lines().rev().find_map(|line| {
+            let (name, height) = if let Some((before, after)) = line.split_once(" NEEDED at height: ") {
+                let height = after.split(|of: char| !of.is_ascii_digit()).next()?.parse().ok()?;
+                (before.rsplit_once("UPGRADE ")?.1.trim_matches(['"', '\\']), Some(height))
+            } else {
+                (line.split_once("upgrade handler is missing for ")?.1.split_once(" upgrade plan")?.0, None)
+            };
+            Some(name).filter(is_name).map(|name| Self { name: name.to_owned(), height })
+        })
+    }
 }
 
 impl LoggedCause {
     /// `log`: the last lines of a container. A policy's own lines come first.
     pub fn find(log: &str, end: LogEnd, own: &[OwnLine], read_at: Mono) -> Option<Self> {
+        let needed_upgrade = NeededUpgrade::find(log);
         let (log, has_exited) = (log.to_lowercase(), end != LogEnd::Running);
         if let Some(OwnLine { contains, cause }) = own.iter().find(|line| log.contains(&line.contains)) {
             let evidence = format!("its log has \"{contains}\", a line that the policy names");
-            return Some(Self { cause: *cause, evidence, has_exited, lacks_data: false, read_at });
+            return Some(Self { cause: *cause, evidence, has_exited, lacks_data: false, needed_upgrade, read_at });
         }
         let tail = (log.len().saturating_sub(LAST_WORDS)..log.len()).find(|at| log.is_char_boundary(*at));
         // The stack trace of a panic is longer than that.
@@ -46,7 +75,7 @@ impl LoggedCause {
         let known = find_known_line(&log, start.map_or("", |start| &log[start..]))?;
         let KnownExit { line, cause, meaning, .. } = *known;
         let evidence = format!("its log has \"{line}\": {meaning}");
-        Some(Self { cause, evidence, has_exited, lacks_data: known.lacks_data(), read_at })
+        Some(Self { cause, evidence, has_exited, lacks_data: known.lacks_data(), needed_upgrade, read_at })
     }
 
     /// Whether a restart of the running process is useless or does harm. After any other line, one is worth a try.
@@ -84,6 +113,20 @@ mod tests {
         assert_eq!(cause(&format!("{line}{}", "goroutine ü\n".repeat(300)), true), None);
         let panic = format!("panic: version does not exist\n{}", "goroutine ü\n".repeat(300));
         assert_eq!((cause(&panic, false), cause(&panic, true)), (None, Some(Cause::DataCorrupt)));
+    }
+
+    #[test]
+    fn upgrade_is_read_from_plain_and_json_logs() {
+        let found = |log| NeededUpgrade::find(log).map(|of| (of.name, of.height));
+        for line in [
+            r#"ERR UPGRADE "v2.1" NEEDED at height: 28: {}"#,
+            r#"{"err":"UPGRADE \"v2.1\" NEEDED at height: 28: "}"#,
+        ] {
+            assert_eq!(found(line), Some(("v2.1".into(), Some(28))));
+        }
+        let old_release = "err=\"wrong app version 0, upgrade handler is missing for v2 upgrade plan\"";
+        assert_eq!(found(old_release), Some(("v2".into(), None)));
+        assert_eq!(found("UPGRADE \"<a href=x>\" NEEDED at height: 28"), None);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod log;
 mod pod;
+mod release;
 mod shared;
 mod signals;
 #[cfg(test)]
@@ -9,7 +10,7 @@ mod tests;
 
 use std::{fmt, sync::Arc};
 
-pub use log::{LogEnd, LoggedCause};
+pub use log::{LogEnd, LoggedCause, NeededUpgrade};
 pub use mainstay_resources::reported::Cause;
 pub(crate) use pod::has_not_recovered_from_exit;
 use serde::{Deserialize, Serialize};
@@ -81,7 +82,7 @@ pub struct Case<'a> {
 
 /// The cause that explains most: a full disk before the crash that it leads to, and that before the silence.
 pub fn diagnose(case: &Case<'_>) -> Diagnosis {
-    pod::lost_machine(case)
+    let found = pod::lost_machine(case)
         .or_else(|| pod::known_exit(case))
         .or_else(|| log::diagnose(case, true))
         .or_else(|| signals::lasting_fault(case))
@@ -92,7 +93,8 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| shared::diagnose(case))
         .or_else(|| signals::answers(case))
         .or_else(|| pod::not_ready(case))
-        .unwrap_or_else(|| signals::rules(case))
+        .unwrap_or_else(|| signals::rules(case));
+    release::refine(case, found)
 }
 
 impl Diagnosis {
@@ -128,8 +130,11 @@ impl fmt::Display for Diagnosis {
 }
 
 const fn is_lasting(cause: Cause) -> bool {
-    use Cause::{Configuration, DataCorrupt, DiskFull, Key, UpgradeNeeded, Wallet, WrongState};
-    matches!(cause, DiskFull | DataCorrupt | WrongState | UpgradeNeeded | Key | Wallet | Configuration)
+    use Cause::{BadRelease, Configuration, DataCorrupt, DiskFull, Key, UpgradeNeeded, Wallet, WrongState};
+    matches!(
+        cause,
+        DiskFull | DataCorrupt | WrongState | UpgradeNeeded | BadRelease | Key | Wallet | Configuration
+    )
 }
 
 const fn advice(cause: Cause) -> &'static str {
@@ -154,6 +159,9 @@ const fn advice(cause: Cause) -> &'static str {
             "compare its release with the chain's, then roll back or restore its data; keep a validator's signing state"
         }
         Cause::UpgradeNeeded => "install the release that the chain needs",
+        Cause::BadRelease => {
+            "read the pod's log; go back to the former release unless this one has migrated the data, or use a later one"
+        }
         Cause::ChainHalted => "follow the announcements of the chain; a restart does not help",
         Cause::Key => "find out where else the key runs and why it misses duties before it signs again",
         Cause::Wallet => "fund the wallet",

@@ -16,6 +16,7 @@
 //!
 //! **Peers** take the place of the reference head for nodes that serve clients, while no voter rises and they claim a higher one.
 
+mod block_time;
 mod blocks;
 mod network;
 mod old_head;

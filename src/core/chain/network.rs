@@ -9,20 +9,22 @@ use mainstay_resources::Family;
 
 use super::{
     DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
+    block_time::BlockTime,
     blocks::Blocks,
     peer_claim::PeerClaim,
     quorum::{Ballot, ENOUGH_REFERENCES, Quorum, lower_median},
     reachability::{Witness, longest},
     record::{Look, Record},
-    upgrade::planned,
+    upgrade::Upgrades,
     vote::Vote,
 };
 use crate::{
     policy::NetworkPlan,
-    signal::{Mono, Unknown, Upgrade},
+    signal::{Mono, Unknown},
 };
 
 mod old_votes;
+mod upgrades;
 
 /// A block that takes this many block times, and a minute, is unusually slow.
 const SLOW_BLOCKS: u64 = 10;
@@ -54,9 +56,13 @@ pub struct Chain {
     witnesses: [Option<Witness>; 2],
     head: Option<ReferenceHead>,
     stalled: bool,
-    upgrade: Option<Upgrade>,
+    upgrades: Upgrades,
+    measured: BlockTime,
     split: Option<Split>,
     fork: u64,
+    /// The Unix times of the first fork that any voter has ahead, and of the one that was so before; 0 for none.
+    next_fork: u64,
+    former_fork: u64,
     /// The highest head with a recent block, if the votes for an old head could not be compared with it.
     unverified_head: Option<u64>,
     /// The head of the own nodes when the last of them had a recent block. It outlasts their silence and their pods.
@@ -103,9 +109,12 @@ impl Chain {
             witnesses: [None, None],
             head: None,
             stalled: false,
-            upgrade: None,
+            upgrades: Upgrades::default(),
+            measured: BlockTime::default(),
             split: None,
             fork: 0,
+            next_fork: 0,
+            former_fork: 0,
             unverified_head: None,
             last_own_head: None,
             paused_at: None,
@@ -125,6 +134,7 @@ impl Chain {
             return;
         }
         self.block_time = plan.block_time;
+        self.upgrades.adopt(plan);
         self.stalled_after = plan.stalled_after;
         self.reference_stale_after = longest_interval(plan).saturating_mul(3);
         let mut before = std::mem::take(&mut self.references);
@@ -239,18 +249,18 @@ impl Chain {
         self.ballot = ballot;
         self.witnesses = longest(self.references.values().map(|(_, vote)| vote), self.own_votes());
 
-        let before = (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some());
+        let before = (self.head.is_some(), self.stalled, self.upgrades.next.clone(), self.split.is_some());
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.stalled = self.stalled_since(now).is_some();
         self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now) && !self.has_current_reference();
-        self.upgrade = planned(self.references.values().map(|(_, vote)| vote), self.own_votes(), now);
+        self.follow_upgrades(now);
         self.split = self.blocks.split(|who| match who {
             Who::Reference(name) => name.clone(),
             Who::Own(voter) => voter.target.to_string(),
         });
         self.ask(now);
-        before != (self.head.is_some(), self.stalled, self.upgrade.clone(), self.split.is_some())
+        before != (self.head.is_some(), self.stalled, self.upgrades.next.clone(), self.split.is_some())
     }
 
     /// Whether own nodes have a head that no reference is close to.
@@ -346,11 +356,6 @@ impl Chain {
         self.blocks.asked()
     }
 
-    /// The chain's planned upgrade, as of the last refresh.
-    pub fn upgrade(&self) -> Option<&Upgrade> {
-        self.upgrade.as_ref()
-    }
-
     pub(crate) fn has_two_camps(&self) -> bool {
         self.blocks.has_two_camps()
     }
@@ -413,7 +418,7 @@ impl Chain {
             witness_within: witness.map_or(0, |witness| witness.within),
             block: None,
             state: None,
-            upgrade: own.and_then(Vote::last_upgrade).or(self.upgrade.as_ref()).cloned(),
+            upgrade: own.and_then(Vote::last_upgrade).or(self.upgrade()).cloned(),
             split: self.split.as_ref().is_some_and(|split| !split.decided),
             may_be_forked: self.split.as_ref().is_some_and(|split| !split.decided && split.divides_own_nodes),
             fork: self.fork,

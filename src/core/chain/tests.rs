@@ -37,6 +37,7 @@ fn plan(references: &[&str]) -> NetworkPlan {
         stalled_after: 120_000,
         max_concurrent: 1,
         upgrades: true,
+        declared: Vec::new(),
         host_network_namespaces: Vec::new(),
     }
 }

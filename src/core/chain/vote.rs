@@ -40,6 +40,7 @@ pub(super) struct Vote {
     skew: Option<i64>,
     upgrade: Option<(Option<Upgrade>, Mono)>,
     pub fork: u64,
+    pub next_fork: u64,
     /// When a poll last succeeded.
     answered_at: Option<Mono>,
     /// The head that counted at the last refresh.
@@ -64,6 +65,7 @@ impl Vote {
             skew: None,
             upgrade: None,
             fork: 0,
+            next_fork: 0,
             answered_at: None,
             counted: None,
             elsewhere: false,
@@ -102,7 +104,7 @@ impl Vote {
         if !matches!(head, Err(Unknown::NoAnswer | Unknown::OurSide(_))) {
             self.skew = *skew;
         }
-        self.fork = reported.fork;
+        (self.fork, self.next_fork) = (reported.fork, reported.next_fork);
         if let Some(upgrade) = &reported.upgrade {
             self.upgrade = Some((upgrade.clone(), *observed_at));
         }
@@ -126,6 +128,18 @@ impl Vote {
     pub fn fresh(&self, now: Mono) -> Option<u64> {
         let fresh = self.head.filter(|(_, at)| now.since(*at) <= self.stale_after && !self.elsewhere);
         fresh.map(|(head, _)| head)
+    }
+
+    /// Its last head, however old.
+    pub fn last_head(&self) -> Option<u64> {
+        self.head.map(|(head, _)| head)
+    }
+
+    /// When its latest block was made, on the monotonic clock: by the block's time, or else when the head was first seen.
+    pub fn made_at(&self) -> Option<i64> {
+        let (_, at) = self.head?;
+        let millis = |at: Mono| i64::try_from(at.0).ok();
+        self.skew.map_or_else(|| millis(self.reached_at), |skew| Some(millis(at)? - skew / 1000))
     }
 
     /// Its newest final height, while its head is fresh.

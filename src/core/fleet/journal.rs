@@ -73,7 +73,7 @@ fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<
 }
 
 /// Whether the only running remediation of its replica has replaced the pod before it, or is a resync, which may prepare the
-/// new data for an hour while this pod serves wrong ones.
+/// new data for an hour while this pod serves wrong ones, or has changed its image.
 fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> bool {
     let of_replica = journal.iter().filter(|entry| entry.spec.target.slot == target.facts.slot);
     let running: Vec<_> =
@@ -81,6 +81,6 @@ fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot
     let [only] = running[..] else { return false };
     let step = Step::of(&only.spec.action);
     only.phase() == Phase::Verifying
-        && step.spec().replaces_the_pod
-        && (only.spec.target.uid != target.facts.uid || step == Step::Resync)
+        && (step.changes_the_image()
+            || step.spec().replaces_the_pod && (only.spec.target.uid != target.facts.uid || step == Step::Resync))
 }

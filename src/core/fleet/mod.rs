@@ -28,6 +28,7 @@ mod decision_context;
 mod disks;
 mod duties;
 mod feed;
+mod former_images;
 mod history;
 mod inspection;
 mod journal;
@@ -46,8 +47,10 @@ mod pod_json;
 mod probes;
 pub mod readiness;
 mod relay_lag;
+mod releases;
 mod repair_facts;
 mod replicas;
+mod rollouts;
 mod seen;
 mod signatures;
 mod signers;
@@ -59,6 +62,8 @@ mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
+mod upgrade_stops;
+mod upgrades;
 mod validators;
 mod verification;
 mod votes;
@@ -78,12 +83,13 @@ use missing_work::missing_work;
 pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use peers::Peers;
 pub use pod::{Owner, PodView};
-pub use pod_details::{ContainerView, PodDetails};
+pub use pod_details::{ContainerView, PodDetails, PullState};
 pub use probes::Wanted;
 pub use readiness::Gate;
 use relay_lag::RelayLags;
 pub(crate) use repair_facts::RepairFacts;
 pub use replicas::{Replica, assign_replicas};
+pub use rollouts::{Rollout, RolloutState, TEMPLATES_EVERY, Template};
 use seen::seen;
 use signatures::Signatures;
 pub use signatures::{
@@ -92,6 +98,9 @@ pub use signatures::{
 };
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
+use upgrade_stops::UnexecutedBlock;
+pub use upgrade_stops::UpgradeStop;
+pub use upgrades::UpgradeFacts;
 use votes::view;
 use watched::HealthChanges;
 pub use watched::Watched;
@@ -134,7 +143,9 @@ pub struct Fleet {
     excluded: BTreeMap<Key, Excluded>,
     /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
     selecting: BTreeMap<String, Vec<Key>>,
-    changed_upstreams: BTreeSet<Key>,
+    urgent_policies: BTreeSet<Key>,
+    /// By namespace and pod.
+    standbys: BTreeSet<Key>,
     memory: Memory,
     granted: Vec<Right>,
 }
@@ -164,6 +175,8 @@ struct PolicyEntry {
     /// The replicas that have ever shown a signing key.
     signers: BTreeSet<String>,
     replicas: BTreeMap<String, repair_facts::ReplicaHistory>,
+    templates: rollouts::Templates,
+    former_images: former_images::FormerImages,
 }
 
 /// What is remembered of a policy's slots, across their pods.
@@ -201,6 +214,9 @@ struct TargetEntry {
     has_outdated_feed: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
+    unexecuted: Option<UnexecutedBlock>,
+    /// The image of the pod before it, if that worked and had another.
+    former_image: Option<Box<str>>,
     inspection: Option<Arc<Inspection>>,
     /// When it was last evaluated as healthy.
     healthy_at: Mono,
@@ -298,6 +314,11 @@ impl Fleet {
                 let was_lasting = target.optimism.is_lasting();
                 target.optimism.note(poll);
                 touched.policies.extend((target.optimism.is_lasting() != was_lasting).then(|| key.policy.clone()));
+            }
+            let was_halted = target.unexecuted.is_some_and(|block| block.is_halt());
+            target.unexecuted = UnexecutedBlock::after(target.unexecuted, poll);
+            if !was_halted && target.unexecuted.is_some_and(|block| block.is_halt()) {
+                touched.policies.insert(key.policy.clone());
             }
             let seen = seen(poll, asked.stale_after());
             if let Ok(height) = seen.head {

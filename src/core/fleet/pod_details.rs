@@ -1,4 +1,4 @@
-//! What the steps `grow`, `memory`, `move` and `resync` need to know of a pod.
+//! What the steps `grow`, `memory`, `move`, `resync` and `upgrade` need to know of a pod.
 
 use mainstay_resources::{ResyncReport, Size, policy::PortName};
 
@@ -28,6 +28,22 @@ pub struct PodDetails {
     /// Whether it has the init container `mainstay-prepare`.
     pub prepares: bool,
     pub resync_report: Option<Box<ResyncReport>>,
+    pub is_under_cosmovisor: bool,
+    /// The images that Mainstay has asked its machine to pull.
+    pub pulls: Box<[(String, PullState)]>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PullState {
+    Pulling,
+    Pulled,
+    /// With the kubelet's reason. It keeps trying.
+    Failed(String),
+}
+
+/// `reason`: why a container waits (Kubernetes 1.33, `pkg/kubelet/images/types.go`).
+pub(super) fn is_pull_failure(reason: &str) -> bool {
+    reason.contains("Image") || matches!(reason, "RegistryUnavailable" | "SignatureValidationFailed")
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,6 +59,8 @@ pub struct ContainerView {
     pub running_since: Option<Server>,
     /// When it last ended with an error.
     pub failed_at: Option<Server>,
+    /// When the run began that ended so.
+    pub failed_start: Option<Server>,
     /// Whether the kernel ended it then.
     pub was_killed_for_memory: bool,
 }
@@ -56,6 +74,17 @@ impl ContainerView {
 impl PodView {
     pub fn container(&self, name: &str) -> Option<&ContainerView> {
         self.details.containers.iter().find(|container| container.name == name)
+    }
+
+    pub fn find_pull(&self, image: &str) -> Option<&PullState> {
+        self.details.pulls.iter().find(|(pulled, _)| pulled == image).map(|(_, state)| state)
+    }
+
+    /// What upgrades the pod, if that is not its owner or Mainstay. Another operator would undo a change of its image.
+    pub fn find_upgrade_manager(&self) -> Option<&str> {
+        let kind = self.owner.as_ref().map(|owner| owner.kind.as_str());
+        let operator = kind.filter(|kind| !matches!(*kind, "StatefulSet" | "ReplicaSet" | "DaemonSet"));
+        self.details.is_under_cosmovisor.then_some("Cosmovisor").or(operator)
     }
 }
 

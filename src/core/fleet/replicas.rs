@@ -85,7 +85,8 @@ fn last_steps(journal: &[Arc<NodeRemediation>]) -> BTreeMap<(&str, &str), Vec<La
         journal.iter().filter(|entry| is_verified(entry)).map(|entry| replica_of(entry)).collect();
     entries.retain(|(_, entry)| {
         let step = Step::of(&entry.spec.action);
-        !((step.is_a_rotation() || step.resizes()) && verified.contains(&replica_of(entry)))
+        !((step.is_a_rotation() || step.resizes() || step.changes_the_image())
+            && verified.contains(&replica_of(entry)))
     });
     let (mut seen, mut steps) = (BTreeSet::new(), BTreeMap::<_, Vec<_>>::new());
     for (at, entry) in entries {

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 
 use super::{
-    Fleet, GroupView, Inspection, Key, NetworkEntry, Peers, PodView, PolicyEntry, TargetEntry,
-    attesting::awaits_first_attestation, seen::sync, slot_of,
+    Fleet, GroupView, Inspection, Key, NetworkEntry, Peers, PodView, PolicyEntry, Rollout, TargetEntry,
+    UpgradeFacts, attesting::awaits_first_attestation, seen::sync, slot_of,
 };
 use crate::{
     cause::LoggedCause,
@@ -21,6 +21,7 @@ use crate::{
     policy::{NetworkPlan, Policy},
     signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade, Wall},
     steps::{Due, Situation, Trigger, standby},
+    upgrade::{Activation, Scheduled},
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -41,6 +42,9 @@ pub struct PolicySnapshot {
     pub peers: Option<Peers>,
     /// For the step `standby`: what shows that something else sets the replicas.
     pub replicas_reset: Option<String>,
+    pub rollout: Option<Rollout>,
+    /// For the step `rollout`: a pod whose workload does not leave its replacement to Mainstay.
+    pub unguarded_pod: Option<String>,
 }
 
 /// A target at one instant.
@@ -60,6 +64,7 @@ pub struct TargetSnapshot {
     /// What its log shows about the present outage.
     pub logged: Option<LoggedCause>,
     pub inspection: Option<Arc<Inspection>>,
+    pub upgrade: UpgradeFacts,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -86,13 +91,31 @@ pub struct NetworkSnapshot {
     pub lacks_peers: bool,
     /// The last result of each reference.
     pub references: Vec<(String, Result<u64, Unknown>)>,
-    /// The chain's planned upgrade, and whether its height is near or passed.
+    /// The next upgrade by height, and whether that is near or reached.
     pub upgrade: Option<(Upgrade, bool)>,
+    /// The time until then (milliseconds); 0 if the head is unknown.
+    pub until_upgrade: u64,
+    pub passed_upgrade: Option<Upgrade>,
+    /// The Unix time in seconds of the next fork that a client knows.
+    pub next_fork: Option<u64>,
+    /// In milliseconds: as measured, or else as declared.
+    pub block_time: u64,
     /// The disagreement between voters about the chain.
     pub split: Option<Split>,
 }
 
 impl NetworkSnapshot {
+    /// The next upgrade of any kind, and the time until then (milliseconds).
+    pub fn next_upgrade(&self, now: Wall) -> Option<(Scheduled, u64)> {
+        let by_height = self.upgrade.as_ref().map(|(upgrade, _)| (upgrade.into(), self.until_upgrade));
+        let by_time = self.plan.scheduled().chain(self.next_fork.map(|fork| self.plan.fork_at(fork)));
+        let by_time = by_time.filter_map(|upgrade| match upgrade.activation {
+            Activation::Time(time) => Some((upgrade, u64::try_from(time.0.checked_sub(now.0)?).ok()?)),
+            Activation::Height(_) => None,
+        });
+        by_height.into_iter().chain(by_time).min_by_key(|(_, left)| *left)
+    }
+
     /// The cause that the alert about a stall names.
     pub const fn cause_of_stall(&self) -> Cause {
         if self.lacks_peers { Cause::Upstream } else { Cause::ChainHalted }
@@ -182,8 +205,10 @@ impl Fleet {
         let partners = self.partners(entry, journal, at);
         let targets = sorted
             .into_iter()
-            .map(|(_, target)| TargetSnapshot {
+            .map(|(_, target)| (target, self.upgrade_facts((entry, target), network, journal, at)))
+            .map(|(target, upgrade)| TargetSnapshot {
                 facts: TargetFacts {
+                    bad_release: upgrade.bad_release.clone(),
                     dependency: partners.find_dependency(target),
                     ..target_facts(self, entry, target, network, any_cut_off, now, server)
                 },
@@ -196,7 +221,8 @@ impl Fleet {
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
-                chain: chain_facts(self, network, entry, target, now),
+                chain: chain_facts(self, network, entry, target, &upgrade, now),
+                upgrade,
                 joined: joined(&self.networks, &entry.policy, target, now),
                 node: target.pod.node.clone().unwrap_or_default(),
                 claimed_by: target.rivals.acting.clone(),
@@ -211,8 +237,11 @@ impl Fleet {
             group: entry.signatures.group.clone(),
             peers: self.find_peers(&entry.policy),
             replicas_reset: None,
+            rollout: self.find_rollout(entry, journal, at),
+            unguarded_pod: entry.find_unguarded_pod(),
         };
         snapshot.note_triggers(self, journal, at);
+        self.note_switches(&mut snapshot, journal);
         Some(snapshot)
     }
 
@@ -220,15 +249,19 @@ impl Fleet {
         let entry = self.networks.get(name)?;
         let stalled_since = entry.chain.stalled_since(now);
         let is_unconfirmed = stalled_since.is_some() && entry.chain.references().all(|(_, head)| head.is_err());
+        // Nodes may exit at an upgrade.
+        let (chain, head) = (&entry.chain, entry.chain.head().map(|head| head.height).or(entry.chain.last_head()));
+        let blocks = chain.upgrade().zip(head).map_or(0, |(upgrade, head)| upgrade.height.saturating_sub(head));
         Some(NetworkSnapshot {
             plan: Arc::clone(&entry.plan),
             head: entry.chain.head(),
             stalled_since,
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
-            upgrade: entry.chain.upgrade().map(|upgrade| {
-                let head = entry.chain.head().map_or(0, |head| head.height);
-                (upgrade.clone(), is_near(upgrade, head, &entry.plan))
-            }),
+            upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
+            until_upgrade: chain.time_for(blocks),
+            passed_upgrade: chain.passed_upgrade().cloned(),
+            next_fork: chain.next_fork(),
+            block_time: chain.block_time(),
             split: entry.chain.split().cloned(),
             references: entry.chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
         })
@@ -242,7 +275,7 @@ pub(super) fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool 
 }
 
 /// Relayers, signers and Ethereum's validator clients have no head of their own.
-fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
+pub(super) fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
     let head = target.state.latest_values.latest(Signal::Head);
     policy.follows_the_chain()
         && policy.sources.iter().any(|source| source.kind.signals().contains(&Signal::Head))
@@ -254,6 +287,7 @@ fn chain_facts(
     network: &NetworkEntry,
     entry: &PolicyEntry,
     target: &TargetEntry,
+    upgrade: &UpgradeFacts,
     now: Mono,
 ) -> ChainFacts {
     let policy = &entry.policy;
@@ -262,12 +296,13 @@ fn chain_facts(
     let every = policy.sources.iter().map(|source| source.every).max().unwrap_or(0);
     let own = || target.state.latest_values.peak(Signal::Head).map_or(0, |(height, _)| height);
     let head = view.reference.map_or_else(own, |head| head.height);
-    let near = |upgrade: &Upgrade| is_near(upgrade, head, &network.plan);
+    let near = view.upgrade.filter(|upgrade| is_near(upgrade, head, network));
     ChainFacts {
         known: view.reference.is_some() && !stops_the_other_voter,
         risen_at: view.reference.map_or(Mono(0), |head| head.risen_at),
         patience: (5 * network.plan.block_time).max(3 * every).max(5_000),
-        upgrade: view.upgrade.filter(near).map(|upgrade| (upgrade.name, upgrade.height)),
+        missed_upgrade: upgrade.stop.as_ref().filter(|_| near.is_none()).map(|stop| stop.evidence.clone()),
+        upgrade: near.map(|upgrade| (upgrade.name, upgrade.height)),
         split: view.split,
         moved_at_last_answer: target.answers.last.is_some()
             && (!policy.votes() || network.chain.had_recent_block(&target.voter)),
@@ -297,11 +332,18 @@ fn joined(
     facts.collect()
 }
 
-/// Whether an upgrade blocks actions: from two minutes of blocks before its height, and at least ten blocks. After the
-/// height the chain drops the plan, which ends the block; only a node that waits for its new software still reports it.
-fn is_near(upgrade: &Upgrade, head: u64, plan: &NetworkPlan) -> bool {
-    let ahead = (120_000 / plan.block_time.max(1)).max(10);
-    plan.upgrades && head.saturating_add(ahead) >= upgrade.height
+/// Whether an upgrade blocks actions: from two minutes of blocks before its height, and at least ten blocks, until the
+/// chain has passed it.
+fn is_near(upgrade: &Upgrade, head: u64, network: &NetworkEntry) -> bool {
+    let ahead = (120_000 / network.chain.block_time()).max(10);
+    network.plan.upgrades && (head..=head.saturating_add(ahead)).contains(&upgrade.height)
+}
+
+/// Whether this pod has not been seen healthy once, or has not done any work.
+pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+    entry.history.health[target.slot].is_none_or(|health| health.until <= target.first_seen)
+        || awaits_first_block(&entry.policy, target)
+        || awaits_first_attestation(entry, target, now)
 }
 
 fn target_facts(
@@ -362,15 +404,14 @@ fn target_facts(
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,
         cut_off: target.answers.may_be_cut_off(&target.pod, any_cut_off),
-        never_healthy: health.is_none_or(|health| health.until <= target.first_seen)
-            || awaits_first_block(policy, target)
-            || awaits_first_attestation(entry, target, now),
+        never_healthy: is_never_healthy(entry, target, now),
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         has_signed: (policy.escalation.r#move.is_some() || policy.escalation.resync.is_some())
             && fleet.has_signed(&Key::of(policy), &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
+        bad_release: None,
         by_hand: false,
         stopped: None,
         follows_failed_standby: false,

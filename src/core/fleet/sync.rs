@@ -49,10 +49,10 @@ impl Fleet {
         self.wanted()
     }
 
-    /// The policies whose upstream may have changed in a sync, although no health has. Their clients cannot wait for the next
-    /// regular evaluation.
-    pub fn take_changed_upstreams(&mut self) -> Touched {
-        Touched { policies: std::mem::take(&mut self.changed_upstreams), ..Touched::default() }
+    /// The policies that cannot wait for their next regular evaluation, although no health has changed in a sync: their
+    /// upstream may have changed, or a new pod may have the wrong image.
+    pub fn take_urgent_policies(&mut self) -> Touched {
+        Touched { policies: std::mem::take(&mut self.urgent_policies), ..Touched::default() }
     }
 
     fn sync_networks(&mut self, networks: Vec<NetworkPlan>) {
@@ -113,6 +113,8 @@ impl Fleet {
                             proposals: None,
                             signers: BTreeSet::new(),
                             replicas: BTreeMap::new(),
+                            templates: super::rollouts::Templates::default(),
+                            former_images: super::former_images::FormerImages::default(),
                         },
                     );
                 }
@@ -126,7 +128,11 @@ impl Fleet {
             let Some(entry) = self.policies.get_mut(key) else { continue };
             let slots = entry.number_slots(mine);
             let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
-            entry.targets.retain(|uid, _| uids.contains(uid.as_str()));
+            let PolicyEntry { policy, targets, former_images, .. } = entry;
+            for (_, gone) in targets.extract_if(.., |uid, _| !uids.contains(uid.as_str())) {
+                former_images.note(policy, &gone, now);
+            }
+            former_images.forget_old(now);
             entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
             // Its copies share the rules.
             let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
@@ -150,6 +156,8 @@ impl Fleet {
                         misses_often: false,
                         has_outdated_feed: false,
                         optimism: Optimism::default(),
+                        unexecuted: None,
+                        former_image: entry.former_images.find(policy, pod),
                         inspection: None,
                         healthy_at: Mono(0),
                         disk_full_in: None,
@@ -160,8 +168,14 @@ impl Fleet {
                     })
                 });
                 let serving = |pod: &PodView| (pod.is_serving(), pod.ready, pod.terminating);
-                if policy.escalation.switch_upstream.is_some() && serving(&target.pod) != serving(pod) {
-                    self.changed_upstreams.insert(key.clone());
+                let sets_images = policy.escalation.upgrade.is_some() || policy.escalation.rollout.is_some();
+                if (policy.escalation.switch_upstream.is_some() && serving(&target.pod) != serving(pod))
+                    || (sets_images && target.first_seen == now)
+                {
+                    self.urgent_policies.insert(key.clone());
+                }
+                if target.pod.images != pod.images {
+                    target.unexecuted = None;
                 }
                 target.answers.follow(&target.pod, pod);
                 (target.pod, target.slot, target.due) = (Arc::clone(pod), slot, now);

@@ -30,7 +30,7 @@ impl Fleet {
     }
 }
 
-fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
+pub(super) fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
     let health = target.state.health();
     let pod = target.pod.name.clone();
     let rose = !awaits_first_block(&entry.policy, target);

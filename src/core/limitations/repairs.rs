@@ -1,4 +1,4 @@
-//! What the steps `grow`, `memory`, `move` and `resync` lack in a cluster.
+//! What the steps `grow`, `memory`, `move`, `resync`, `upgrade` and `rollout` lack in a cluster.
 
 use mainstay_resources::{PREPARE_CONTAINER, reported::ConditionReason};
 
@@ -6,7 +6,7 @@ use super::{Add, Cluster};
 use crate::{
     fleet::TargetSnapshot,
     policy::Policy,
-    steps::{Right, move_pod::explain_tie},
+    steps::{Right, Step, move_pod::explain_tie},
 };
 
 pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
@@ -18,7 +18,14 @@ pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         (Right::Move, "spec.remediation.move", steps.r#move.is_some()),
         (Right::Resync, "spec.remediation.resync", sources().any(|of| of.prepare.is_some())),
         (Right::Snapshots, "spec.remediation.resync", sources().any(|of| of.snapshot.is_some())),
+        (Right::Upgrade, "spec.remediation.upgrade", steps.upgrade.is_some()),
+        (Right::Upgrade, "spec.remediation.rollout.rollbackTo", Step::Rollback.limits(steps).is_some()),
     ];
+    if let Some(pod) = &cluster.decisions.snapshot().unguarded_pod {
+        let why =
+            format!("not possible for {pod}: it needs a StatefulSet with updateStrategy: {{type: OnDelete}}");
+        add(ConditionReason::Guarded, "spec.remediation.rollout", &why);
+    }
     let targets = &cluster.decisions.snapshot().targets;
     for (right, field, _) in needs.into_iter().filter(|(.., is_needed)| *is_needed) {
         if !cluster.granted.contains(&right) {
@@ -45,6 +52,6 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Memory => has_no_limit().then(|| "it has no such container with a memory limit".into()),
         Right::Move => explain_tie(pod).map(Into::into),
         Right::Resync => (!pod.details.prepares).then(|| format!("it has no init container {PREPARE_CONTAINER}")),
-        Right::Logs => None,
+        Right::Logs | Right::Upgrade => None,
     }
 }

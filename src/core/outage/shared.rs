@@ -95,7 +95,9 @@ impl Outages {
         let is_overdue = |outage: &&Outage| outage.is_overdue(patience(policy.role), now) && !outage.progresses;
         let overdue = unexplained().filter(is_overdue).count();
         // Nodes reach the height of an upgrade within seconds of each other.
-        let upgrades = is_several && unexplained().any(|outage| outage.current.cause == Cause::UpgradeNeeded);
+        let lacks_release =
+            |outage: &Outage| outage.current.cause == Cause::UpgradeNeeded && outage.current.lasting;
+        let upgrades = is_several && unexplained().any(lacks_release);
         // Without alerts about single targets, nothing else would say that the policy sees nothing.
         let is_blind = !policy.pages() && overdue.min(count(HealthState::Unknown)) * 2 > targets.len();
         let most = if known == Some(Extent::Many) { MOST_ALERTS / 2 } else { MOST_ALERTS };

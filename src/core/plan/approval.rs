@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use mainstay_resources::policy::Mode;
 
 use super::{Facts, Step};
-use crate::signal::Server;
+use crate::{signal::Server, steps::Plan};
 
 /// After this time (milliseconds) an approval, and the request for it, expire.
 pub const APPROVAL_AT_MOST: u64 = 900_000;
@@ -43,6 +43,12 @@ pub enum Approval {
     Void(String),
 }
 
+fn is_approved_in_advance(facts: &Facts<'_>) -> bool {
+    let Some(Plan::Ready(action)) = facts.target.plan_of(Step::Upgrade) else { return false };
+    let found = facts.policy.escalation.upgrade.as_ref().zip(action.upgrade.as_ref());
+    found.is_some_and(|(step, action)| step.approved.contains(&action.to))
+}
+
 /// Evaluates the answers against the current facts.
 pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[ApprovalRecord]) -> Approval {
     let policy = facts.policy;
@@ -52,9 +58,13 @@ pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[ApprovalRecord]) 
     if policy.generation != asked.generation {
         return Approval::Void("the policy was changed after the approval was requested".into());
     }
+    if asked.step == Step::Upgrade && is_approved_in_advance(facts) {
+        return Approval::Given;
+    }
     let then: BTreeSet<&str> = asked.rules.iter().map(String::as_str).collect();
     let now: BTreeSet<&str> = facts.target.health.firing().map(|finding| finding.rule.as_str()).collect();
-    if !facts.target.by_hand && then != now {
+    // More rules fire the longer a node stands at an upgrade.
+    if !facts.target.by_hand && !asked.step.changes_the_image() && then != now {
         return Approval::Void("other rules fire than when the approval was requested".into());
     }
     let fresh = |given: &&ApprovalRecord| facts.now.server.since(given.at) < APPROVAL_AT_MOST;

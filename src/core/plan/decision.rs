@@ -66,8 +66,7 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
             _ => {}
         }
     }
-    let is_repair =
-        matches!(blocked, Decision::Refused(Refusal { step: Some(step), .. }) if step.spec().is_planned);
+    let is_repair = matches!(blocked, Decision::Refused(Refusal { step: Some(step), .. }) if step.is_repair());
     match escalate(facts) {
         Decision::Nothing => blocked,
         Decision::Proposed(Proposal { step: Step::Page, .. })
@@ -78,7 +77,7 @@ pub fn propose(facts: &Facts<'_>) -> Decision {
         }
         // What forbids the restart is the reason for the repair.
         Decision::Refused(Refusal {
-            guard: Guard::Moved | Guard::NodeUnfit | Guard::CrashLoop | Guard::Cause,
+            guard: Guard::Moved | Guard::NodeUnfit | Guard::CrashLoop | Guard::Cause | Guard::Upgrading,
             ..
         }) if is_repair => blocked,
         decision => decision,

@@ -87,6 +87,9 @@ pub struct TargetFacts {
     /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,
+    /// How it has failed since its release changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bad_release: Option<String>,
     /// Whether the step was requested manually, so that the mode does not matter.
     pub by_hand: bool,
     /// What stopped the last attempt after its guards had let it pass, if an operator may have to act: a disruption budget,
@@ -202,8 +205,11 @@ pub struct ChainFacts {
     pub risen_at: Mono,
     /// For how long (milliseconds) the head may stand before the chain counts as halted: several blocks and several polls.
     pub patience: u64,
-    /// Name and height of an upgrade whose height is near or passed: as the target reports it, or else as most nodes do.
+    /// Name and height of an upgrade whose height is near or reached: as the target reports it, or else as most nodes do.
     pub upgrade: Option<(String, u64)>,
+    /// What shows that the target stands at an upgrade which the chain has passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_upgrade: Option<String>,
     /// The nodes follow different chains, and none has a majority.
     pub split: bool,
     /// Whether the target has answered, and its last answer showed no halt.

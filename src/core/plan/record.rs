@@ -99,6 +99,7 @@ fn of_network(network: &NetworkPlan, namespace: &str) -> NetworkPlan {
     let own = |names: &[String]| names.iter().filter(|name| *name == namespace).cloned().collect();
     NetworkPlan {
         references: Vec::new(),
+        declared: Vec::new(),
         allowed_namespaces: own(&network.allowed_namespaces),
         host_network_namespaces: own(&network.host_network_namespaces),
         ..network.clone()

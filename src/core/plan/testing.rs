@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             has_signed: false,
             logged_fault: None,
+            bad_release: None,
             by_hand: false,
             stopped: None,
             follows_failed_standby: false,
@@ -106,6 +107,7 @@ pub fn facts() -> Given {
             risen_at: ago(2 * SECOND),
             patience: 30 * SECOND,
             upgrade: None,
+            missed_upgrade: None,
             split: false,
             moved_at_last_answer: false,
         },
@@ -175,6 +177,7 @@ pub fn network() -> NetworkPlan {
         max_concurrent: 1,
         budget: Vec::new(),
         upgrades: true,
+        declared: Vec::new(),
         host_network_namespaces: Vec::new(),
     }
 }

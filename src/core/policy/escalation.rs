@@ -16,8 +16,10 @@ use crate::steps::{
     memory::{self, MemoryStep},
     move_pod::{self, MoveStep},
     resync::{self, ResyncStep},
+    rollout::{self, RolloutStep},
     standby,
     switch_upstream::{self, UpstreamStep},
+    upgrade::{self, UpgradeStep},
 };
 
 const HOUR: u64 = 3_600_000;
@@ -41,6 +43,10 @@ pub struct Escalation {
     pub grow: Option<GrowStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<MemoryStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<UpgradeStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<RolloutStep>,
     pub restart: Option<RestartStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub r#move: Option<MoveStep>,
@@ -181,6 +187,8 @@ pub(super) fn escalation(
             .transpose()?,
         grow: written.grow.as_ref().map(grow::compile).transpose()?,
         memory: written.memory.as_ref().map(memory::compile),
+        upgrade: written.upgrade.as_ref().map(|step| upgrade::compile(step, role)).transpose()?,
+        rollout: written.rollout.as_ref().map(rollout::compile).transpose()?,
         r#move: written.r#move.as_ref().map(|step| move_pod::compile(step, role)).transpose()?,
         resync: written.resync.as_ref().map(|step| resync::compile(step, role)).transpose()?,
         standby: written.standby.as_ref().map(|step| standby::compile(step, role)).transpose()?,

@@ -4,6 +4,7 @@ use mainstay_resources::{Family, Network, Upgrades, Witnesses};
 use serde::{Deserialize, Serialize};
 
 use super::BudgetLimit;
+use crate::upgrade::Declared;
 
 /// A validated network. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -32,6 +33,8 @@ pub struct NetworkPlan {
     pub budget: Vec<BudgetLimit>,
     /// Whether planned upgrades are read from the chain.
     pub upgrades: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub declared: Vec<Declared>,
 }
 
 impl NetworkPlan {
@@ -135,6 +138,7 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         stalled_after: spec.stalled_after.as_millis(),
         budget: budget.collect::<Result<_, _>>()?,
         upgrades: spec.upgrades == Upgrades::FromChain,
+        declared: Declared::all_of(spec),
         max_concurrent: u32::try_from(spec.max_concurrent).map_err(|_| NetworkProblem::MaxConcurrent)?,
     })
 }

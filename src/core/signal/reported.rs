@@ -20,6 +20,8 @@ pub struct Reported {
     pub upgrade: Option<Option<Upgrade>>,
     /// The Unix time of the last future fork that the node knows; 0 if none.
     pub fork: u64,
+    /// That of the first.
+    pub next_fork: u64,
     /// The head that the node's peers claim to have, if it was asked for and is above the node's own.
     pub peers_head: Option<u64>,
     /// The address of its key in capital digits, if that has voting power; for Solana, its identity.
@@ -59,13 +61,15 @@ pub struct AppState {
     pub hash: Hash,
 }
 
-/// A planned upgrade of the chain: nodes halt at its height on purpose.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// A planned upgrade of the chain: nodes of the old version stop at its height.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Upgrade {
     /// Its name, safe to display.
     pub name: String,
     /// The height at which nodes of the old version halt.
     pub height: u64,
+    /// Whether the old version has to run until it halts. Otherwise the new one may run ahead.
+    pub halts: bool,
 }
 
 /// A hash of up to 32 bytes.

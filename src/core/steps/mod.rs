@@ -6,18 +6,23 @@ pub mod clear_packets;
 pub mod dial_peers;
 mod failover;
 pub mod grow;
+mod image;
 mod job;
 pub mod memory;
 pub mod move_pod;
 mod page;
 mod plan;
+mod pull;
 mod request;
 mod restart;
 pub mod resync;
+mod rollback;
+pub mod rollout;
 mod rotation;
 mod spec;
 pub mod standby;
 pub mod switch_upstream;
+pub mod upgrade;
 
 use mainstay_resources::{Action, LedgerSeat, SeatStep};
 pub use plan::{Plan, Right, acted_at, changed_at};
@@ -51,6 +56,10 @@ steps! {
     ClearPackets => clear_packets::SPEC,
     Grow => grow::SPEC,
     Memory => memory::SPEC,
+    Upgrade => upgrade::SPEC,
+    Pull => pull::SPEC,
+    Rollback => rollback::SPEC,
+    Rollout => rollout::SPEC,
     Restart => restart::SPEC,
     Move => move_pod::SPEC,
     Resync => resync::SPEC,
@@ -101,9 +110,22 @@ impl Step {
         matches!(self.class(), Class::Resize)
     }
 
+    pub const fn changes_the_image(self) -> bool {
+        matches!(self.class(), Class::Image)
+    }
+
+    pub fn spends_budget(self) -> bool {
+        self.disrupts() && !self.spec().exempt.contains(&crate::plan::Guard::Budget)
+    }
+
+    /// Whether a cause selects it, and not the escalation or the owner's plans.
+    pub fn is_repair(self) -> bool {
+        self.spec().is_planned && !matches!(self, Self::Pull | Self::Rollout)
+    }
+
     /// Whether a change that may have been made has to be followed to its end.
     pub const fn is_irreversible(self) -> bool {
-        self.disrupts() || self.resizes()
+        self.disrupts() || self.resizes() || self.changes_the_image()
     }
 
     /// `None` if the escalation does not have it.
@@ -130,13 +152,13 @@ impl Step {
         !self.spec().exempt.contains(&crate::plan::Guard::Approval)
     }
 
-    /// `step` and `stepName` of its concurrency lock; an alert takes none.
+    /// `step` and `stepName` of its concurrency lock; an alert and a change of image take none.
     pub const fn lock(self) -> Option<(SeatStep, &'static str)> {
         match (self.spec().lock, self.class()) {
             (Some(own), _) => Some((own, "")),
             (None, Class::Disruption) => Some((SeatStep::Restart, self.name())),
             (None, Class::Rotation | Class::Request | Class::Resize) => Some((SeatStep::Rejoin, self.name())),
-            (None, Class::Alert) => None,
+            (None, Class::Alert | Class::Image) => None,
         }
     }
 }

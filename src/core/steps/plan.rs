@@ -1,4 +1,4 @@
-//! What the steps have in common whose trigger works out their changes: `grow`, `memory`, `move` and `resync`.
+//! What the steps have in common whose trigger works out their changes, such as `grow`, `resync` and `upgrade`.
 
 use std::sync::Arc;
 
@@ -25,6 +25,7 @@ pub enum Right {
     Move,
     Resync,
     Snapshots,
+    Upgrade,
 }
 
 /// What a due step would do, or why it does not.
@@ -53,7 +54,8 @@ pub(super) fn impossible<T>(why: impl Into<String>) -> Result<T, Obstacle> {
 }
 
 impl Right {
-    pub const ALL: [Self; 6] = [Self::Logs, Self::Grow, Self::Memory, Self::Move, Self::Resync, Self::Snapshots];
+    pub const ALL: [Self; 7] =
+        [Self::Logs, Self::Grow, Self::Memory, Self::Move, Self::Resync, Self::Snapshots, Self::Upgrade];
 
     /// As `--granted` has it.
     pub const fn name(self) -> &'static str {
@@ -64,6 +66,7 @@ impl Right {
             Self::Move => "move",
             Self::Resync => "resync",
             Self::Snapshots => "snapshots",
+            Self::Upgrade => "upgrade",
         }
     }
 
@@ -73,7 +76,7 @@ impl Right {
     }
 }
 
-/// For `grow` and `memory`.
+/// For `grow`, `memory` and `pull`.
 pub(super) const RESIZE: StepSpec = StepSpec {
     class: Class::Resize,
     // It costs no capacity and loses no progress. Siblings run out together, also during a halt.

@@ -26,6 +26,7 @@ pub(super) const REROUTE: StepSpec = StepSpec {
     },
     checks: &[
         (Guard::TelemetryLost, rotation::no_other_is_healthy),
+        (Guard::Upgrading, crate::plan::guards::checks::upgrade_is_near),
         (Guard::NetworkStalled, rotation::network_stalled),
         (Guard::Evidence, rotation::evidence),
         (Guard::Rotation, rotation::may_leave),

@@ -81,9 +81,12 @@ pub enum Class {
     Rotation,
     /// It asks the target's process for something that is harmless and can be repeated.
     Request,
-    /// It gives a replica more disk or memory. Other steps of that replica go on beside it.
+    /// It gives a replica more disk or memory, or fetches its next image. Other steps of that replica go on beside it.
     Resize,
-    /// A replica is unavailable meanwhile: it counts against budgets and `maxConcurrent`.
+    /// It changes the image of a pod that does no work with its present one. It takes no lock: at an upgrade, no node passes
+    /// until most have switched.
+    Image,
+    /// A replica is unavailable meanwhile: it counts against `maxConcurrent`, and against budgets unless it is exempt.
     Disruption,
     Alert,
 }

@@ -63,6 +63,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
         "/net_info" => format!(r#"{{"listening":true,"n_peers":"{}"}}"#, node.symptoms.peers.unwrap_or(8)),
         "/num_unconfirmed_txs" => r#"{"n_txs":"3","total":"3"}"#.into(),
         "/abci_info" => {
+            let head = head - u64::from(node.symptoms.has_halted);
             let hash = json!(ByteString(app_hash(node, head).to_vec()));
             format!(r#"{{"response":{{"last_block_height":"{head}","last_block_app_hash":{hash}}}}}"#)
         }

@@ -4,6 +4,7 @@
 mod beacon;
 mod beacon_duties;
 mod cometbft;
+mod cosmos_rest;
 mod execution;
 mod op_node;
 pub(crate) mod repairs;
@@ -83,6 +84,9 @@ pub(super) fn answer(node: &Node, path: &str, query: &str, body: &[u8]) -> Optio
         }))
     };
     match node.software {
+        Software::CometBft { .. } if path.starts_with("/cosmos/") => {
+            Some(Answer::json(&cosmos_rest::answer(node, path)?))
+        }
         Software::CometBft { .. } | Software::Signer => {
             let result = cometbft::answer(node, path, query)?;
             Some(Answer::json(&format_args!(r#"{{"jsonrpc":"2.0","id":-1,"result":{result}}}"#)))

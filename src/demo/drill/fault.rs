@@ -60,10 +60,13 @@ pub(crate) enum Fault {
     Overload {
         load: u16,
     },
-    Rollout {},
+    Rollout {
+        image: Option<String>,
+    },
     ScaledToZero {},
     Reapplied {},
     ChainHalt {},
+    Upgrade(PlannedUpgrade),
     ApiDown {},
     ApiSlow {
         latency: Duration,
@@ -84,6 +87,22 @@ pub(crate) struct Crash {
     pub reason: String,
     pub message: String,
     pub after: Option<Duration>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub(crate) struct PlannedUpgrade {
+    /// From the plan to its height.
+    pub r#in: Duration,
+    /// Until the validators of other parties have switched.
+    pub halt: Duration,
+    pub cancelled_after: Option<Duration>,
+}
+
+impl Default for PlannedUpgrade {
+    fn default() -> Self {
+        Self { r#in: Duration::from_secs(300), halt: Duration::from_secs(120), cancelled_after: None }
+    }
 }
 
 /// What a fault can happen to.
@@ -122,10 +141,10 @@ impl Fault {
             | Self::Cordoned {}
             | Self::DiskFills { .. }
             | Self::NeedsMemory { .. } => Scope::Pod,
-            Self::Overload { .. } | Self::Rollout {} | Self::ScaledToZero {} | Self::Reapplied {} => {
+            Self::Overload { .. } | Self::Rollout { .. } | Self::ScaledToZero {} | Self::Reapplied {} => {
                 Scope::Workload
             }
-            Self::ChainHalt {} => Scope::Chain,
+            Self::ChainHalt {} | Self::Upgrade(_) => Scope::Chain,
             Self::ApiDown {}
             | Self::ApiSlow { .. }
             | Self::OperatorDown {}
@@ -141,7 +160,8 @@ impl Fault {
             self,
             Self::Crash(_)
                 | Self::Deleted {}
-                | Self::Rollout {}
+                | Self::Rollout { .. }
+                | Self::Upgrade(_)
                 | Self::Reapplied {}
                 | Self::OperatorKilled { .. }
         )

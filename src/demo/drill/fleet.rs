@@ -12,6 +12,7 @@ use super::{
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
     pairs::{Pair, find_pairs},
+    upgrade::{ChainUpgrade, FIRST_IMAGE},
 };
 
 /// Nothing begins again this long before the end of a drill.
@@ -29,6 +30,7 @@ pub(super) struct ListedPod<'a> {
     pub is_in_service: bool,
     pub is_upstream: bool,
     pub instance: &'a str,
+    pub image: &'a str,
 }
 
 /// What has happened, for the cluster and the referee. Numbers are indexes of nodes and events.
@@ -53,6 +55,14 @@ pub(super) enum Change {
         node: usize,
         ended_a_fault: bool,
     },
+    /// A node has another image than before, in its pod or in a new one.
+    ImageChanged {
+        node: usize,
+        ended_a_fault: bool,
+        /// Whether that comes before its halt for an upgrade.
+        is_early: bool,
+    },
+    ChainHalted,
     /// The drill deletes this pod.
     DeletePod(String),
 }
@@ -79,6 +89,7 @@ pub(super) struct Fleet<'a> {
     /// Of the chain and the control plane.
     pub shared_faults: Vec<ActiveFault<'a>>,
     pub feeds: Vec<Feed>,
+    pub upgrade: Option<ChainUpgrade>,
     pairs: Vec<Pair>,
     occurrences: Vec<Occurrence>,
     /// The drill's time 0.
@@ -116,7 +127,7 @@ impl<'a> Fleet<'a> {
             }));
         }
         let (feeds, pairs) = (find_feeds(drill, zero), find_pairs(drill, &nodes));
-        Self { drill, nodes, shared_faults: Vec::new(), feeds, pairs, occurrences, zero }
+        Self { drill, nodes, shared_faults: Vec::new(), feeds, upgrade: None, pairs, occurrences, zero }
     }
 
     pub fn pods_of(&self, workload: usize) -> impl Iterator<Item = (usize, &Node<'a>)> {
@@ -141,7 +152,8 @@ impl<'a> Fleet<'a> {
     pub fn repair(&mut self, node: usize, repair: Repair) -> bool {
         let before = self.nodes[node].faults.len();
         for occurrence in self.occurrences.iter_mut().filter(|of| of.node == Some(node) && of.has_begun) {
-            if self.drill.events[occurrence.event].ended_by.contains(&repair) {
+            let event = &self.drill.events[occurrence.event];
+            if event.ended_by.contains(&repair) && event.with_image.is_none() {
                 self.nodes[node].end_fault(occurrence.event);
                 occurrence.begins_at = None;
             }
@@ -165,6 +177,7 @@ impl<'a> Fleet<'a> {
     pub fn is_quiet(&self) -> bool {
         let is_due = |of: &Occurrence| of.begins_at.is_some() && !of.waits_for_restart;
         self.shared_faults.is_empty()
+            && self.upgrade.as_ref().is_none_or(ChainUpgrade::is_over)
             && self.nodes.iter().all(|node| node.faults.is_empty())
             && !self.occurrences.iter().any(is_due)
     }
@@ -202,7 +215,10 @@ impl<'a> Fleet<'a> {
         self.shared_faults.retain(|of| of.event.lasts.is_none_or(|lasts| at.now - of.since < lasts.as_millis()));
         self.follow_pods(pods, &mut changes);
         self.assign_pods(pods, at, &mut changes);
+        self.follow_images(pods, at, &mut changes);
         self.begin_faults(at, &mut changes);
+        let arrives = self.upgrade.as_mut().is_some_and(|upgrade| upgrade.advance(&mut self.nodes, at));
+        changes.extend(arrives.then_some(Change::ChainHalted));
         self.share_traffic();
         if at.now >= self.zero {
             for pair in &self.pairs {
@@ -238,6 +254,30 @@ impl<'a> Fleet<'a> {
             if listed.is_none() {
                 node.stop();
             }
+        }
+    }
+
+    fn follow_images(&mut self, pods: &[ListedPod<'_>], at: Moment, changes: &mut Vec<Change>) {
+        for index in 0..self.nodes.len() {
+            let node = &mut self.nodes[index];
+            let is_first_container = node.workload.is_some_and(|of| !self.drill.workloads[of].same_pod);
+            let own = node.pod.as_ref().filter(|_| is_first_container).map(|pod| &pod.uid);
+            let listed = pods.iter().find(|listed| own.is_some_and(|uid| uid == listed.uid));
+            let Some(ListedPod { image, .. }) = listed.filter(|listed| listed.image != node.image) else {
+                continue;
+            };
+            let is_early = *image != FIRST_IMAGE && self.upgrade.as_ref().is_some_and(|of| of.is_ahead_of(node));
+            let (faults, had_stopped) = (node.faults.len(), node.has_stopped());
+            (*image).clone_into(&mut node.image);
+            node.faults.retain(|of| of.event.with_image.as_deref().is_none_or(|needed| needed == *image));
+            node.restart_with_new_image(at);
+            let has_ended = node.faults.len() < faults || had_stopped;
+            let repair = if *image == FIRST_IMAGE { Repair::Rollback } else { Repair::Image };
+            changes.push(Change::ImageChanged {
+                node: index,
+                ended_a_fault: self.repair(index, repair) || has_ended,
+                is_early,
+            });
         }
     }
 
@@ -317,8 +357,19 @@ impl<'a> Fleet<'a> {
                 continue;
             }
             let (index, event) = (occurrence.event, &drill.events[occurrence.event]);
-            occurrence.begins_at =
-                event.every.map(|every| at.now + Duration::as_millis(every)).filter(|at| *at <= last_begin);
+            if let Some((image, node)) =
+                event.with_image.as_ref().zip(occurrence.node.map(|node| &self.nodes[node]))
+            {
+                if node.image != *image || node.faults.iter().any(|active| active.index == index) {
+                    continue;
+                }
+            } else {
+                occurrence.begins_at =
+                    event.every.map(|every| at.now + Duration::as_millis(every)).filter(|at| *at <= last_begin);
+            }
+            if let Fault::Upgrade(planned) = &event.fault {
+                self.upgrade = Some(ChainUpgrade::plan(planned, at));
+            }
             changes.push(Change::FaultBegan { event: index, node: occurrence.node });
             let Some(target) = occurrence.node else {
                 let active = ActiveFault { index, event, since: at.now, height: at.tip };

@@ -41,12 +41,24 @@ pub(super) struct Network {
     pub family: Option<Family>,
     pub block_time: Option<Duration>,
     pub references: usize,
+    pub upgrades: Vec<DeclaredUpgrade>,
     /// Fields of the spec of the user's own Network.
     #[serde(skip)]
     pub own_spec: Map<String, Value>,
     /// Begins its name and those of its references.
     #[serde(skip)]
     pub prefix: String,
+}
+
+/// An entry of the Network's `declaredUpgrades`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an upgrade")]
+pub(super) struct DeclaredUpgrade {
+    pub name: String,
+    pub image: Option<String>,
+    /// For a fork, its time in the drill (milliseconds).
+    #[serde(default, deserialize_with = "some_time")]
+    pub at: Option<u64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -114,6 +126,8 @@ pub(crate) struct Event {
     pub at: u64,
     #[serde(default)]
     pub after_restart: bool,
+    /// The fault is present whenever its target runs this image.
+    pub with_image: Option<String>,
     pub lasts: Option<Duration>,
     pub every: Option<Duration>,
     #[serde(default)]
@@ -199,6 +213,7 @@ impl Drill {
             family: Some(Family::EthereumExecution),
             block_time: Some(self.network.block_time()),
             references: self.network.references,
+            upgrades: Vec::new(),
             own_spec: Map::new(),
             prefix: EXECUTION.into(),
         })
@@ -212,6 +227,10 @@ impl Drill {
         self.execution_network()
             .filter(|_| workload.execution_of.is_some())
             .unwrap_or_else(|| self.network.clone())
+    }
+
+    pub(super) fn plans_an_upgrade(&self) -> bool {
+        self.events.iter().any(|event| matches!(event.fault, Fault::Upgrade(_)))
     }
 
     /// Replaces the names of groups by those of their members.
@@ -327,6 +346,7 @@ impl Event {
             targets: Vec::new(),
             at: 0,
             after_restart: false,
+            with_image: None,
             lasts: None,
             every: None,
             ended_by: Vec::new(),
@@ -363,6 +383,10 @@ fn zero_or_duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D
         "0s" => Ok(0),
         text => text.parse().map(Duration::as_millis).map_err(D::Error::custom),
     }
+}
+
+fn some_time<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+    zero_or_duration(deserializer).map(Some)
 }
 
 fn name_or_parameters<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Fault, D::Error> {

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_apiserver::controllers::node_set_definition;
-use mainstay_resources::{IN_ROTATION, PREPARE_CONTAINER, SERVING};
+use mainstay_resources::{DeclaredUpgrade, IN_ROTATION, PREPARE_CONTAINER, SERVING};
 use serde_json::{Value, json};
 
 use super::{
     fault::Fault,
     format::{Drill, Network, Owner, Workload},
+    upgrade::FIRST_IMAGE,
 };
 use crate::{chain::Software, virtual_time::SINK};
 
@@ -40,8 +43,8 @@ pub(super) fn host_of(reference: &str) -> String {
     format!("{reference}.test")
 }
 
-/// All but the workloads and what belongs to them.
-pub(super) fn cluster(drill: &Drill) -> Vec<Value> {
+/// All but the workloads and what belongs to them. `zero`: the drill's time 0.
+pub(super) fn cluster(drill: &Drill, zero: Timestamp) -> Vec<Value> {
     let mut objects = vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})];
     if drill.workloads.iter().any(|workload| workload.owner == Owner::Operator) {
         objects.push(node_set_definition());
@@ -52,7 +55,7 @@ pub(super) fn cluster(drill: &Drill) -> Vec<Value> {
     objects.extend(
         machines.iter().map(|name| json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}})),
     );
-    objects.extend(drill.networks().map(|of| network(&of)));
+    objects.extend(drill.networks().map(|of| network(&of, drill.plans_an_upgrade(), zero)));
     objects
 }
 
@@ -60,11 +63,25 @@ fn name_of(network: &Network) -> String {
     format!("{}{NETWORK}", network.prefix)
 }
 
-fn network(network: &Network) -> Value {
+fn network(network: &Network, has_rest: bool, zero: Timestamp) -> Value {
     let references = network.reference_names().into_iter();
     let mut spec = json!(network.own_spec);
-    spec["references"] =
-        references.map(|name| json!({"url": format!("http://{}", host_of(&name)), "name": name})).collect();
+    let reference = |name: String| {
+        let url = format!("http://{}", host_of(&name));
+        if has_rest { json!({"name": name, "url": url, "rest": url}) } else { json!({"name": name, "url": url}) }
+    };
+    spec["references"] = references.map(reference).collect();
+    let declared = network.upgrades.iter().map(|of| {
+        let time = of.at.and_then(|at| zero.checked_add(SignedDuration::from_millis(at.try_into().ok()?)).ok());
+        json!(DeclaredUpgrade {
+            name: of.name.clone(),
+            image: of.image.clone(),
+            replaces: None,
+            height: None,
+            time: time.map(Time)
+        })
+    });
+    spec["declaredUpgrades"] = declared.collect();
     (spec["family"], spec["chainId"]) = (json!(network.family()), json!(network.chain_id()));
     (spec["blockTime"], spec["allowedNamespaces"]) = (json!(network.block_time()), json!([NAMESPACE]));
     json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": name_of(network)}, "spec": spec})
@@ -90,7 +107,8 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
             "spec": {"selector": {"app": workload.name, SERVING: "true"}}}));
     }
     let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
-        json!({"name": if of.same_pod { "execution" } else { "node" }, "image": "simulated", "ports": ports(drill, of),
+        let (name, image) = if of.same_pod { ("execution", "execution:1.0") } else { ("node", FIRST_IMAGE) };
+        json!({"name": name, "image": image, "ports": ports(drill, of),
             "terminationMessagePolicy": "FallbackToLogsOnError"})
     });
     let mut pod = json!({"containers": containers.collect::<Vec<_>>()});
@@ -114,6 +132,9 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         "template": {"metadata": {"labels": labels}, "spec": pod}});
     if workload.owner != Owner::Deployment {
         owner["spec"]["podManagementPolicy"] = json!("Parallel");
+    }
+    if workload.owner == Owner::StatefulSet && workload.step("rollout").is_some() {
+        owner["spec"]["updateStrategy"] = json!({"type": "OnDelete"});
     }
     let snapshot = sources().find_map(|source| source.get("snapshot"));
     let needs_disk =

@@ -17,6 +17,7 @@ mod resources;
 mod run;
 mod scenarios;
 mod synthetic_telemetry;
+mod upgrade;
 mod validate;
 mod with_repairs;
 

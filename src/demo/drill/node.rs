@@ -12,6 +12,7 @@ use super::{
     fault::{Crash, Fault},
     format::Event,
     resources::Resources,
+    upgrade::FIRST_IMAGE,
 };
 use crate::{
     Condition,
@@ -105,6 +106,9 @@ pub(super) struct Node<'a> {
     /// For an oracle with a feed, when that is late without a further update; else 0.
     pub feed_is_late_at: u64,
     pub resources: Resources,
+    pub image: String,
+    /// The block that its release stores and cannot execute.
+    pub stops_at: Option<u64>,
     /// The termination message of its init containers.
     pub init_message: String,
     /// `None` while it has no pod, or that is not scheduled.
@@ -134,6 +138,8 @@ impl<'a> Node<'a> {
             is_optimistic: false,
             feed_is_late_at: 0,
             resources: Resources::default(),
+            image: FIRST_IMAGE.into(),
+            stops_at: None,
             init_message: String::new(),
             process,
             head,
@@ -151,7 +157,22 @@ impl<'a> Node<'a> {
         self.process.is_some()
     }
 
-    fn height(&self) -> u64 {
+    pub fn has_stopped(&self) -> bool {
+        self.stops_at.is_some_and(|height| self.height() >= height)
+    }
+
+    /// The kubelet starts a container with a new image at once.
+    pub fn restart_with_new_image(&mut self, at: Moment) {
+        if let Some(process) =
+            self.process.as_mut().filter(|of| of.container.state != ContainerState::Initializing)
+        {
+            (process.exits, process.container.restarts) = (0, process.container.restarts + 1);
+            process.enter(ContainerState::Running, at);
+            self.syncs_after_start = true;
+        }
+    }
+
+    pub fn height(&self) -> u64 {
         self.head.unwrap_or(self.last.tip)
     }
 
@@ -266,6 +287,7 @@ impl<'a> Node<'a> {
             self.import_time = if self.head.is_some() { import_time % block } else { 0 };
         }
         self.last = at;
+        self.head = self.stops_at.filter(|_| self.has_stopped()).or(self.head);
         self.syncs_after_start &= self.head.is_some() || speed == 0;
     }
 
@@ -343,20 +365,25 @@ impl<'a> Node<'a> {
         all
     }
 
+    fn has_missed_the_upgrade(&self) -> bool {
+        self.has_stopped() && self.height() < self.last.tip
+    }
+
     /// Whether a fault makes all its answers or all its work worthless.
     fn has_lasting_fault(&self) -> bool {
-        self.faults.iter().any(|active| {
-            matches!(
-                active.event.fault,
-                Fault::Stalled { .. }
-                    | Fault::Forked {}
-                    | Fault::WrongState {}
-                    | Fault::MissesDuties {}
-                    | Fault::Backlog {}
-                    | Fault::LosesL1 {}
-                    | Fault::Unready {}
-            )
-        })
+        self.has_missed_the_upgrade()
+            || self.faults.iter().any(|active| {
+                matches!(
+                    active.event.fault,
+                    Fault::Stalled { .. }
+                        | Fault::Forked {}
+                        | Fault::WrongState {}
+                        | Fault::MissesDuties {}
+                        | Fault::Backlog {}
+                        | Fault::LosesL1 {}
+                        | Fault::Unready {}
+                )
+            })
     }
 
     /// The percentage of its clients' requests that get no good answer.
@@ -382,7 +409,7 @@ impl<'a> Node<'a> {
         };
         if self.failing_percent(at) < FAILING {
             Work::Works
-        } else if self.faults.iter().all(is_harmless) {
+        } else if self.faults.iter().all(is_harmless) && !self.has_missed_the_upgrade() {
             Work::Progresses
         } else {
             Work::Fails
@@ -409,9 +436,10 @@ impl<'a> Node<'a> {
             request_faults: self.request_faults(now),
             started_at,
             is_optimistic: self.is_optimistic,
+            has_halted: self.has_stopped(),
             ..Symptoms::default()
         };
-        let mut syncs = self.syncs_after_start;
+        let mut syncs = self.syncs_after_start && !self.has_stopped();
         for ActiveFault { event, height, .. } in &self.faults {
             match event.fault {
                 Fault::Stalled { syncing, peers, .. } => (syncs, symptoms.peers) = (syncing, peers.map(u64::from)),

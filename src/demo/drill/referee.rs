@@ -198,7 +198,7 @@ impl<'a> Referee<'a> {
         self.report.times.restart = self.report.times.restart.or(Some(self.seconds(now)));
     }
 
-    /// Mainstay has removed the pod of this node to move it, or to replace its data.
+    /// Mainstay has removed the pod of this node to move it, to replace its data, or in a rollout.
     pub fn note_removal(&mut self, fleet: &Fleet<'_>, index: usize, repair: Repair, now: u64) {
         if self.histories[index].is_being_restarted {
             return;
@@ -213,6 +213,7 @@ impl<'a> Referee<'a> {
         let is_of_the_release =
             is_ended_by(&[Repair::Image, Repair::Rollback]) && !is_ended_by(&[Repair::Restore, Repair::Rewind]);
         let harm = match repair {
+            Repair::Image => None,
             _ if signs => Some("although it signs"),
             _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
                 Some("although it worked, started or synced")

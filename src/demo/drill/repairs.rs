@@ -1,4 +1,4 @@
-//! What the steps `grow`, `memory`, `move` and `resync` do to the nodes of a drill.
+//! What the steps `grow`, `memory`, `move` and `resync` do to the nodes of a drill, and what Mainstay says of its planned steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,21 +34,23 @@ fn size(value: &Value) -> Option<Size> {
     value.as_str()?.parse().ok()
 }
 
-/// The step and its action, if it is one of these four.
+/// The step and its action, if a trigger has planned it.
 fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
     let action = &remediation["spec"]["action"];
-    ["grow", "memory", "move", "resync"].iter().find_map(|step| action.get(step))?;
-    let action = serde_json::from_value(action.clone()).ok()?;
-    Some((Step::of(&action).spec(), action))
+    let step = Step::ALL.into_iter().find(|step| step.spec().is_planned && action.get(step.name()).is_some())?;
+    Some((step.spec(), serde_json::from_value(action.clone()).ok()?))
 }
 
-/// Which of `move` and `resync` is under way for this pod.
+/// Which of `move`, `resync` and `rollout` is under way for this pod.
 pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<Repair> {
     let all = cluster.api.list(GROUP, VERSION, "noderemediations");
     let is_under_way = |of: &&Object| matches!(text(&of["status"]["phase"]), "Acting" | "Verifying");
     all.iter().filter(is_under_way).filter(|of| of["spec"]["target"]["pod"] == pod).find_map(|of| {
         let has = |step| of["spec"]["action"].get(step).is_some();
-        has("move").then_some(Repair::Move).or(has("resync").then_some(Repair::Restore))
+        has("move")
+            .then_some(Repair::Move)
+            .or(has("resync").then_some(Repair::Restore))
+            .or(has("rollout").then_some(Repair::Image))
     })
 }
 
@@ -153,8 +155,8 @@ impl Repairs {
         }
         for policy in cluster.api.list(GROUP, VERSION, "nodehealthpolicies") {
             let conditions = policy["status"]["conditions"].as_array().into_iter().flatten();
-            for condition in
-                conditions.filter(|of| matches!(text(&of["type"]), "AheadOfTemplate" | "RepairBlocked"))
+            for condition in conditions
+                .filter(|of| matches!(text(&of["type"]), "AheadOfTemplate" | "RepairBlocked" | "RolloutStopped"))
             {
                 let line = format!("condition {}: {}", text(&condition["type"]), text(&condition["message"]));
                 if condition["status"] == "True" && self.said.insert(line.clone()) {

@@ -23,11 +23,12 @@ use super::{
     fleet::{Change, Fleet, ListedPod},
     format::{Drill, Repair},
     manifests,
-    node::{Moment, Work},
+    node::{Moment, Node, Work},
     referee::Referee,
     repairs::{Repairs, find_removing_step},
     report::Report,
     text,
+    upgrade::ChainUpgrade,
 };
 use crate::{
     DemoError,
@@ -126,7 +127,8 @@ impl<'a> Run<'a> {
         for name in drill.networks().flat_map(|of| of.reference_names()) {
             cluster.machines.add_host(&manifests::host_of(&name));
         }
-        manifests::cluster(drill).into_iter().try_for_each(|object| cluster.create(object))?;
+        let zero = cluster.now().checked_add(Duration::from_millis(ZERO)).unwrap_or_default();
+        manifests::cluster(drill, zero).into_iter().try_for_each(|object| cluster.create(object))?;
         let fleet = Fleet::new(drill, ZERO, moment(drill, &cluster, 0));
         let referee = Referee::new(drill, ZERO, fleet.nodes.len());
         let (control_plane, scaled_down) = (ControlPlane::default(), BTreeSet::new());
@@ -206,14 +208,10 @@ impl<'a> Run<'a> {
                     let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": pod.machine}});
                     self.cluster.api.merge(&machine, json!({"spec": {"unschedulable": true}})).map_err(refused)?;
                 }
-                if let Some(workload) =
-                    node.and_then(|node| node.workload).filter(|_| event.fault == Fault::Rollout {})
+                if let (Some(workload), Fault::Rollout { image }) =
+                    (node.and_then(|node| node.workload), &event.fault)
                 {
-                    let change = json!({"spec": {"template": {"metadata": {"annotations": {"revision": now.to_string()}}}}});
-                    self.cluster
-                        .api
-                        .merge(&manifests::owner(&self.drill.workloads[workload]), change)
-                        .map_err(refused)?;
+                    self.change_template(workload, image.as_deref(), now)?;
                 }
                 if let Some(workload) =
                     node.and_then(|node| node.workload).filter(|_| event.fault == Fault::Reapplied {})
@@ -244,6 +242,14 @@ impl<'a> Run<'a> {
             Change::FailedOver { node, ended_a_fault } => {
                 self.referee.note_failover(node, &self.fleet.nodes[node].name, ended_a_fault, now);
             }
+            Change::ImageChanged { node, ended_a_fault, is_early } => {
+                let Node { name, image, .. } = &self.fleet.nodes[node];
+                self.referee.note_repair(now, format!("{name} starts with {image}"), ended_a_fault);
+                if is_early {
+                    self.referee.note_harm(now, format!("{name} got {image} before its halt"));
+                }
+            }
+            Change::ChainHalted => self.referee.note(now, "the chain halts for the upgrade".into()),
             Change::DeletePod(name) => {
                 let named = pods.iter().filter(|pod| pod["metadata"]["name"] == *name);
                 // It is gone already if two faults delete it.
@@ -251,6 +257,19 @@ impl<'a> Run<'a> {
             }
         }
         Ok(())
+    }
+
+    fn change_template(&self, workload: usize, image: Option<&str>, now: u64) -> Result<(), DemoError> {
+        let workload = &self.drill.workloads[workload];
+        let mut template = json!({"metadata": {"annotations": {"revision": now.to_string()}}});
+        let mut objects = manifests::installation(self.drill, workload).into_iter();
+        if let Some((image, mut owner)) = image.zip(objects.rfind(|object| object["spec"]["template"].is_object()))
+        {
+            template["spec"]["containers"] = owner["spec"]["template"]["spec"]["containers"].take();
+            template["spec"]["containers"][0]["image"] = json!(image);
+        }
+        let change = json!({"spec": {"template": template}});
+        self.cluster.api.merge(&manifests::owner(workload), change).map(drop).map_err(refused)
     }
 
     fn scale_workloads(&mut self) -> Result<(), DemoError> {
@@ -266,14 +285,22 @@ impl<'a> Run<'a> {
 
     fn run_scripts(&self, pods: &[ListedPod<'_>], at: Moment) {
         let machines = &self.cluster.machines;
-        machines.halt(self.fleet.has_shared_fault(&Fault::ChainHalt {}));
+        let upgrade = self.fleet.upgrade.as_ref();
+        machines.halt(
+            self.fleet.has_shared_fault(&Fault::ChainHalt {})
+                || upgrade.is_some_and(ChainUpgrade::halts_the_chain),
+        );
+        machines.set_upgrade_height(upgrade.and_then(ChainUpgrade::planned_height));
         machines.set_lost(self.fleet.lost_machines(at.now));
         for node in &self.fleet.nodes {
             if let Some(script) = node.script(at.now) {
                 let key = node.pod.as_ref().map_or_else(|| manifests::host_of(&node.name), |pod| pod.uid.clone());
                 let is_sidecar = node.workload.is_some_and(|of| self.drill.workloads[of].same_pod);
-                if !is_sidecar && self.drill.events.iter().any(|event| event.log.is_some()) {
-                    let lines = node.faults.iter().filter_map(|active| active.event.log.as_deref());
+                if !is_sidecar && (upgrade.is_some() || self.drill.events.iter().any(|event| event.log.is_some()))
+                {
+                    let halt = upgrade.and_then(|upgrade| upgrade.log_of(node));
+                    let lines =
+                        node.faults.iter().filter_map(|active| active.event.log.as_deref()).chain(halt.as_deref());
                     self.cluster.api.set_log(&key, lines.flat_map(|line| [line, "\n"]).collect());
                 }
                 machines.run_script(&if is_sidecar { sidecar_of(&key) } else { key }, script);
@@ -326,7 +353,8 @@ fn list_pods<'a>(pods: &'a [Object], slices: &[Object]) -> Vec<ListedPod<'a>> {
         let is_deleted = metadata["deletionTimestamp"].is_string();
         let (is_in_service, is_upstream) = (serving.contains(&uid), upstreams.contains(&uid));
         let instance = text(&metadata["labels"][manifests::INSTANCE]);
-        ListedPod { uid, name, workload, is_deleted, is_in_service, is_upstream, instance }
+        let image = text(&pod["spec"]["containers"][0]["image"]);
+        ListedPod { uid, name, workload, is_deleted, is_in_service, is_upstream, instance, image }
     };
     pods.iter().map(listed).collect()
 }

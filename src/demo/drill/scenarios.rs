@@ -7,7 +7,7 @@ use super::{Drill, FormatError, parse};
 pub const SCENARIOS: [&str; 8] = ["hung", "stuck", "wedged", "behind", "half", "all", "cut", "halt"];
 
 /// What a restart cannot repair. These take too long to be watched in real time.
-pub const REPAIRS: [&str; 5] = ["grow", "memory", "move", "resync", "snapshot"];
+pub const REPAIRS: [&str; 7] = ["grow", "memory", "move", "resync", "snapshot", "upgrade", "rollout"];
 
 const FILE: &str = "scenarios.yaml";
 /// The name of the workload of a resized scenario.
@@ -20,7 +20,9 @@ pub fn scenario(name: &str) -> Result<Drill, FormatError> {
 
 /// The drill of one of [`REPAIRS`].
 pub fn repair(name: &str) -> Result<Drill, FormatError> {
-    find("repairs.yaml", include_str!("../drills/repairs.yaml"), &format!("repair-{name}"))
+    let name = format!("repair-{name}");
+    find("upgrades.yaml", include_str!("../drills/upgrades.yaml"), &name)
+        .or_else(|_| find("repairs.yaml", include_str!("../drills/repairs.yaml"), &name))
 }
 
 fn find(file: &str, text: &str, name: &str) -> Result<Drill, FormatError> {

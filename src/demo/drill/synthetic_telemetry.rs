@@ -111,6 +111,7 @@ impl Stage for SyntheticTelemetry<'_> {
         let listed = self.pods.iter().zip(&uids).map(|((pod, _), uid)| ListedPod {
             is_upstream: false,
             instance: "",
+            image: super::upgrade::FIRST_IMAGE,
             uid,
             name: &pod.name,
             workload: "",

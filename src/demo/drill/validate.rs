@@ -44,6 +44,20 @@ pub(super) fn check(drill: &Drill) -> Result<(), String> {
         drill.expect != Expectation::Alert || !drill.causes.is_empty(),
         "causes: with `expect: alert`, name the causes that are right",
     )?;
+    let plans = drill.events.iter().filter(|event| matches!(event.fault, Fault::Upgrade(_)));
+    require(
+        plans.map(|event| 1 + usize::from(event.every.is_some())).sum::<usize>() <= 1,
+        "events: a drill can plan one upgrade",
+    )?;
+    require(
+        !drill.plans_an_upgrade()
+            || (network.family() == Family::CometBFT && network.block_time().as_millis() >= SECOND),
+        "events: upgrade needs the family CometBFT, and a blockTime of at least 1s",
+    )?;
+    require(
+        network.upgrades.iter().all(|of| of.image.is_some() || of.at.is_some()),
+        "network.upgrades: write an `image`, or the time of a fork in `at`",
+    )?;
     let mut names: BTreeSet<_> =
         drill.networks().flat_map(|of| of.reference_names()).chain([REFERENCES.to_owned()]).collect();
     for (index, workload) in drill.workloads.iter().enumerate() {
@@ -148,6 +162,11 @@ fn check_times(drill: &Drill, event: &Event) -> Result<(), String> {
         &format!("fault: a restart neither begins nor ends {name}"),
     )?;
     require(
+        event.with_image.is_none()
+            || (is_of_pods && !fault.is_momentary() && !fault.deletes_pod() && event.every.is_none()),
+        "withImage: it needs a lasting fault of a pod, without `every`",
+    )?;
+    require(
         event.is_ended_by_restart() || (event.restart_of.is_empty() && event.returns_after.is_none()),
         "endedBy: `restartOf` and `returnsAfter` need `restart` here",
     )
@@ -227,6 +246,10 @@ fn check_parameters(event: &Event) -> Result<(), String> {
         }
         Fault::DiskFills { used, .. } => require(*used <= 100, "fault: `used` is 0 to 100"),
         Fault::OperatorKilled { at_write, .. } => require(*at_write > 0, "fault: `atWrite` counts from 1"),
+        Fault::Upgrade(plan) => require(
+            plan.cancelled_after.is_none_or(|after| after < plan.r#in),
+            "fault: `cancelledAfter` has to be shorter than `in`",
+        ),
         Fault::Crash(crash) => require(crash.after.is_none(), "fault: `after` is for crashLoop"),
         _ => Ok(()),
     }

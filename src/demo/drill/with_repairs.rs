@@ -4,10 +4,14 @@ use mainstay_core::policy::{self, ChainKind};
 use mainstay_resources::{DecodeStrictly, NodeHealthPolicy, policy::Role};
 use serde_json::json;
 
-use super::{format::Drill, manifests};
+use super::{
+    format::{Drill, Owner},
+    manifests,
+    upgrade::FIRST_IMAGE,
+};
 
 impl Drill {
-    /// Adds the steps `grow`, `memory`, `move` and `resync` to each policy, as far as its role allows them.
+    /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade` and `rollout` to each policy, as far as its role allows them.
     #[must_use]
     pub fn with_repairs(&self) -> Self {
         let mut drill = self.clone();
@@ -19,6 +23,12 @@ impl Drill {
                 continue;
             };
             let mut steps = json!({"grow": {"max": "1Ti"}, "memory": {"max": "64Gi"}});
+            if workload.owner == Owner::StatefulSet && !workload.same_pod {
+                steps["rollout"] = json!({"rollbackTo": [FIRST_IMAGE]});
+            }
+            if matches!(workload.role, Role::FullNode | Role::Sentry | Role::Validator) {
+                steps["upgrade"] = json!({});
+            }
             if !matches!(workload.role, Role::Validator | Role::Signer) {
                 steps["move"] = json!({});
             }

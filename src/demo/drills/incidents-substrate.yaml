@@ -30,7 +30,7 @@ network: {family: Substrate, references: 2}
 workloads:
 - {name: validator, role: Validator}
 events:
-- {fault: rollout}
-- {fault: {stalled: {syncing: true}}, log: Warp sync failed. Continuing with full sync., endedBy: [rollback]}
+- {fault: {rollout: {image: "simulated:2.0"}}}
+- {fault: {stalled: {syncing: true}}, log: Warp sync failed. Continuing with full sync., withImage: "simulated:2.0", endedBy: [rollback]}
 expect: alert
-causes: [Configuration, UpgradeNeeded]
+causes: [BadRelease]

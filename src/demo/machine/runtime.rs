@@ -107,6 +107,10 @@ impl Runtime for Machines {
         containers.max_by_key(|of| (of.state != ContainerState::Running, of.restarts)).cloned()
     }
 
+    fn has_image(&self, image: &str) -> bool {
+        !image.ends_with(":missing")
+    }
+
     /// A hung node must be killed.
     fn stop(&self, pod: &Value, by_force: bool) -> bool {
         let (mut state, uid, now) = (self.state(), uid(pod), self.now());

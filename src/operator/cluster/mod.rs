@@ -12,6 +12,7 @@ mod failover;
 #[cfg(test)]
 #[expect(clippy::needless_pass_by_value, reason = "scripted answers are passed by value")]
 pub(crate) mod fake;
+mod images;
 mod job;
 pub mod journal;
 pub mod learned;
@@ -40,12 +41,14 @@ pub mod signing;
 pub mod signing_label;
 mod snapshots;
 pub mod status;
+mod templates;
 pub mod unreadable;
 mod volumes;
 pub mod watch;
 
 pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_template_size};
 pub use failover::{Given, GroupRef, OrderState, order_failover, read_order};
+pub use images::{pull_image, switch_image};
 pub use job::{JobOrder, JobState, Purpose, read_cron_job, read_job, run_job};
 pub use logs::{read_log, read_termination_message};
 pub use outage::{read_machine, read_machine_loss, read_pod_is_wanted};
@@ -62,4 +65,5 @@ pub use scope::{listed, scopes};
 pub use services::read_upstream_services;
 pub use serving::set_serving;
 pub use snapshots::list_snapshots;
+pub use templates::read_template;
 pub use volumes::{Volume, read_volume};

@@ -57,7 +57,7 @@ gauges! {
     NETWORK_REFERENCES = "mainstay_network_references" ["network", "state"]
         "References of the network, by whether they answer";
     NETWORK_UPGRADE_SECONDS = "mainstay_network_upgrade_seconds" ["network"]
-        "Time until the planned upgrade of the network, at its usual block time";
+        "Time until the planned upgrade of the network, at its measured block time";
     NETWORK_CONDITION = "mainstay_network_condition" ["network", "condition"]
         "1: the condition of the network is true; 0: it is not";
     POLICY_TARGETS = "mainstay_policy_targets" ["network", "namespace", "policy", "health"]
@@ -169,8 +169,7 @@ fn networks(ctx: &Context, families: &mut Families<'_>, now: Mono) {
     });
     NETWORK_UPGRADE_SECONDS.write(families, |family| {
         for network in &known {
-            if let (Some((upgrade, _)), Some(head)) = (&network.upgrade, network.head) {
-                let left = upgrade.height.saturating_sub(head.height).saturating_mul(network.plan.block_time);
+            if let Some((_, left)) = network.next_upgrade(ctx.clock.wall()).filter(|_| network.head.is_some()) {
                 family.sample([&network.plan.name], seconds(left));
             }
         }

@@ -1,4 +1,4 @@
-//! Reads what the cache of pods cannot show about the targets that need it: logs, machines, claims and snapshots.
+//! Reads what the cache of pods cannot show about the targets that need it: logs, machines, claims, snapshots and templates.
 //!
 //! It has a queue of its own: the log of a pod on a lost machine takes the whole deadline, and must delay no decision.
 
@@ -15,7 +15,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{NodeRemediation, Phase};
 
-use super::{context::Context, policy::journal_of};
+use super::{context::Context, policy::journal_of, templates};
 use crate::cluster::{self, Failed};
 
 /// A shorter failure is a pause (milliseconds).
@@ -26,6 +26,8 @@ const WHILE_DUE: u64 = 45_000;
 const AFTER_GROWTH: u64 = 600_000;
 /// A line may be this much older than the first failed poll (milliseconds).
 const LOGGED_BEFORE: u64 = 60_000;
+/// A node that has halted may have done so before this process began (milliseconds).
+const HALTED_BEFORE: u64 = 24 * 3_600_000;
 /// Targets in one pass, and at the same time.
 const MOST: usize = 32;
 const AT_ONCE: usize = 4;
@@ -57,6 +59,8 @@ fn wanted<'a>(
         let (facts, known) = (&target.facts, target.inspection.as_deref());
         let is_well = facts.health.kind == HealthState::Healthy;
         let down_for = if is_well { 0 } else { now.since(fleet.last_worked(&key, &facts.uid)?) };
+        // It is healthy for as long as the chain stands too.
+        let down_for = if target.upgrade.is_halted { HALTED_BEFORE } else { down_for };
         let is_down = down_for >= DOWN_FOR && target.pod.node.is_some();
         let snapshots = swaps && fleet.is_granted(Right::Snapshots) && facts.plan_of(Step::Resync).is_some();
         let growths =
@@ -85,7 +89,12 @@ fn wanted<'a>(
 
 /// Queues a policy for when the next inspection of a target is due.
 pub(super) fn wake(ctx: &Context, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>], now: Mono) {
-    if let Some(due) = wanted(ctx, snapshot, journal, now).iter().map(|of| of.due).min() {
+    if let Some(due) = wanted(ctx, snapshot, journal, now)
+        .iter()
+        .map(|of| of.due)
+        .chain(templates::next_reading(ctx, snapshot, now))
+        .min()
+    {
         ctx.queues.inspections.push(Key::of(&snapshot.policy), due.max(now));
     }
 }
@@ -94,6 +103,7 @@ pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let now = ctx.now();
     let snapshot = ctx.snapshot(&key, now).filter(|_| ctx.leads())?;
     let journal = journal_of(&ctx, &snapshot);
+    templates::read_if_due(&ctx, &snapshot, now.mono).await;
     let mut all = wanted(&ctx, &snapshot, &journal, now.mono);
     // The longest wait first.
     all.sort_by_key(|of| (of.due > now.mono, of.target.inspection.as_ref().map(|known| known.read_at)));
@@ -108,7 +118,8 @@ pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         }
     }
     let next = all[due..].iter().map(|of| of.due.since(now.mono).max(1_000));
-    next.chain((due > 0).then_some(WHILE_DOWN)).min()
+    let templates = templates::next_reading(&ctx, &snapshot, now.mono).map(|at| at.since(now.mono).max(5_000));
+    next.chain(templates).chain((due > 0).then_some(WHILE_DOWN)).min()
 }
 
 async fn inspect(

@@ -32,6 +32,7 @@ pub mod report;
 mod rotation;
 mod running;
 mod schema;
+mod templates;
 mod witnesses_and_governance;
 
 pub use fleet_metrics::FLEET_GAUGES;

@@ -11,10 +11,10 @@ use kube::ResourceExt;
 use mainstay_core::{
     fleet::{Key, Touched, Wanted, assign_replicas},
     policy::{NetworkPlan, Policy, Reference, validate_network},
-    signal::{Mono, Poll, Signal},
+    signal::{Mono, Poll, Signal, Upgrade},
 };
 use mainstay_net::Client;
-use mainstay_resources::NodeHealthPolicy;
+use mainstay_resources::{FailoverGroup, FailoverMember, NodeHealthPolicy, UpgradeStatus, reported::GroupPhase};
 use mainstay_telemetry::{
     AnySource, ComparedHeights, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every,
 };
@@ -152,7 +152,13 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
             fleet.restore_signers(&Key { namespace, name }, known);
         }
         fleet.note_declared_signers(&list_members(ctx));
-        (wanted, fleet.evaluated(), fleet.take_changed_upstreams())
+        fleet.note_standbys(list_standbys(ctx));
+        for network in ctx.stores.networks.list() {
+            let Some(status) = &network.status else { continue };
+            let [next, last] = [&status.upgrade, &status.last_upgrade].map(|of| of.as_ref().map(read_upgrade));
+            fleet.restore_upgrades(&network.name_any(), next, last, now);
+        }
+        (wanted, fleet.evaluated(), fleet.take_urgent_policies())
     };
     wake(ctx, touched);
     super::labelling::wake(ctx);
@@ -172,13 +178,32 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
 /// The pods of all failover groups.
 fn list_members(ctx: &Context) -> BTreeSet<Key> {
     let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
-    let members = groups.flat_map(|group| {
-        let pods = group.spec.members.iter().filter_map(|member| {
-            member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))
-        });
-        pods.map(|name| Key { namespace: group.namespace().unwrap_or_default(), name }).collect::<Vec<_>>()
+    groups
+        .flat_map(|group| {
+            group.spec.members.iter().filter_map(|member| pod_of(&group, member)).collect::<Vec<_>>()
+        })
+        .collect()
+}
+
+/// The pods of the members that do not sign. During a handover, any may be the next signer.
+fn list_standbys(ctx: &Context) -> BTreeSet<Key> {
+    let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
+    let standbys = groups.filter_map(|group| {
+        let status = group.status.as_ref().filter(|of| of.phase.as_deref() == Some(GroupPhase::Active.name()))?;
+        let signer = status.holder.as_ref()?;
+        let others = group.spec.members.iter().filter(|member| member.name != *signer);
+        Some(others.filter_map(|member| pod_of(&group, member)).collect::<Vec<_>>())
     });
-    members.collect()
+    standbys.flatten().collect()
+}
+
+fn pod_of(group: &FailoverGroup, member: &FailoverMember) -> Option<Key> {
+    let name = member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))?;
+    Some(Key { namespace: group.namespace().unwrap_or_default(), name })
+}
+
+fn read_upgrade(status: &UpgradeStatus) -> Upgrade {
+    Upgrade { name: status.name.clone(), height: status.height.unsigned_abs(), halts: !status.without_halt }
 }
 
 /// The key of a policy whose status shows that a pod has answered on today's ports. That outlasts a restart of Mainstay.

@@ -7,6 +7,7 @@ use mainstay_core::{
     plan::{self, Blocked, Decision, Guard, Hours, Live, PeerView, PodFacts, Proposal, Refusal, Step, propose},
     remediation::entry::{About, entry},
     signal::{Mono, Now, Server},
+    steps::acted_at,
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase};
 
@@ -142,6 +143,8 @@ async fn decide<'a>(
 fn retry_after(refusal: &Refusal, target: &TargetSnapshot, now: Mono) -> u64 {
     match (refusal.held.until, refusal.guard) {
         (Some(until), _) => until.since(now).max(AT_ONCE),
+        // A node that is held back may have been healthy for weeks.
+        (None, Guard::Evidence) if refusal.step == Some(Step::Upgrade) => SOON,
         (None, Guard::Mode | Guard::Outranked | Guard::Exhausted) => TICK,
         (None, _) => (now.since(target.facts.health.since) / 16).max(SOON),
     }
@@ -301,7 +304,7 @@ fn wake(ctx: &Context, object: &NodeRemediation) {
     }
 }
 
-/// Deletes old entries; keeps the last 10 of each slot, its last of the step `memory`, and everything younger than 7 days.
+/// Deletes old entries; keeps the last 10 of each slot, its last of each step that later pods need too, and everything younger than 7 days.
 pub async fn sweep(ctx: &Context) {
     const KEPT: usize = 10;
     const AGE: u64 = 7 * 24 * 3_600_000;
@@ -309,7 +312,7 @@ pub async fn sweep(ctx: &Context) {
     let mut entries = ctx.stores.remediations.list();
     entries.sort_by_key(|entry| std::cmp::Reverse(entry.metadata.creation_timestamp.as_ref().map(|at| at.0)));
     let mut seen = std::collections::BTreeMap::<(Option<String>, String, String), usize>::new();
-    let mut raised = BTreeSet::new();
+    let mut lasting = BTreeSet::new();
     for entry in entries {
         let spec = &entry.spec;
         let slot = (entry.metadata.namespace.clone(), spec.policy.uid.clone(), spec.target.slot.clone());
@@ -317,10 +320,12 @@ pub async fn sweep(ctx: &Context) {
         *place += 1;
         let born = entry.metadata.creation_timestamp.as_ref().map_or(now.0, |time| time.0.as_millisecond());
         let old = now.since(Server(born)) > AGE;
-        // Later pods of the replica get their memory limit from it.
-        let is_last_raise = spec.action.memory.is_some() && raised.insert(slot);
+        // Later pods of the replica get their memory limit or their image from it.
+        let step = Step::of(&spec.action);
+        let outlasts_the_pod = (step == Step::Memory || step.changes_the_image()) && acted_at(&entry).is_some();
+        let is_needed = outlasts_the_pod && lasting.insert((slot, step));
         if *place > KEPT
-            && !is_last_raise
+            && !is_needed
             && old
             && entry.phase().is_final()
             && !journal::is_held(&entry)

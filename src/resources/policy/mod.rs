@@ -3,6 +3,7 @@
 mod forecast;
 mod guard;
 mod needs;
+mod releases;
 mod remediation;
 mod repairs;
 mod rules;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, Schedule, Storm, Window};
 pub use needs::{Matching, Need};
+pub use releases::{Rollout, Upgrade};
 pub use remediation::*;
 pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, SnapshotSource};
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};

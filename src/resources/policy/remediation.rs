@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{Grow, Memory, Move, PortName, Resync};
+use super::{Grow, Memory, Move, PortName, Resync, Rollout, Upgrade};
 use crate::{Duration, WorkloadKind};
 
 /// The steps that Mainstay may take, least disruptive first. An omitted step is skipped.
@@ -30,6 +30,11 @@ pub struct Remediation {
     pub grow: Option<Grow>,
     /// Raise the memory limit after repeated memory kills. It needs the chart's `memory.enabled`.
     pub memory: Option<Memory>,
+    /// Pull the image that the Network declares for an upgrade, and switch each pod to it after its own halt. Only for
+    /// `FullNode`, `Sentry` and `Validator`. It needs the chart's `upgrade.enabled`.
+    pub upgrade: Option<Upgrade>,
+    /// Under `updateStrategy: OnDelete`, replace outdated pods one at a time, and stop at the first that fails.
+    pub rollout: Option<Rollout>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<Restart>,
     /// Remove the pod from a lost or cordoned machine. Not for `Validator` and `Signer`. It needs the chart's `move.enabled`.

@@ -8,6 +8,7 @@ mod governance;
 mod height;
 mod key;
 mod peers;
+mod plan;
 mod power;
 mod proposers;
 mod rest;

@@ -1,14 +1,14 @@
 //! The Cosmos REST API (gRPC gateway): the slashing state of a node's key and the planned upgrade. Written after cosmos-sdk
-//! v0.50 (`x/slashing`, `x/upgrade`, `x/auth`).
+//! v0.50 (`x/slashing`, `x/auth`).
 
 use bech32::{Bech32, Hrp};
 use mainstay_core::{
     governance::Slashing,
-    signal::{Mono, Signal, Unknown, Upgrade, Value, text::excerpt},
+    signal::{Mono, Signal, Unknown, Value, text::excerpt},
 };
 use serde::Deserialize;
 
-use super::staking::Staking;
+use super::{plan::PlanReader, staking::Staking};
 use crate::{
     ask::{AskError, Endpoint, Session},
     execution::ratio,
@@ -19,8 +19,6 @@ use crate::{
 
 /// The interval for reading the chain's parameters (milliseconds): governance may change them.
 const PARAMS_EVERY: u64 = 600_000;
-/// The interval for reading the planned upgrade (milliseconds).
-const PLAN_EVERY: u64 = 15_000;
 /// The interval for looking up a key that the chain does not know (milliseconds).
 const STRANGER_EVERY: u64 = 300_000;
 
@@ -32,7 +30,9 @@ pub struct Rest {
     verified_at: Option<Mono>,
     /// The chain's parameters, and when they were read.
     params: Option<(Params, Mono)>,
-    plan: Option<(Option<Upgrade>, Mono)>,
+    /// Whether the first endpoint is the node's own. Each reference has one vote on the plan, and no second through a node.
+    has_own: bool,
+    plan: PlanReader,
     /// The next look-up of a key that the chain does not know.
     stranger_until: Mono,
     staking: Staking,
@@ -94,36 +94,25 @@ struct Info {
     missed_blocks_counter: Decimal,
 }
 
-#[derive(Deserialize)]
-struct CurrentPlan {
-    plan: Option<Plan>,
-}
-
-#[derive(Deserialize)]
-struct Plan {
-    name: String,
-    height: Decimal,
-}
-
 impl Rest {
     /// The first endpoint that answers is used.
-    pub fn new(endpoints: Vec<Endpoint>, chain: Expected) -> Self {
-        let staking = Staking::default();
-        Self { endpoints, chain, verified_at: None, params: None, plan: None, stranger_until: Mono(0), staking }
+    pub fn new(endpoints: Vec<Endpoint>, has_own: bool, chain: Expected) -> Self {
+        let (staking, plan) = (Staking::default(), PlanReader::default());
+        Self { endpoints, chain, verified_at: None, params: None, has_own, plan, stranger_until: Mono(0), staking }
     }
 
     /// Reads the slashing state of a key and the planned upgrade.
     pub(super) async fn poll(&mut self, key: &Key, now: Mono, wall: i64, report: &mut Report<'_>) {
         let mut asked = Err(AskError::unsupported());
-        let mut endpoints = self.endpoints.clone();
+        let mut endpoints: Vec<_> = self.endpoints.iter().cloned().enumerate().collect();
         if key.signs.is_none() && !endpoints.is_empty() {
             // The node's own API is first in the list. While the node catches up it has the state of an old height, so it
             // goes last.
             endpoints.rotate_left(1);
         }
-        for endpoint in endpoints {
+        for (position, endpoint) in endpoints {
             asked = match endpoint.session() {
-                Ok(session) => self.ask(&session, key, now, wall, report).await,
+                Ok(session) => self.ask(&session, self.has_own && position == 0, key, now, wall, report).await,
                 Err(why) => Err(AskError::Unusable(why)),
             };
             // Only an unreachable endpoint leads to the next: an error may be the correct answer.
@@ -136,12 +125,13 @@ impl Rest {
                 report.put(signal, Err(error.unknown()));
             }
         }
-        report.reported.upgrade = self.plan.as_ref().map(|(plan, _)| plan.clone());
+        report.reported.upgrade = self.plan.latest(now);
     }
 
     async fn ask(
         &mut self,
         session: &Session<'_>,
+        is_own: bool,
         key: &Key,
         now: Mono,
         wall: i64,
@@ -152,7 +142,8 @@ impl Rest {
             self.verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
-        if let Err(error) = self.upgrade(session, now).await
+        if is_own
+            && let Err(error) = self.plan.read(session, now).await
             && error.is_silence()
         {
             return Err(error);
@@ -204,17 +195,6 @@ impl Rest {
         let params = Params { prefix: consensus_prefix(session).await?, allowed };
         self.params = Some((params.clone(), now));
         Ok(params)
-    }
-
-    async fn upgrade(&mut self, session: &Session<'_>, now: Mono) -> Result<(), AskError> {
-        if self.plan.as_ref().is_some_and(|(_, at)| now.since(*at) < PLAN_EVERY) {
-            return Ok(());
-        }
-        let CurrentPlan { plan } = session.get("/cosmos/upgrade/v1beta1/current_plan").await?;
-        let plan = plan.filter(|plan| plan.height.0 > 0);
-        let plan = plan.map(|plan| Upgrade { name: excerpt(plan.name.as_bytes()), height: plan.height.0 });
-        self.plan = Some((plan, now));
-        Ok(())
     }
 }
 

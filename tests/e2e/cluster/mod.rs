@@ -16,5 +16,6 @@ mod reroute;
 mod sink;
 mod smoke;
 mod stalled_node;
+mod upgrades;
 mod validator_client;
 mod validators;

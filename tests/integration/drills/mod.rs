@@ -20,6 +20,7 @@ mod relayers;
 mod repairs;
 mod rollups;
 mod scenarios;
+mod upgrades;
 
 use mainstay_demo::drill;
 

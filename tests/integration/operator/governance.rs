@@ -48,10 +48,15 @@ async fn votes_images_and_changed_parameters_are_reported_and_a_policy_adapts() 
     wait_for("Proposals", "proposal 1 \"T\" ends in 10 h, us voted no with veto").await;
     wait_for("VoteMissing", "proposal 2 \"T\" ends in 10 h, us has not voted").await;
     wait_for("GovernanceUnknown", "failed to read the vote of typo on proposal 1").await;
-    wait_for("UpgradeUnprepared", "in 5 h at the network's blockTime: 0 of 5 nodes have its image").await;
+    wait_for("UpgradeUnprepared", "in 5 h: 0 of 5 nodes are ready").await;
     wait_for("Slashing", "chain/validators takes up to 3 min to detect and 10 min to repair, which is in time")
         .await;
     assert_eq!(network_condition(&fleet, "SlashingChanged"), "");
+
+    edit_network(&fleet, json!({"blockTime": "2m"})).await;
+    tokio::time::sleep(std::time::Duration::from_secs(90)).await;
+    assert!(network_condition(&fleet, "UpgradeUnprepared").contains("in 5 h"), "the block time is measured");
+    edit_network(&fleet, json!({"blockTime": "6s"})).await;
 
     // A validator is now jailed after 306 s, a quarter of which is left for the detection.
     window.store(100, Relaxed);

@@ -36,8 +36,9 @@ pub const STOP: &str = "/api/v1/namespaces/mainstay-system/configmaps/mainstay-s
 
 /// What the chart grants with its default values.
 const PERMISSIONS: &str = "tests/e2e/chart/snapshots/e2e__chart__rights__permissions_match_the_reviewed_list.snap";
-/// Resources that the chart grants only with the values for failover, jobs, readiness gates or logs.
-const OPTIONAL: [&str; 8] = [
+/// Resources that the chart grants only with the values for failover, jobs, readiness gates, logs or upgrades.
+const OPTIONAL: [&str; 9] = [
+    "pods/ephemeralcontainers",
     "failovergroups",
     "signingidentities",
     "signingorders",

@@ -178,7 +178,7 @@ fn check(cluster: &mut Cluster, clean: bool, totals: &mut Totals) -> Result<(), 
     // A request that arrives after the verification has ended arrives after the release of the lock.
     let locked = cluster.removals.iter().all(|removal| removal.locked);
     let late = cluster.removals.iter().all(|removal| removal.late);
-    must(locked || late || cluster.shared, "every removal has a lock")?;
+    must(locked || late || cluster.shared || cluster.step().changes_the_image(), "every removal has a lock")?;
 
     let mut reclaimed = false;
     if cluster.shared && cluster.locked() {
@@ -201,7 +201,10 @@ fn check(cluster: &mut Cluster, clean: bool, totals: &mut Totals) -> Result<(), 
     // A step that disrupts nothing may be withdrawn with an unknown outcome: the next decision sees what is there.
     must(!(nothing_done && removed && (step.disrupts() || clean)), "a withdrawn step removed nothing")?;
     must(!(nothing_done && spent), "a withdrawn step spent nothing")?;
-    must(!removed || spent == step.disrupts(), "a disruption spends the budget, and no other step does")?;
+    must(
+        !removed || spent == step.spends_budget(),
+        "a repair that disrupts spends the budget, and no other step does",
+    )?;
     let is_whole = made == step.spec().stages;
     must(entry.stage.is_none_or(|stage| stage <= made), "the journal has no change that was not made")?;
     must(is_whole || !removed || entry.phase != Phase::Succeeded, "half a step does not succeed")?;
@@ -210,7 +213,7 @@ fn check(cluster: &mut Cluster, clean: bool, totals: &mut Totals) -> Result<(), 
     must(!(clean && spent && !removed), "only a removal spends the budget")?;
     let record = ledger::record(&cluster.ledger, &cluster.policy.id.uid, SLOT, false);
     let tried = ledger::attempts(&record, step);
-    if step.disrupts() || matches!(step, Step::Page | Step::Rejoin) {
+    if step.spends_budget() || step.changes_the_image() || matches!(step, Step::Page | Step::Rejoin) {
         must(tried == i32::from(spent), "the attempt is spent with the budget")?;
     } else {
         // Without an entry in the budget, a lock that a second process takes after the end counts once more.
@@ -221,7 +224,7 @@ fn check(cluster: &mut Cluster, clean: bool, totals: &mut Totals) -> Result<(), 
         )?;
     }
     let unverified = entry.phase == Phase::Failed && entry.reason == "Unverified";
-    must(!unverified || record.exhausted, "no attempt follows an unverified one")?;
+    must(!unverified || record.exhausted || step.changes_the_image(), "no attempt follows an unverified one")?;
     if cluster.step() == Step::Page {
         must(entry.phase != Phase::Succeeded || cluster.pages >= 1, "a successful alert was delivered")?;
         must(!clean || cluster.pages <= 1, "at most one alert")?;

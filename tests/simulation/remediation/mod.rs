@@ -87,6 +87,7 @@ fn network(rng: &mut Rng) -> NetworkPlan {
         max_concurrent: 1 + rng.u32(..2),
         budget: Vec::new(),
         upgrades: false,
+        declared: Vec::new(),
         host_network_namespaces: Vec::new(),
     }
 }

@@ -21,7 +21,7 @@ pub struct Scenario {
     pub namespace: String,
     pub system: String,
     /// Older lines of the audit log may be from an earlier run with the same names.
-    begun: i64,
+    pub begun: i64,
 }
 
 impl Scenario {

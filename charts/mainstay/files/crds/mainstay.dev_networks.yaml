@@ -100,6 +100,46 @@ spec:
                 maxLength: 80
                 minLength: 1
                 type: string
+              declaredUpgrades:
+                description: The images for upgrades, and the heights or times of those that the chain does not announce.
+                items:
+                  description: The image for an upgrade, its height or time, or both. Each client of a network has an entry of its own.
+                  properties:
+                    height:
+                      description: The first block or slot that needs the new release, if the chain's plan cannot be read.
+                      format: int64
+                      minimum: 1
+                      type: integer
+                    image:
+                      description: The image for pods that run another one of the same repository. A digest is safer than a tag.
+                      maxLength: 512
+                      minLength: 1
+                      pattern: ^[A-Za-z0-9][-A-Za-z0-9._:/@]*$
+                      type: string
+                    name:
+                      description: Its name; the one in the chain's plan, if there is a plan.
+                      maxLength: 128
+                      minLength: 1
+                      type: string
+                    replaces:
+                      description: The repository that the pods run now, if `image` is of another.
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    time:
+                      description: When it activates, such as `2027-03-01T12:00:00Z`.
+                      format: date-time
+                      type: string
+                  required:
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: write height or time, not both
+                    rule: '!has(self.height) || !has(self.time)'
+                  - message: write an image, a height or a time
+                    rule: has(self.image) || has(self.height) || has(self.time)
+                maxItems: 64
+                type: array
               family:
                 description: The family of software that the nodes run. Presets and available sources follow from it.
                 enum:
@@ -114,7 +154,7 @@ spec:
                 description: Follows proposals, upgrades and slashing parameters. It needs the family `CometBFT` and a reference with `rest`.
                 properties:
                   images:
-                    description: The images that nodes need for upgrades.
+                    description: The images that nodes need for upgrades. `spec.declaredUpgrades` does the same for every family.
                     items:
                       description: An image with which a node passes an upgrade.
                       properties:
@@ -280,7 +320,7 @@ spec:
               conditions:
                 description: |-
                   `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
-                  those of forecasts, witnesses and governance exist only while they are true.
+                  those of upgrades, forecasts, witnesses and governance exist only while they are true.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -315,6 +355,27 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              lastUpgrade:
+                description: The last planned upgrade that the chain has reached.
+                properties:
+                  dueAt:
+                    description: When it is due at the measured block time.
+                    format: date-time
+                    type: string
+                  height:
+                    description: The height at which nodes of the old version halt.
+                    format: int64
+                    type: integer
+                  name:
+                    description: Its name.
+                    type: string
+                  withoutHalt:
+                    description: Whether the new release runs ahead of that height, and the chain does not halt.
+                    type: boolean
+                required:
+                - height
+                - name
+                type: object
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64
@@ -365,6 +426,10 @@ spec:
               upgrade:
                 description: The upgrade that the chain has planned.
                 properties:
+                  dueAt:
+                    description: When it is due at the measured block time.
+                    format: date-time
+                    type: string
                   height:
                     description: The height at which nodes of the old version halt.
                     format: int64
@@ -372,6 +437,9 @@ spec:
                   name:
                     description: Its name.
                     type: string
+                  withoutHalt:
+                    description: Whether the new release runs ahead of that height, and the chain does not halt.
+                    type: boolean
                 required:
                 - height
                 - name

@@ -276,6 +276,25 @@ spec:
                         maxLength: 2048
                         type: string
                     type: object
+                  pull:
+                    description: Have the pod's machine pull that image ahead.
+                    properties:
+                      image:
+                        description: The image that the pod's machine pulls.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      within:
+                        description: Time until the machine has it.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - image
+                    - within
+                    type: object
                   rejoin:
                     description: Return the pod to its Services.
                     properties:
@@ -421,6 +440,95 @@ spec:
                     x-kubernetes-validations:
                     - message: exactly one of prepare and snapshot
                       rule: has(self.prepare) != has(self.snapshot)
+                  rollback:
+                    description: Give the pod its image of before a rollout back.
+                    properties:
+                      clear:
+                        description: How long the target must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      from:
+                        description: Every container and init container with this image is changed.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      release:
+                        description: The name of the upgrade; for a rollback, the revision of the `StatefulSet` that has failed.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      template:
+                        description: The image in the pod's template. A later pod that begins with it is changed too.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      to:
+                        description: The new image.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      within:
+                        description: Time from the change to a healthy target.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - from
+                    - release
+                    - template
+                    - to
+                    - within
+                    type: object
+                  rollout:
+                    description: Remove the pod, so that its `StatefulSet` recreates it with a new revision.
+                    properties:
+                      clear:
+                        description: How long the new pod must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      from:
+                        description: The image of the node before.
+                        maxLength: 512
+                        type: string
+                      method:
+                        description: How the pod is removed.
+                        enum:
+                        - Eviction
+                        - Delete
+                        type: string
+                      revision:
+                        description: The revision of the `StatefulSet` that the next pod has.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      to:
+                        description: Its image in that revision.
+                        maxLength: 512
+                        type: string
+                      within:
+                        description: Time from the removal of the pod to a healthy target.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - from
+                    - method
+                    - revision
+                    - to
+                    - within
+                    type: object
                   standby:
                     description: Stop the pod's workload, and start another.
                     properties:
@@ -476,10 +584,55 @@ spec:
                     required:
                     - within
                     type: object
+                  upgrade:
+                    description: Switch the pod to the declared image of an upgrade.
+                    properties:
+                      clear:
+                        description: How long the target must be healthy without interruption.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      from:
+                        description: Every container and init container with this image is changed.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      release:
+                        description: The name of the upgrade; for a rollback, the revision of the `StatefulSet` that has failed.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      template:
+                        description: The image in the pod's template. A later pod that begins with it is changed too.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      to:
+                        description: The new image.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      within:
+                        description: Time from the change to a healthy target.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    required:
+                    - clear
+                    - from
+                    - release
+                    - template
+                    - to
+                    - within
+                    type: object
                 type: object
                 x-kubernetes-validations:
-                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, restart, move, resync, job, failover, standby and page
-                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
+                - message: exactly one of switchUpstream, reroute, rejoin, dialPeers, clearPackets, grow, memory, upgrade, pull, rollback, rollout, restart, move, resync, job, failover, standby and page
+                  rule: '[has(self.switchUpstream), has(self.reroute), has(self.rejoin), has(self.dialPeers), has(self.clearPackets), has(self.grow), has(self.memory), has(self.upgrade), has(self.pull), has(self.rollback), has(self.rollout), has(self.restart), has(self.move), has(self.resync), has(self.job), has(self.failover), has(self.standby), has(self.page)].filter(x, x).size() == 1'
               attempt:
                 description: 'Number of this attempt on the replica; it only rises. For a user''s request it has no meaning: write 1.'
                 format: int32

@@ -1,11 +1,11 @@
 //! Reads [`PodDetails`]. Arguments are searched for a few words, and not kept: they may contain secrets.
 
-use mainstay_resources::{PREPARE_CONTAINER, SIGNING, Size};
+use mainstay_resources::{PREPARE_CONTAINER, PULL_CONTAINER, SIGNING, Size};
 use serde_json::Value;
 
 use super::raw;
 use crate::{
-    fleet::{ContainerView, PodDetails},
+    fleet::{ContainerView, PodDetails, PullState, pod_details::is_pull_failure},
     signal::{Server, text},
 };
 
@@ -69,6 +69,7 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     };
     let prepared = status.init_container_statuses.iter().find(|of| of.name == PREPARE_CONTAINER);
     let refusal = status.condition("PodResizePending").filter(|of| of.status == "True");
+    let pulls = spec.ephemeral_containers.iter().filter(|container| container.name.starts_with(PULL_CONTAINER));
     PodDetails {
         containers: running().map(|container| view(container, status)).collect(),
         claims: spec.volumes.iter().filter_map(claim).collect(),
@@ -81,6 +82,23 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
         resize_refusal: refusal.map(|of| text::line(text::first_chars(&of.message, 200))),
         prepares: spec.init_containers.iter().any(|container| container.name == PREPARE_CONTAINER),
         resync_report: prepared.and_then(|of| serde_json::from_str(&of.state.terminated.as_ref()?.message).ok()),
+        is_under_cosmovisor: arguments
+            .iter()
+            .chain(running().map(|of| &of.image))
+            .any(|of| of.contains("cosmovisor")),
+        pulls: pulls.map(|container| (container.image.clone(), pull_state(container, status))).collect(),
+    }
+}
+
+/// The container never runs. Any other failure than that of the pull comes after the pull.
+fn pull_state(container: &raw::Container, status: &raw::Status) -> PullState {
+    let Some(own) = status.ephemeral_container_statuses.iter().find(|of| of.name == container.name) else {
+        return PullState::Pulling;
+    };
+    match own.state.waiting.as_ref().map(|waiting| waiting.reason.as_str()) {
+        Some(reason) if is_pull_failure(reason) => PullState::Failed(text::excerpt(reason.as_bytes())),
+        Some("" | "ContainerCreating" | "PodInitializing") => PullState::Pulling,
+        _ => PullState::Pulled,
     }
 }
 
@@ -106,6 +124,7 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
         memory_request: size(&container.resources.requests.memory),
         running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
         failed_at: failure.and_then(|end| end.finished_at).map(time),
+        failed_start: failure.and_then(|end| end.started_at).map(time),
         was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
     }
 }

@@ -57,6 +57,8 @@ pub(super) struct Spec {
     #[serde(deserialize_with = "or_default")]
     pub init_containers: Vec<Container>,
     #[serde(deserialize_with = "or_default")]
+    pub ephemeral_containers: Vec<Container>,
+    #[serde(deserialize_with = "or_default")]
     pub readiness_gates: Vec<ReadinessGate>,
     #[serde(deserialize_with = "or_default")]
     pub node_selector: BTreeMap<String, String>,
@@ -154,6 +156,8 @@ pub(super) struct Status {
     pub container_statuses: Vec<ContainerStatus>,
     #[serde(deserialize_with = "or_default")]
     pub init_container_statuses: Vec<ContainerStatus>,
+    #[serde(deserialize_with = "or_default")]
+    pub ephemeral_container_statuses: Vec<ContainerStatus>,
 }
 
 #[derive(Default, Deserialize)]
@@ -208,6 +212,7 @@ pub(super) struct Terminated {
     pub exit_code: i32,
     #[serde(deserialize_with = "or_default")]
     pub message: String,
+    pub started_at: Option<Timestamp>,
     pub finished_at: Option<Timestamp>,
 }
 

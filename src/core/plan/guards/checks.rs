@@ -117,8 +117,9 @@ pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 /// at the start, and without a beacon node a client waits; a fatal exit and a wrong state repeat themselves. A warning is
 /// enough, because its threshold was chosen for this.
 pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
-    if let Some(logged) = facts.target.logged_fault.as_ref().filter(|_| !facts.target.by_hand) {
-        return Blocked::because(format!("{logged}; a restart cannot repair this"));
+    let known = facts.target.bad_release.as_ref().or(facts.target.logged_fault.as_ref());
+    if let Some(known) = known.filter(|_| !facts.target.by_hand) {
+        return Blocked::because(format!("{known}; a restart cannot repair this"));
     }
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
@@ -206,6 +207,11 @@ pub(crate) fn joined_network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// Nodes halt at the upgrade height on purpose, and a restart does not install the new version.
 pub(crate) fn upgrading(facts: &Facts<'_>) -> Option<Blocked> {
+    let missed = || facts.chain.missed_upgrade.as_ref().filter(|_| !facts.target.by_hand);
+    upgrade_is_near(facts).or_else(|| Blocked::because(format!("{}: install the new version", missed()?)))
+}
+
+pub(crate) fn upgrade_is_near(facts: &Facts<'_>) -> Option<Blocked> {
     let (name, height) = facts.chain.upgrade.as_ref()?;
     Blocked::because(format!(
         "the chain upgrades to {name} at height {height}: install the new version, nodes halt there without it"

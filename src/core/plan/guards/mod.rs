@@ -97,7 +97,7 @@ guards! {
     Growth { _ => checks::growth }
     /// A pod that the target needs fails, or is being remediated.
     Dependency { _ => checks::dependency }
-    /// The chain is about to be upgraded, or waits for it.
+    /// The chain is about to be upgraded or waits for it, or the target has missed an upgrade.
     Upgrading { _ => checks::upgrading }
     /// The nodes of the network follow two chains.
     Diverged { _ => checks::diverged }

@@ -51,8 +51,8 @@ pub(super) fn last_at(record: &SlotRecord, step: Step) -> i64 {
     if has_own_time(step) { record.steps.get(step.name()).map_or(0, |step| step.last_at) } else { record.last_at }
 }
 
-const fn has_own_time(step: Step) -> bool {
-    step.spec().lock.is_none() && matches!(step.class(), Class::Rotation | Class::Request | Class::Resize)
+fn has_own_time(step: Step) -> bool {
+    step.spec().lock.is_none() && step.class() != Class::Alert && !step.spends_budget()
 }
 
 /// Adds attempts, or takes them back, and sets the time of the last. The return to rotation ends an earlier step, and is
@@ -95,7 +95,7 @@ impl Tries {
     pub fn of(step: Step, escalation: &Escalation, record: &SlotRecord) -> Option<Self> {
         let StepLimits { attempts: most, cooldown, backoff_factor, backoff_max, .. } = step.limits(escalation)?;
         let (done, attempts) = (attempts(record, step), most);
-        let (exhausted, last_at) = (record.exhausted && step.disrupts(), Server(last_at(record, step)));
+        let (exhausted, last_at) = (record.exhausted && step.spends_budget(), Server(last_at(record, step)));
         Some(Self { done, attempts, exhausted, last_at, cooldown, backoff_factor, backoff_max })
     }
 

@@ -111,6 +111,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     let refused = match ask.step.class() {
         Class::Disruption => attempt_refused(ask, &record).or_else(|| disruption_refused(ledger, ask)),
         Class::Request | Class::Resize => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
+        Class::Image => None,
         Class::Rotation => turn_refused(ledger, ask, &record),
         Class::Alert => page_refused(ask, &record),
     };
@@ -127,10 +128,12 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
         let services = ask.services.iter().take(MOST_SERVICES).cloned().collect();
         next.seats.push(LedgerSeat { since: ask.now.0, deadline: ask.deadline.0, previous_at, services, ..lock });
     }
-    attempts::count(&mut record, ask.step, i32::from(!again || ask.step.disrupts()), ask.now.0);
+    // Without a lock, nothing would show that a repeated request has been counted.
+    if ask.simulated || !ask.step.changes_the_image() {
+        attempts::count(&mut record, ask.step, i32::from(!again || ask.step.spends_budget()), ask.now.0);
+    }
     match ask.step.class() {
-        Class::Rotation | Class::Request | Class::Resize => {}
-        Class::Disruption => next.actions.push(ActionRecord {
+        Class::Disruption if ask.step.spends_budget() => next.actions.push(ActionRecord {
             policy: ask.policy.id.uid.clone(),
             remediation: ask.remediation.uid.clone(),
             slot: stands_for(ask.slot),
@@ -139,6 +142,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
             other: OtherFields::default(),
         }),
         Class::Alert => (record.last_at, record.paged) = (ask.now.0, true),
+        Class::Rotation | Class::Request | Class::Resize | Class::Image | Class::Disruption => {}
     }
     put_record(&mut next, record);
     if forget(&mut next, ask) {
@@ -177,10 +181,10 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refus
         slot: ask.slot,
         simulated: ask.simulated,
     };
-    if let Some(spent) = spending.used_up(ask.now) {
+    if let Some(spent) = spending.used_up(ask.now).filter(|_| ask.step.spends_budget()) {
         return refuse(Guard::Budget, spent.why);
     }
-    if let Some(storm) = spending.storm(ask.now) {
+    if let Some(storm) = spending.storm(ask.now).filter(|_| ask.step.spends_budget()) {
         return refuse(Guard::Storm, storm.why);
     }
     if ask.simulated {

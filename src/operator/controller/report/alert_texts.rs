@@ -12,7 +12,7 @@ use super::{
 use crate::notify::{Alert, Notice, Severity};
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 7] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 9] = [
     // A pod is gone for a moment when it is replaced.
     ConditionAlert {
         after: 60_000,
@@ -24,6 +24,12 @@ pub(super) const POLICY: [ConditionAlert<'static>; 7] = [
     },
     warning(ConditionType::RunningOut, "has a target that reaches a limit soon"),
     warning(ConditionType::RepairBlocked, "has a target whose disk or memory cannot be raised"),
+    // The pod that has failed has an alert of its own, unless it was rolled back.
+    warning(ConditionType::RolloutStopped, "has stopped its rollout at a pod that failed"),
+    ConditionAlert {
+        after: 24 * 3_600_000,
+        ..warning(ConditionType::RollingOut, "has not finished its rollout in a day")
+    },
     warning(ConditionType::Backlog, "has a relayer whose backlog does not clear"),
     warning(ConditionType::Anomalous, "has a target with unusual values"),
     lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),
@@ -33,20 +39,39 @@ pub(super) const POLICY: [ConditionAlert<'static>; 7] = [
     },
 ];
 
+/// What the nodes of a network need at the height of an upgrade.
+#[derive(Clone, Copy)]
+pub(super) enum UpgradeCare {
+    /// The height is near, and every node passes it without a person.
+    Unattended,
+    /// Mainstay switches nodes, and `UpgradeAtRisk` says what hinders that.
+    Hindered,
+    /// A person switches them, and is paged when the time has come.
+    Manual,
+}
+
+/// Validators of other parties may take this long to switch (milliseconds).
+const UPGRADE_HALT: i64 = 30 * 60_000;
+
 /// Conditions of the chain that have an alert.
-pub(super) const fn network(cause_of_stall: Cause) -> [ConditionAlert<'static>; 8] {
+pub(super) const fn network(cause_of_stall: Cause, upgrade: UpgradeCare) -> [ConditionAlert<'static>; 9] {
     [
         lasting(ConditionType::WitnessedOutage, "has an outage according to its witnesses"),
         warning(ConditionType::WitnessContradiction, "has a witness that contradicts itself"),
         warning(ConditionType::VoteMissing, "has a proposal that ends soon without our vote"),
         warning(ConditionType::UpgradeUnprepared, "has nodes that are not prepared for its upgrade"),
+        caused(Cause::UpgradeNeeded, ConditionType::UpgradeAtRisk, "has nodes that will not pass its upgrade"),
         warning(ConditionType::SlashingChanged, "has new slashing parameters"),
         ConditionAlert {
             key: ConditionType::Stalled,
+            after: if matches!(upgrade, UpgradeCare::Unattended) { UPGRADE_HALT } else { 0 },
             ..caused(cause_of_stall, ConditionType::ChainStalled, "has stalled")
         },
         caused(Cause::WrongState, ConditionType::Diverged, "has nodes that disagree about a block"),
-        caused(Cause::UpgradeNeeded, ConditionType::Upgrading, "is about to be upgraded"),
+        ConditionAlert {
+            severity: if matches!(upgrade, UpgradeCare::Manual) { Severity::Page } else { Severity::Notify },
+            ..caused(Cause::UpgradeNeeded, ConditionType::Upgrading, "is about to be upgraded")
+        },
     ]
 }
 

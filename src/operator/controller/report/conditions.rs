@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use mainstay_core::signal::Wall;
+use mainstay_core::{health::span, signal::Wall};
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 
 /// The new state of a condition.
@@ -58,6 +58,11 @@ pub(super) fn listed(items: impl Iterator<Item = String>) -> Option<String> {
     let all = items.len();
     let more = (all > MOST).then(|| format!("and {} more", all - MOST));
     (all > 0).then(|| items.into_iter().take(MOST).chain(more).collect::<Vec<_>>().join("; "))
+}
+
+/// Without seconds, which would cause a write at every reconcile.
+pub(super) fn countdown(left: u64) -> String {
+    if left < 120_000 { "less than 2 min".into() } else { span(left) }
 }
 
 /// A wall time as Kubernetes writes it: whole seconds.

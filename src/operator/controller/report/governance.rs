@@ -1,22 +1,17 @@
-//! Proposals, the next upgrade and the slashing parameters of a network, as conditions.
-
-use std::collections::BTreeMap;
+//! Proposals and the slashing parameters of a network, as conditions.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
-    fleet::{Fleet, Key, NetworkSnapshot},
+    fleet::{Key, NetworkSnapshot},
     governance::{ChainGovernance, Proposal, Slashing},
     health::span,
     policy::Trigger,
     signal::Now,
 };
+use mainstay_resources::policy::{Role, Severity};
 use mainstay_resources::reported::{ConditionReason, ConditionType};
-use mainstay_resources::{
-    Governance,
-    policy::{Role, Severity},
-};
 
-use super::conditions::{NewCondition, listed, message_of, present};
+use super::conditions::{NewCondition, countdown, listed, message_of, present};
 use crate::controller::{context::Context, witnesses_and_governance::adapted};
 
 /// Notices begin so long before a deadline, and last so long after a change (milliseconds).
@@ -24,7 +19,6 @@ const NOTICE: u64 = 48 * 3_600_000;
 
 /// The known conditions stay for what was not read yet.
 pub(super) fn conditions(
-    wanted: &Governance,
     read: &ChainGovernance,
     (ctx, network): (&Context, &NetworkSnapshot),
     known: &[Condition],
@@ -36,7 +30,7 @@ pub(super) fn conditions(
         listed(proposals.iter().filter_map(|of| {
             let left = u64::try_from(of.ends.as_millisecond() - now.wall.0).ok()?;
             (due == (left < NOTICE && of.votes.iter().any(|(_, vote)| vote.is_none())))
-                .then(|| proposal(of, left, network.plan.block_time))
+                .then(|| proposal(of, left, network.block_time))
         }))
     };
     let slashing =
@@ -54,14 +48,9 @@ pub(super) fn conditions(
         }
     };
     let changed = former.zip(slashing.as_ref()).map(|(former, meaning)| format!("{former} to {meaning}"));
-    let upgrade = upgrade(wanted, &ctx.fleet(), network, now);
-    let [planned, unprepared] =
-        [false, true].map(|late| upgrade.clone().filter(|(_, of)| *of == late).map(|(message, _)| message));
     present([
         (ConditionType::Proposals, ConditionReason::VotingPeriod, proposals(ConditionType::Proposals, false)),
         (ConditionType::VoteMissing, ConditionReason::DeadlineNear, proposals(ConditionType::VoteMissing, true)),
-        (ConditionType::UpgradePlanned, ConditionReason::ChainPlan, planned),
-        (ConditionType::UpgradeUnprepared, ConditionReason::ImageMissing, unprepared),
         (ConditionType::Slashing, ConditionReason::ParametersRead, slashing),
         (ConditionType::SlashingChanged, ConditionReason::NewParameters, changed),
         (ConditionType::GovernanceUnknown, ConditionReason::ReadFailed, listed(read.errors.iter().cloned())),
@@ -83,14 +72,9 @@ fn proposal(proposal: &Proposal, left: u64, block_time: u64) -> String {
         .join(", ")
 }
 
-/// Without seconds, which would cause a write at every reconcile.
-fn countdown(left: u64) -> String {
-    if left < 120_000 { "less than 2 min".into() } else { span(left) }
-}
-
 /// The parameters, and whether each policy for validators is fast enough for them.
 fn meaning(slashing: Slashing, ctx: &Context, network: &NetworkSnapshot) -> String {
-    let (downtime, policies) = (slashing.downtime(network.plan.block_time), ctx.fleet().evaluated());
+    let (downtime, policies) = (slashing.downtime(network.block_time), ctx.fleet().evaluated());
     let validators =
         policies.iter().filter(|policy| policy.network == network.plan.name && policy.role == Role::Validator);
     // The fleet adapts only at its next sync, after the notice of a change is sent.
@@ -114,41 +98,4 @@ fn meaning(slashing: Slashing, ctx: &Context, network: &NetworkSnapshot) -> Stri
     }));
     let jailed = format!("{slashing}: a validator is jailed after {} of downtime", span(downtime));
     [jailed].into_iter().chain(policies).collect::<Vec<_>>().join("; ")
-}
-
-/// The message, and whether nodes lack their image shortly before it.
-fn upgrade(wanted: &Governance, fleet: &Fleet, network: &NetworkSnapshot, now: Now) -> Option<(String, bool)> {
-    let (upgrade, _) = network.upgrade.as_ref()?;
-    let left = upgrade.height.saturating_sub(network.head?.height).saturating_mul(network.plan.block_time);
-    let when = format!(
-        "{} at height {}, in {} at the network's blockTime",
-        upgrade.name,
-        upgrade.height,
-        countdown(left)
-    );
-    let images: Vec<_> =
-        wanted.images.iter().filter(|of| of.upgrade == upgrade.name).map(|of| &of.image).collect();
-    if images.is_empty() {
-        return Some((format!("{when}: name its image in spec.governance.images"), left < NOTICE));
-    }
-    let mut ready = BTreeMap::new();
-    for policy in
-        fleet.evaluated().iter().filter(|policy| policy.network == network.plan.name && policy.follows_the_chain())
-    {
-        for pod in fleet.watched(&Key::of(policy), now.mono).map(|target| target.pod) {
-            ready.insert(
-                format!("{}/{}", pod.namespace, pod.name),
-                pod.images.iter().any(|image| images.contains(&image)),
-            );
-        }
-    }
-    let count = format!(
-        "{when}: {} of {} nodes have its image",
-        ready.values().filter(|ready| **ready).count(),
-        ready.len()
-    );
-    Some(match listed(ready.into_iter().filter(|(_, ready)| !ready).map(|(pod, _)| pod)) {
-        Some(missing) => (format!("{count}; without it: {missing}"), left < NOTICE),
-        None => (count, false),
-    })
 }

@@ -12,7 +12,9 @@ mod outages;
 mod policy;
 mod remediation;
 mod repairs;
+mod rollouts;
 mod unreadable;
+mod upgrades;
 mod witnesses;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

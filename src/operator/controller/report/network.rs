@@ -4,19 +4,15 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::foresight::Findings;
-use mainstay_core::{
-    chain::Split,
-    fleet::NetworkSnapshot,
-    signal::{Now, Upgrade},
-};
+use mainstay_core::{chain::Split, fleet::NetworkSnapshot, signal::Now};
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
-use mainstay_resources::{Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus, UpgradeStatus};
+use mainstay_resources::{Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus};
 
 use super::{
-    alert_texts,
+    alert_texts::{self, UpgradeCare},
     alerts::{Subject, alert_labels, update},
     conditions::{NewCondition, condition, time},
-    forecasts, governance, show, witnesses,
+    forecasts, governance, show, upgrades, witnesses,
 };
 use crate::{cluster::clients::Skew, controller::context::Context};
 
@@ -42,15 +38,16 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         chain_stalled(ConditionType::ChainStalled, snapshot),
         chain_stalled(ConditionType::Stalled, snapshot),
         diverged(snapshot.split.as_ref()),
-        upgrading(snapshot.upgrade.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
     ];
+    let upgrades = upgrades::conditions(ctx, snapshot, &known.conditions, now).await;
     let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
     let ahead =
         forecasts::conditions(Some(&Findings { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
     let conditions: Vec<_> = reported
         .into_iter()
         .map(|reported| frozen(reported, &known.conditions))
+        .chain(upgrades)
         .chain(ahead)
         .chain(external(ctx, object, snapshot, &known.conditions, now))
         .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
@@ -65,6 +62,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
     if !flipped && (fresh || snapshot.head.is_none()) {
         return;
     }
+    let [upgrade, last_upgrade] = upgrades::status(ctx, snapshot, now);
     let next = NetworkStatus {
         observed_generation: object.metadata.generation,
         reference_head: snapshot.head.as_ref().map(|head| ReferenceHeadStatus {
@@ -73,10 +71,8 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
             agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
             of: i32::try_from(head.of).unwrap_or(i32::MAX),
         }),
-        upgrade: snapshot.upgrade.as_ref().map(|(upgrade, _)| UpgradeStatus {
-            name: upgrade.name.clone(),
-            height: i64::try_from(upgrade.height).unwrap_or(i64::MAX),
-        }),
+        upgrade,
+        last_upgrade,
         references: snapshot
             .references
             .iter()
@@ -100,9 +96,11 @@ fn external(
 ) -> Vec<NewCondition> {
     let read = ctx.known.external().get(&snapshot.plan.name).cloned().unwrap_or_default();
     let witnessed = object.spec.witnesses.as_ref().map(|_| witnesses::conditions(read.witnessed.as_ref(), known));
-    let governed = object.spec.governance.as_ref().map(|wanted| {
-        governance::conditions(wanted, &read.governance.unwrap_or_default(), (ctx, snapshot), known, now)
-    });
+    let governed = object
+        .spec
+        .governance
+        .as_ref()
+        .map(|_| governance::conditions(&read.governance.unwrap_or_default(), (ctx, snapshot), known, now));
     witnessed.into_iter().chain(governed).flatten().collect()
 }
 
@@ -161,22 +159,6 @@ fn diverged(split: Option<&Split>) -> NewCondition {
     }
 }
 
-/// The chain upgrade that blocks restarts.
-fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
-    let near = upgrade.filter(|(_, near)| *near).map(|(upgrade, _)| upgrade);
-    NewCondition {
-        kind: ConditionType::Upgrading,
-        holds: Some(near.is_some()),
-        reason: if near.is_some() { ConditionReason::HeightNear } else { ConditionReason::None },
-        message: near.map_or_else(String::new, |upgrade| {
-            format!(
-                "{} at height {}: nodes halt there until they run it, and none is restarted",
-                upgrade.name, upgrade.height
-            )
-        }),
-    }
-}
-
 /// Which clocks differ. This blocks nothing.
 fn clock_skew(skew: Skew) -> NewCondition {
     NewCondition {
@@ -204,7 +186,15 @@ fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &
         labels: alert_labels([(AlertLabel::Network, name.clone())]),
         sinks: sinks.into_iter().collect(),
     };
-    let alerts = subject.alerts(&alert_texts::network(snapshot.cause_of_stall()), next, known, now);
+    let holds = |kind: ConditionType| kind.find_true(next).is_some();
+    let upgrade = if !holds(ConditionType::UpgradeAtRisk) && holds(ConditionType::Upgrading) {
+        UpgradeCare::Unattended
+    } else if policies.iter().any(|policy| policy.network == *name && policy.escalation.upgrade.is_some()) {
+        UpgradeCare::Hindered
+    } else {
+        UpgradeCare::Manual
+    };
+    let alerts = subject.alerts(&alert_texts::network(snapshot.cause_of_stall(), upgrade), next, known, now);
     update(ctx, &network_owner(name), alerts, false, now);
 }
 

@@ -172,6 +172,7 @@ fn handling<'a>(
     let mut handling = BTreeMap::new();
     for Decided { target, decision, .. } in decided {
         match decision {
+            Decision::Proposed(proposal) if proposal.step == Step::Pull => None,
             Decision::Proposed(_) => handling.insert(target.facts.slot.as_str(), Handling::Repairing),
             _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => {
                 handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
@@ -194,8 +195,11 @@ fn handling<'a>(
             // A shorter verification ends by itself now, and the next step may follow.
             let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
             let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
-            let restarted_at =
-                entry.status.as_ref().and_then(|status| status.acted_at).filter(|_| step.spec().replaces_the_pod);
+            let restarted_at = entry
+                .status
+                .as_ref()
+                .and_then(|status| status.acted_at)
+                .filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
             // A validator that has caught up and still misses blocks will not recover by more waiting.
             let is_idle = snapshot.targets.iter().any(|target| {
                 target.facts.slot == entry.spec.target.slot
@@ -233,6 +237,7 @@ fn is_repaired_by_resize(snapshot: &PolicySnapshot, entry: &NodeRemediation, now
     let is_short = |cause| matches!(cause, Cause::DiskFull | Cause::OutOfMemory | Cause::Starting);
     let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
     !entry.phase().is_final()
+        && entry.spec.action.pull.is_none()
         && now.server.since(acted_at(entry).unwrap_or(Server(created))) < LONGEST_PATIENCE
         && targets.any(|of| of.facts.outage.diagnosis.as_ref().is_some_and(|found| is_short(found.cause)))
 }

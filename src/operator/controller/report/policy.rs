@@ -19,7 +19,7 @@ use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, listed, message_of, time},
-    forecasts, limitations, outages, repairs, show, try_to_show,
+    forecasts, limitations, outages, repairs, rollouts, show, try_to_show,
 };
 use crate::controller::context::Context;
 
@@ -161,7 +161,14 @@ pub async fn policy(
     let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
     let repairs = repairs::conditions(ctx, snapshot, journal, now.mono);
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
-    next.conditions = reported.into_iter().chain([limited]).chain(repairs).chain(ahead).map(shown).collect();
+    next.conditions = reported
+        .into_iter()
+        .chain([limited])
+        .chain(repairs)
+        .chain(rollouts::condition(snapshot, decided))
+        .chain(ahead)
+        .map(shown)
+        .collect();
     next.outages = reviewed.listed;
     // An older CRD would refuse every status with this field.
     next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));

@@ -6,7 +6,7 @@ use mainstay_core::{
     fleet::{Key, NoDiskSignal, PolicySnapshot, TargetSnapshot},
     health::HealthState,
     signal::{Mono, Unknown},
-    steps::{Plan, acted_at, memory::find_raise},
+    steps::{Plan, Step, acted_at, memory::find_raise},
 };
 use mainstay_resources::{
     NodeRemediation,
@@ -54,14 +54,19 @@ fn disk_watched(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<N
 /// For a target that still works. Any other has an outage with its own alert.
 fn explain_blocked_repair(target: &TargetSnapshot) -> Option<String> {
     let facts = Some(&target.facts).filter(|facts| facts.health.kind == HealthState::Healthy)?;
-    facts.triggers.iter().find_map(|trigger| {
-        let why = match trigger.plan.as_ref()? {
-            Plan::Impossible(why) => why,
-            Plan::Ready(_) => facts.stopped.as_ref()?,
-            Plan::Waits(_) => return None,
-        };
-        Some(format!("{} needs the step {}: {why}", facts.pod, trigger.step.name()))
-    })
+    // Upgrades and rollouts have conditions of their own.
+    facts
+        .triggers
+        .iter()
+        .filter(|trigger| matches!(trigger.step, Step::Grow | Step::Memory | Step::Move | Step::Resync))
+        .find_map(|trigger| {
+            let why = match trigger.plan.as_ref()? {
+                Plan::Impossible(why) => why,
+                Plan::Ready(_) => facts.stopped.as_ref()?,
+                Plan::Waits(_) => return None,
+            };
+            Some(format!("{} needs the step {}: {why}", facts.pod, trigger.step.name()))
+        })
 }
 
 fn explain_changes(target: &TargetSnapshot, journal: &[Arc<NodeRemediation>]) -> impl Iterator<Item = String> {
@@ -80,5 +85,11 @@ fn explain_changes(target: &TargetSnapshot, journal: &[Arc<NodeRemediation>]) ->
             target.pod.name, claim.request, claim.name
         ))
     });
-    memory.into_iter().chain(disk)
+    let own = journal.iter().filter(|entry| entry.spec.target.uid == target.pod.uid);
+    let switches = own.filter_map(|entry| Some((acted_at(entry)?, entry.spec.action.image()?)));
+    let switch = switches.max_by_key(|(at, _)| *at).filter(|(_, switch)| target.pod.images.contains(&switch.to));
+    let image = switch.map(|(_, switch)| {
+        format!("{}: commit image: {}, as its template has {}", target.pod.name, switch.to, switch.template)
+    });
+    memory.into_iter().chain(disk).chain(image)
 }

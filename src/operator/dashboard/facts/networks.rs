@@ -21,7 +21,7 @@ pub struct NetworkRow {
     pub risen_at: Option<Timestamp>,
     /// How many references answer, and how many there are.
     pub references: (usize, usize),
-    /// The name of the next upgrade, and when it is due at the usual block time.
+    /// The name of the next upgrade, and when it is due.
     pub upgrade: Option<(String, i64, Option<i64>)>,
     pub stalled: bool,
 }
@@ -69,6 +69,7 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
         ),
         upgrade: status.upgrade.map(|upgrade| {
             let left = height.map(|height| (upgrade.height - height).max(0).saturating_mul(block_time) / 1000);
+            let left = upgrade.due_at.map(|at| (at.0.as_second() - state.now.as_second()).max(0)).or(left);
             (upgrade.name, upgrade.height, left)
         }),
         stalled,

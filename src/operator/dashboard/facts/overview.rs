@@ -91,11 +91,12 @@ pub struct Filter {
 const MOST: usize = 100;
 
 /// Conditions that need attention, although nothing has failed.
-const WARNINGS: [&str; 7] = [
+const WARNINGS: [&str; 8] = [
     "Upgrading",
     "RunningOut",
     "VoteMissing",
     "UpgradeUnprepared",
+    "RolloutStopped",
     "SlashingChanged",
     "GovernanceUnknown",
     "WitnessContradiction",

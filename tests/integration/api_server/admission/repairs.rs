@@ -1,4 +1,4 @@
-//! The bounds of `grow`, `memory`, `move` and `resync`, with Mainstay's own token at a real API server.
+//! The bounds of `grow`, `memory`, `move`, `resync` and `upgrade`, with Mainstay's own token at a real API server.
 
 use kube::Client;
 use mainstay_test_support::{
@@ -175,6 +175,43 @@ async fn volume_is_only_retained_or_handed_from_a_staging_claim_to_a_declared_on
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
+async fn only_a_listed_image_is_set_or_pulled_and_a_pulled_one_cannot_run() {
+    let (server, own) = install("-images").await;
+    install_admission_policies(&server, &repair_values(), &["-rotation", "-pulls"]).await;
+    let mut node = pod("node-0", &json!({}));
+    node["spec"]["initContainers"] = json!([{"name": "init", "image": "i"}]);
+    node["spec"]["volumes"] = json!([{"name": "keys", "emptyDir": {}}]);
+    let path = &path_of(&create(&server.client, &node).await);
+    let pulls = &format!("{path}/ephemeralcontainers");
+    let set = |list: &str, name: &str, image: &str| json!({"spec": {list: [{"name": name, "image": image}]}});
+    let pull = |field: &str, value: Value| {
+        let mut container = json!({"name": "mainstay-pull-0", "image": "gaia:v2", "command": ["/dev/null"],
+            "securityContext": {"allowPrivilegeEscalation": false}});
+        container[field] = value;
+        json!({"spec": {"ephemeralContainers": [container]}})
+    };
+    let (unlisted, runs) = ("only the images that upgrade.images", "only to pull its image");
+    let cases = [
+        (path.as_str(), set("containers", "node", "gaia:v3"), unlisted),
+        (path, set("containers", "node", "gaia:v2"), ""),
+        (path, set("containers", "other", "gaia:v2.1"), unlisted),
+        (path, set("containers", "node", "registry.example.org/osmosis:v30"), ""),
+        (path, set("containers", "node", "registry.example.org/osmosis-fake:v30"), unlisted),
+        (path, set("initContainers", "init", "gaia:v3"), unlisted),
+        (path, set("initContainers", "init", "gaia:v2"), ""),
+        (path, json!({"spec": {"activeDeadlineSeconds": 1}}), "can change only the label"),
+        (pulls, pull("image", json!("gaia:v3")), unlisted),
+        (pulls, pull("imagePullPolicy", json!("Always")), ""),
+        (pulls, pull("command", json!(["/bin/sh"])), runs),
+        (pulls, pull("command", json!([])), runs),
+        (pulls, pull("volumeMounts", json!([{"name": "keys", "mountPath": "/keys"}])), runs),
+        (pulls, pull("targetContainerName", json!("node")), runs),
+    ];
+    check(&own, "PATCH", STRATEGIC, &cases).await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn users_need_the_rights_that_mainstay_would_use_for_them() {
     let server = ApiServer::real().await;
     let (admin, user) = (&server.client, server.client_with_token(RESTRICTED_TOKEN));
@@ -194,6 +231,8 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         (policy("remediation", json!({"grow": {"max": "1Ti"}})), "would enlarge volumes"),
         (policy("remediation", json!({"memory": {"max": "1Gi"}})), "would resize pods"),
         (policy("remediation", json!({"resync": {"from": [{"prepare": "reset"}]}})), "would replace the data"),
+        (policy("remediation", json!({"upgrade": {}})), "would change the images"),
+        (policy("remediation", json!({"rollout": {"rollbackTo": ["gaia:v1"]}})), "rollbackTo changes the images"),
         (policy("logLines", json!([{"contains": "password: a", "cause": "Key"}])), "pods/log"),
         (order, "replaces the data of a node"),
     ];
@@ -201,9 +240,14 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         wait_for_rejection(words, async || dry_run(&user, object).await).await;
     }
     let claims = "persistentvolumeclaims";
-    let more = [(claims, "patch"), (claims, "delete"), ("pods/resize", "patch"), ("pods/log", "get")];
+    let more =
+        [(claims, "patch"), (claims, "delete"), ("pods/resize", "patch"), ("pods/log", "get"), ("pods", "patch")];
     grant_to_all(admin, "repairs", json!(more.map(|(resource, verb)| rule("", resource, verb)))).await;
     for (object, _) in &objects {
         eventually("it is accepted", async || dry_run(&user, object).await).await;
     }
+    let approved = policy("remediation", json!({"upgrade": {"approved": ["gaia:v2"]}}));
+    wait_for_rejection("needs the verb approve", async || dry_run(&user, &approved).await).await;
+    grant_to_all(admin, "approver", json!([rule("mainstay.dev", "noderemediations", "approve")])).await;
+    eventually("it is accepted", async || dry_run(&user, &approved).await).await;
 }

@@ -4,12 +4,15 @@ mod clear_packets;
 mod dial_peers;
 mod failover;
 mod grow;
+mod image;
 mod job;
 mod memory;
 mod move_pod;
 mod page;
+mod pull;
 mod restart;
 mod resync;
+mod rollout;
 mod rotation;
 mod standby;
 mod switch_upstream;
@@ -55,6 +58,9 @@ macro_rules! perform {
             Step::Restart => restart::Restart::$($call)*.await,
             Step::Grow => grow::Grow::$($call)*.await,
             Step::Memory => memory::Memory::$($call)*.await,
+            Step::Upgrade | Step::Rollback => image::Image::$($call)*.await,
+            Step::Pull => pull::Pull::$($call)*.await,
+            Step::Rollout => rollout::Rollout::$($call)*.await,
             Step::Move => move_pod::Move::$($call)*.await,
             Step::Resync => resync::Resync::$($call)*.await,
             Step::Job => job::Job::$($call)*.await,
@@ -154,6 +160,13 @@ impl RunningRemediation<'_> {
     fn observe_health(&self, stays: bool) -> Observation {
         let (target, now) = (&self.object.spec.target, self.ctx.clock.mono());
         self.ctx.fleet().observe(&self.policy_key(), &target.slot, &target.uid, stays, now)
+    }
+
+    /// The first pod that fits, which has had another release since the action.
+    fn observe_release(&self, fits: &dyn Fn(&PodView) -> bool) -> Observation {
+        let now = self.ctx.now();
+        let since = acted_at(&self.object).unwrap_or(now.server);
+        self.ctx.fleet().observe_release(&self.policy_key(), fits, since, now)
     }
 
     /// After a request to the pod: it is healthy, and nothing calls for the step any more.

@@ -161,12 +161,12 @@ impl Model for System {
                 let allowed = match system.step.class() {
                     Class::Disruption => system.limits.at_once,
                     Class::Rotation => 1,
-                    Class::Request | Class::Resize | Class::Alert => SLOTS.len(),
+                    Class::Request | Class::Resize | Class::Image | Class::Alert => SLOTS.len(),
                 };
                 (0..SLOTS.len()).filter(down).count() <= allowed
             }),
             Property::always(BUDGET, |system: &Self, state: &ModelState| {
-                !system.step.disrupts()
+                !system.step.spends_budget()
                     || state.made.iter().filter(|made| **made > 0).count() <= system.limits.actions
             }),
             Property::sometimes(HEALS, |system: &Self, state: &ModelState| {

@@ -1,0 +1,163 @@
+//! Whether a pod works with a release that it has just got.
+
+use std::sync::Arc;
+
+use mainstay_resources::{NodeRemediation, Phase};
+
+use super::{
+    Fleet, Key, PodView, PolicyEntry, TargetEntry,
+    pod_details::is_pull_failure,
+    seen::sync,
+    slot_of,
+    snapshot::{has_head, is_never_healthy},
+    verification::judge,
+};
+use crate::{
+    health::HealthState,
+    plan::{Pace, Start, SyncFacts},
+    remediation::Observation,
+    signal::{Mono, Now, Server, Signal},
+    steps::{acted_at, changed_at},
+};
+
+/// The kubelet's third start of a container comes after this time (milliseconds). The first two may fail for a partner that
+/// is not up yet.
+const CRASHES_FOR: u64 = 25_000;
+/// The kubelet has tried four times by then (milliseconds).
+const PULLED_WITHIN: u64 = 120_000;
+/// A node that has moved within this time (milliseconds) may still catch up.
+const MOVED_WITHIN: u64 = 120_000;
+
+/// The instant of the monotonic clock at a past time of the API server.
+fn mono_of(at: Server, now: Now) -> Mono {
+    Mono(now.mono.0.saturating_sub(now.server.since(at)))
+}
+
+/// The newest remediation of a replica among those that `fits`, and when it acted.
+pub(super) fn find_last_taken<'a>(
+    journal: &'a [Arc<NodeRemediation>],
+    (entry, target): (&PolicyEntry, &TargetEntry),
+    fits: impl Fn(&NodeRemediation) -> bool,
+) -> Option<(Server, &'a NodeRemediation)> {
+    let slot = slot_of(&target.pod);
+    let own = journal.iter().filter(|of| fits(of) && of.spec.target.slot == *slot && of.serves(&entry.policy.id));
+    own.filter_map(|of| Some((acted_at(of)?, &**of))).max_by_key(|(at, _)| *at)
+}
+
+impl Fleet {
+    /// Observes the first pod that fits, whose release has changed at `since`. A halted node is healthy, so it also has to
+    /// get a block, and a validator has to sign one.
+    pub fn observe_release(
+        &self,
+        key: &Key,
+        fits: &dyn Fn(&PodView) -> bool,
+        since: Server,
+        now: Now,
+    ) -> Observation {
+        let found =
+            self.policies.get(key).and_then(|of| Some((of, of.targets.values().find(|of| fits(&of.pod))?)));
+        let Some((entry, target)) = found else { return self.observe_pod(key, fits, now.mono) };
+        if let Some(failure) = self.find_failure(entry, target, since, now) {
+            return Observation::Failed(format!("{}: {failure}", target.pod.name));
+        }
+        let (signatures, began) = (&entry.signatures, Some(mono_of(since, now)));
+        let awaits_block =
+            has_head(&entry.policy, target) && target.state.latest_values.last_rise(Signal::Head) <= began;
+        let awaits_signature = entry.policy.reads_commits()
+            && signatures.key_of(target).is_some()
+            && signatures.signed_at(target, self.block_time(&entry.policy), now.mono) <= began;
+        match judge(entry, target, now.mono) {
+            Observation::Healthy { pod, .. } if awaits_block => {
+                Observation::NotYet(format!("{pod}: its head has not risen yet"))
+            }
+            Observation::Healthy { pod, .. } if awaits_signature => {
+                Observation::NotYet(format!("{pod}: it has not signed yet"))
+            }
+            observation => observation,
+        }
+    }
+
+    /// What shows that waiting will not help. A node that has not answered yet may migrate its data.
+    fn find_failure(&self, entry: &PolicyEntry, target: &TargetEntry, since: Server, now: Now) -> Option<String> {
+        let (policy, pod, values) = (&entry.policy, &target.pod, &target.state.latest_values);
+        let since = since.max(pod.started.unwrap_or(since));
+        if is_pull_failure(&pod.waiting_reason) {
+            let has_tried = now.server.since(since) >= PULLED_WITHIN;
+            return has_tried.then(|| format!("its image cannot be pulled ({})", pod.waiting_reason));
+        }
+        let last_start = pod.details.containers.iter().filter_map(|container| container.failed_start).max();
+        if pod.waiting_reason == "CrashLoopBackOff" {
+            let has_tried = last_start >= Some(since.plus(CRASHES_FOR));
+            return has_tried.then(|| format!("it crashes again and again: {}", pod.last_exit));
+        }
+        let health = target.state.health();
+        let finding = health.firing().find(|of| !of.clearing && of.signal != Some(Signal::FatalExit))?;
+        let chain = &self.networks.get(&policy.network)?.chain;
+        let is_recent = |at: Mono| now.mono.since(at) <= MOVED_WITHIN;
+        let is_idle =
+            entry.signatures.pace(target, self.block_time(policy), now.mono) == Some(Pace::InStepWithoutSigning);
+        let (_, progress) = sync(values, policy.limits.evidence_max_age, now.mono);
+        let moves = values.last_rise(Signal::Head).is_some_and(is_recent)
+            || matches!(progress, SyncFacts::MovedAt(at) if is_recent(at));
+        let has_had_time = pod.running_since.is_some_and(|at| now.server.since(at.max(since)) > MOVED_WITHIN)
+            && target.answers.start(pod, values.fault) == Start::Done;
+        let reference = chain.view_without_blocks(&target.voter, now.mono).reference;
+        let chain_moves = reference.is_none_or(|head| head.risen_at > finding.breach_since);
+        (has_had_time && chain_moves && !target.need_fails && (is_idle || !moves))
+            .then(|| finding.evidence.clone())
+    }
+
+    /// How a pod has failed with a release that it has not worked with yet.
+    pub(super) fn find_bad_release(
+        &self,
+        entry: &PolicyEntry,
+        target: &TargetEntry,
+        journal: &[Arc<NodeRemediation>],
+        now: Now,
+    ) -> Option<String> {
+        let (policy, pod) = (&entry.policy, &*target.pod);
+        if target.state.health().kind == HealthState::Healthy || pod.terminating {
+            return None;
+        }
+        let image = &policy.node_container(pod)?.image;
+        let switch = find_last_taken(journal, (entry, target), |of| {
+            of.spec.target.uid == pod.uid && of.spec.action.image().is_some()
+        });
+        let (since, change) = if let Some((at, of)) = switch {
+            let has_worked = of.phase() == Phase::Succeeded
+                || target.state.latest_values.last_rise(Signal::Head) > Some(mono_of(at, now));
+            of.spec.action.upgrade.as_ref().filter(|action| action.to == *image && !has_worked)?;
+            (at, format!("its switch to {image}"))
+        } else if let Some(at) = find_unproven_rollout(entry, target, journal, now) {
+            (at, format!("the rollout of revision {} with {image}", pod.revision().unwrap_or_default()))
+        } else {
+            let former = target
+                .former_image
+                .as_deref()
+                .filter(|former| former != image && is_never_healthy(entry, target, now.mono))?;
+            (pod.started?, format!("its image changed from {former} to {image}"))
+        };
+        let failure = self.find_failure(entry, target, since, now)?;
+        Some(format!("it fails since {change}: {failure}"))
+    }
+}
+
+/// When a rollout made this pod, if the pod has not worked for `soak` since.
+fn find_unproven_rollout(
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    journal: &[Arc<NodeRemediation>],
+    now: Now,
+) -> Option<Server> {
+    let soak = entry.policy.escalation.rollout.as_ref()?.soak.as_millis();
+    let (at, last) = find_last_taken(journal, (entry, target), |of| of.spec.action.rollout.is_some())?;
+    last.spec.action.rollout.as_ref().filter(|action| target.pod.revision() == Some(&action.revision))?;
+    let began = mono_of(at, now);
+    let has_soaked =
+        entry.history.health[target.slot].is_some_and(|of| of.until.since(of.since.max(began)) >= soak);
+    // This process has not seen the time after the rollout.
+    let is_old = last.phase() == Phase::Succeeded
+        && changed_at(last)
+            .is_some_and(|ended| mono_of(ended, now).plus(soak) < entry.since.max(target.healthy_at));
+    (!has_soaked && !is_old).then_some(at)
+}

@@ -1,0 +1,150 @@
+//! What is known of each pod around an upgrade, and which one is held back.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use mainstay_resources::{NodeRemediation, Phase, policy::Role};
+
+use super::{
+    Fleet, Key, NetworkEntry, PolicyEntry, PolicySnapshot, TargetEntry,
+    upgrade_stops::{StopSearch, UpgradeStop, last_fork},
+};
+use crate::{
+    health::HealthState,
+    plan::Step,
+    policy::Policy,
+    signal::{Mono, Now, Signal, Upgrade, Wall},
+    steps::{Plan, Right},
+    upgrade::find_obstacle,
+};
+
+#[derive(Clone, Debug, Default)]
+pub struct UpgradeFacts {
+    /// Whether it answers from a block that it cannot execute, so that its log may name an upgrade.
+    pub is_halted: bool,
+    pub stop: Option<Box<UpgradeStop>>,
+    /// Whether Mainstay will switch it, or has just done so.
+    pub is_switched: bool,
+    /// The last fork that its client has had ahead; `None` if it does not report forks.
+    pub last_fork: Option<Wall>,
+    /// How it has failed since its release changed.
+    pub bad_release: Option<String>,
+}
+
+impl Fleet {
+    /// Takes over what the status of a network has from an earlier process: during a halt, no source may answer.
+    pub fn restore_upgrades(&mut self, network: &str, next: Option<Upgrade>, passed: Option<Upgrade>, now: Mono) {
+        if let Some(entry) = self.networks.get_mut(network) {
+            entry.chain.restore_upgrades(next, passed, now);
+        }
+    }
+
+    /// The members of failover groups that do not sign now, by namespace and pod.
+    pub fn note_standbys(&mut self, standbys: BTreeSet<Key>) {
+        self.standbys = standbys;
+    }
+
+    pub(super) fn is_standby(&self, target: &TargetEntry) -> bool {
+        let (namespace, name) = (&target.pod.namespace, &target.pod.name);
+        self.standbys.iter().any(|pod| (&pod.namespace, &pod.name) == (namespace, name))
+    }
+
+    pub(super) fn upgrade_facts(
+        &self,
+        (entry, target): (&PolicyEntry, &TargetEntry),
+        network: &NetworkEntry,
+        journal: &[Arc<NodeRemediation>],
+        now: Now,
+    ) -> UpgradeFacts {
+        let search = StopSearch { policy: &entry.policy, target, network, now };
+        UpgradeFacts {
+            is_halted: search.is_halted(),
+            stop: search.find().map(Box::new),
+            is_switched: false,
+            last_fork: last_fork(&entry.policy, target),
+            bad_release: self.find_bad_release(entry, target, journal, now),
+        }
+    }
+
+    /// Follows the triggers. A node may report the cause some seconds before its switch is due.
+    pub(super) fn note_switches(&self, snapshot: &mut PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
+        let PolicySnapshot { policy, network, targets, .. } = snapshot;
+        let Some(entry) = self.networks.get(&policy.network).filter(|_| policy.escalation.upgrade.is_some())
+        else {
+            return;
+        };
+        let latest = entry.chain.upgrade().or(entry.chain.passed_upgrade()).map(|upgrade| &upgrade.name);
+        for target in targets.iter_mut().filter(|target| target.facts.health.kind != HealthState::Healthy) {
+            let Some(current) = policy.node_container(&target.pod).map(|of| &of.image) else { continue };
+            let name = target.upgrade.stop.as_ref().map(|stop| &stop.name).or(latest);
+            let image = match target.facts.plan_of(Step::Upgrade) {
+                Some(Plan::Ready(action)) => action.upgrade.as_ref().map(|action| action.to.as_str()),
+                _ => name
+                    .filter(|name| !network.is_release_of(name, current))
+                    .and_then(|of| network.find_image(of, current)),
+            };
+            let is_granted = self.is_granted(Right::Upgrade);
+            let is_under_way = journal.iter().any(|of| {
+                of.spec.target.uid == target.facts.uid
+                    && of.spec.action.upgrade.is_some()
+                    && !of.phase().is_final()
+                    && of.phase() != Phase::AwaitingApproval
+            });
+            target.upgrade.is_switched = is_under_way
+                || image.is_some_and(|image| find_obstacle(policy, &target.pod, image, is_granted).is_none());
+        }
+    }
+
+    /// Why the pod `uid` has to keep its release and its data for now. No block comes until most validators have switched,
+    /// so one node cannot try the new release first: one goes last instead.
+    pub(crate) fn explain_hold_back(
+        &self,
+        policy: &Policy,
+        uid: &str,
+        height: u64,
+        image: &str,
+    ) -> Option<String> {
+        let entry = self.policies.get(&Key::of(policy))?;
+        let voting = || self.neighbours(entry).filter(|(_, of)| of.voting.is_some());
+        let nodes = || voting().flat_map(|(_, of)| of.targets.values().map(move |target| (of, &**target)));
+        let has_image = |(of, target): &(&PolicyEntry, &TargetEntry)| {
+            of.policy.node_container(&target.pod).is_some_and(|container| container.image == image)
+        };
+        let spare = nodes().filter(|node| !has_image(node) && self.can_be_held_back(node.0, node.1));
+        let (_, held) = spare.max_by_key(|(_, of)| (!self.is_standby(of), !of.pod.is_serving(), &of.pod.name))?;
+        if held.pod.uid != uid {
+            return None;
+        }
+        let has_passed = |target: &TargetEntry| {
+            target.state.latest_values.peak(Signal::Head).is_some_and(|(head, _)| head > height + 1)
+        };
+        let others = || nodes().filter(|(_, target)| target.pod.uid != uid && !target.pod.terminating);
+        let switched: Vec<_> = others().filter(has_image).map(|(_, target)| target).collect();
+        let is_proven = if switched.is_empty() {
+            others().any(|(_, target)| has_passed(target))
+        } else {
+            switched.iter().any(|target| has_passed(target))
+                && switched.iter().all(|target| has_passed(target) || !target.pod.waiting_reason.is_empty())
+        };
+        (!is_proven)
+            .then(|| format!("it is held back with its old data until the others have passed height {height}"))
+    }
+
+    fn can_be_held_back(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
+        let (policy, pod) = (&entry.policy, &target.pod);
+        let holds_back =
+            policy.mode.acts() && policy.escalation.upgrade.as_ref().is_some_and(|step| step.hold_back);
+        let is_needed = || {
+            let mut signing =
+                self.neighbours(entry).filter(|(_, of)| matches!(of.policy.role, Role::Validator | Role::Signer));
+            signing.any(|(_, of)| of.policy.need_for(policy).is_some())
+        };
+        let is_spare = || {
+            policy.role == Role::FullNode
+                && entry.targets.len() > 1
+                && !self.has_signed(&Key::of(policy), pod)
+                && !is_needed()
+        };
+        let is_switchable = !pod.terminating && !pod.ignored && pod.find_upgrade_manager().is_none();
+        holds_back && is_switchable && (self.is_standby(target) || is_spare())
+    }
+}

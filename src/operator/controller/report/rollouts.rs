@@ -1,0 +1,33 @@
+//! The conditions about the guarded rollout of a policy's pods.
+
+use mainstay_core::{
+    fleet::{PolicySnapshot, Rollout, RolloutState},
+    plan::Decision,
+};
+use mainstay_resources::reported::{ConditionReason, ConditionType};
+
+use super::{Decided, conditions::NewCondition};
+
+pub(super) fn condition(snapshot: &PolicySnapshot, decided: &[Decided<'_>]) -> Option<NewCondition> {
+    let Rollout { outdated, state } = snapshot.rollout.as_ref()?;
+    let count = format!("{outdated} of {} pods have a former revision", snapshot.targets.len());
+    let (kind, reason, message) = match state {
+        RolloutState::Stopped(why) => {
+            let advice = "revert or correct the template, and the rollout goes on";
+            (ConditionType::RolloutStopped, ConditionReason::PodFailed, format!("{why}; {count}: {advice}"))
+        }
+        RolloutState::Waits(why) => {
+            (ConditionType::RollingOut, ConditionReason::PodsOutdated, format!("{count}: {why}"))
+        }
+        RolloutState::Next { uid, .. } => {
+            let Decided { target, decision, .. } = decided.iter().find(|of| of.target.facts.uid == *uid)?;
+            let guard = match decision {
+                Decision::Refused(refusal) => format!(", and is blocked by {}", refusal.guard.name()),
+                Decision::Nothing | Decision::Proposed(_) => String::new(),
+            };
+            let message = format!("{count}: {} is next{guard}", target.facts.pod);
+            (ConditionType::RollingOut, ConditionReason::PodsOutdated, message)
+        }
+    };
+    Some(NewCondition { kind, holds: Some(true), reason, message })
+}

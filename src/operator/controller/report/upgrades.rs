@@ -1,0 +1,108 @@
+//! The next upgrade of a network, and whether its nodes will pass it.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_core::{
+    fleet::{Key, NetworkSnapshot},
+    plan::Stop,
+    signal::{Now, Upgrade, Wall},
+    steps::Right,
+    upgrade::{Readiness, Scheduled},
+};
+use mainstay_resources::{
+    UpgradeStatus,
+    reported::{ConditionReason, ConditionType},
+};
+
+use super::conditions::{NewCondition, countdown, listed, present, time};
+use crate::{
+    cluster,
+    controller::{context::Context, policy::journal_of},
+};
+
+const HOUR: u64 = 3_600_000;
+/// So that an upgrade on Monday morning has its message on Friday.
+const MESSAGE_AHEAD: u64 = 72 * HOUR;
+/// The time to declare and pull an image, and the time to roll one out.
+const PAGE_AHEAD_OF_HALT: u64 = 2 * HOUR;
+const PAGE_AHEAD_OF_FORK: u64 = 12 * HOUR;
+
+/// `Upgrading`, and those that exist only while there is an upgrade.
+pub(super) async fn conditions(
+    ctx: &Context,
+    network: &NetworkSnapshot,
+    known: &[Condition],
+    now: Now,
+) -> Vec<NewCondition> {
+    let mut conditions = vec![upgrading(network.upgrade.as_ref())];
+    let Some((upgrade, left)) = network.next_upgrade(now.wall) else { return conditions };
+    let readiness = assess(ctx, network, &upgrade, left, now).await;
+    // The estimate wavers, and an alert must not.
+    let is_within = |ahead: u64, kind: ConditionType| {
+        left < if kind.find(known).is_some() { ahead + ahead / 4 } else { ahead }
+    };
+    let page_ahead = if upgrade.halts { PAGE_AHEAD_OF_HALT } else { PAGE_AHEAD_OF_FORK };
+    let is_unprepared = !readiness.is_ready() && is_within(MESSAGE_AHEAD, ConditionType::UpgradeUnprepared);
+    let is_at_risk =
+        network.plan.upgrades && readiness.is_at_risk() && is_within(page_ahead, ConditionType::UpgradeAtRisk);
+    let message =
+        format!("{upgrade}, in {}: {}", countdown(left), listed(readiness.explain()).unwrap_or_default());
+    let message_if = |holds: bool| holds.then(|| message.clone());
+    conditions.extend(present([
+        (ConditionType::UpgradePlanned, ConditionReason::ChainPlan, message_if(!is_unprepared)),
+        (ConditionType::UpgradeUnprepared, ConditionReason::ImageMissing, message_if(is_unprepared)),
+        (ConditionType::UpgradeAtRisk, ConditionReason::DeadlineNear, message_if(is_at_risk)),
+    ]));
+    conditions
+}
+
+async fn assess(ctx: &Context, network: &NetworkSnapshot, upgrade: &Scheduled, left: u64, now: Now) -> Readiness {
+    let policies = ctx.fleet().evaluated();
+    let snapshots = policies.iter().filter(|policy| policy.network == network.plan.name).filter_map(|policy| {
+        let mut snapshot = ctx.snapshot(&Key::of(policy), now)?;
+        snapshot.note_journal(&journal_of(ctx, &snapshot), now);
+        Some(snapshot)
+    });
+    let snapshots: Vec<_> = snapshots.collect();
+    let may_switch = left < MESSAGE_AHEAD && snapshots.iter().any(|of| of.policy.escalation.upgrade.is_some());
+    let stop = if may_switch {
+        cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await.ok()
+    } else {
+        None
+    };
+    let stop = if let Some(Stop::Stopped(why)) = &stop { Some(why.as_str()) } else { None };
+    let is_granted = ctx.fleet().is_granted(Right::Upgrade);
+    Readiness::assess(upgrade, &snapshots, is_granted, stop)
+}
+
+/// The chain upgrade that blocks restarts.
+fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
+    let near = upgrade.filter(|(_, near)| *near).map(|(upgrade, _)| upgrade);
+    NewCondition {
+        kind: ConditionType::Upgrading,
+        holds: Some(near.is_some()),
+        reason: if near.is_some() { ConditionReason::HeightNear } else { ConditionReason::None },
+        message: near.map_or_else(String::new, |Upgrade { name, height, .. }| {
+            format!("{name} at height {height}: nodes halt there until they run it, and none is restarted")
+        }),
+    }
+}
+
+/// The next upgrade and the last. The CRD of an earlier release has only the name and the height of the next.
+pub(super) fn status(ctx: &Context, network: &NetworkSnapshot, now: Now) -> [Option<UpgradeStatus>; 2] {
+    let is_current = ctx.own_facts().schema_current;
+    let status = |upgrade: &Upgrade, due_at: Option<Wall>| UpgradeStatus {
+        name: upgrade.name.clone(),
+        height: i64::try_from(upgrade.height).unwrap_or(i64::MAX),
+        without_halt: !upgrade.halts && is_current,
+        due_at: due_at.filter(|_| is_current).map(time),
+    };
+    // In whole minutes, so that the status stays the same from one reconcile to the next.
+    let due_at = Wall(now.wall_of(now.mono.plus(network.until_upgrade)).0 / 60_000 * 60_000);
+    [
+        network
+            .upgrade
+            .as_ref()
+            .map(|(upgrade, _)| status(upgrade, Some(due_at).filter(|_| network.until_upgrade > 0))),
+        network.passed_upgrade.as_ref().filter(|_| is_current).map(|upgrade| status(upgrade, None)),
+    ]
+}
