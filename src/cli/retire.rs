@@ -90,7 +90,7 @@ pub async fn retire(
             let name = listed.metadata.name.clone().unwrap_or_default();
             let namespace = listed.metadata.namespace.clone().unwrap_or_default();
             let done = match Api::<NodeRemediation>::namespaced(client.clone(), &namespace).get_opt(&name).await {
-                Ok(Some(object)) => end(client, object, now).await,
+                Ok(Some(object)) => Box::pin(end(client, object, now)).await,
                 Ok(None) => Ok(()),
                 Err(kube::Error::SerdeError(error)) => {
                     tracing::warn!(namespace, name, %error, "cannot read a remediation: removing its finalizer");

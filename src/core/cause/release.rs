@@ -12,6 +12,13 @@ pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let is_explained = is_vague || matches!(found.cause, Cause::WrongState | Cause::Upstream);
     let missed = chain.missed_upgrade.as_ref().filter(|_| is_explained);
     let found = missed.map_or(found, |evidence| Diagnosis::new(Cause::UpgradeNeeded, evidence));
+    // With the same image, the change may as well be harmless: one restart is worth a try.
+    let fails = case.target.facts.health.firing().next().is_some()
+        && matches!(found.cause, Cause::Hung | Cause::Stalled | Cause::Failing);
+    if facts.is_untried && fails {
+        let evidence = format!("it has not worked since its template changed: {}", found.evidence);
+        return Diagnosis { lasting: false, ..Diagnosis::new(Cause::BadRelease, evidence) };
+    }
     if found.cause != Cause::UpgradeNeeded {
         return found;
     }

@@ -7,7 +7,7 @@ use mainstay_resources::Family;
 
 use super::{Chain, Seen, Voter};
 use crate::policy::{NetworkPlan, Reference};
-use crate::signal::{Mono, Reported, Unknown};
+use crate::signal::{Mono, Reported, Unknown, Upgrade};
 
 fn seen(head: Result<u64, Unknown>, at: u64, reported: &Reported) -> Seen<'_> {
     let answered = head.is_ok();
@@ -77,6 +77,22 @@ fn network_without_votes_has_no_head_and_is_not_stalled() {
     let mut scene = Scene::new(&[]);
     assert!(!scene.0.refresh(Mono(1_000_000)));
     assert_eq!((scene.head(), scene.0.stalled_since(Mono(1_000_000))), (None, None));
+}
+
+#[test]
+fn reference_that_was_left_behind_keeps_no_plan_alive() {
+    let mut scene = Scene::new(&["stale", "a", "b"]);
+    let mut report = |name, head, height: Option<u64>| {
+        let upgrade = Some(height.map(|height| Upgrade { name: "v2".into(), height, halts: true }));
+        let reported = Reported { upgrade: upgrade.filter(|_| name != "b"), ..Reported::default() };
+        scene.0.reference(name, &seen(Ok(head), 1, &reported));
+        scene.0.refresh(Mono(1_000));
+        scene.0.upgrade().is_some()
+    };
+    report("b", 5_000, None);
+    report("a", 5_000, None);
+    assert!(!report("stale", 4_000, Some(6_000)), "it has not seen the cancellation");
+    assert!(report("stale", 5_000, Some(6_000)), "on a tie of current sources, the plan counts");
 }
 
 #[test]

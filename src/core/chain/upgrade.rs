@@ -57,7 +57,8 @@ impl Upgrades {
         let is_over = |(plan, at): &mut (Upgrade, Mono)| match vote {
             _ if head > Some(plan.height) => true,
             PlanVote::Planned(_) => false,
-            PlanVote::NoPlan => true,
+            // A node drops the plan when it executes that block, and the next one may be long in coming.
+            PlanVote::NoPlan => highest < Some(plan.height),
             // At the height, the nodes that could confirm it may all have exited.
             PlanVote::Unknown => {
                 now.since(*at) > UNCONFIRMED_FOR && head.is_some_and(|head| head + 1 < plan.height)
@@ -129,7 +130,8 @@ mod tests {
     fn plan_ends_when_it_is_passed_cancelled_or_unconfirmed() {
         assert_eq!(after(PlanVote::Planned(&v2()), Some(100)), (true, false));
         assert_eq!(after(PlanVote::Planned(&v2()), Some(101)), (false, true), "a stale source");
-        assert_eq!(after(PlanVote::NoPlan, Some(100)), (false, true));
+        assert_eq!(after(PlanVote::NoPlan, Some(100)), (true, false), "the chain still stands");
+        assert_eq!(after(PlanVote::NoPlan, Some(101)), (false, true));
         assert_eq!(after(PlanVote::NoPlan, Some(80)), (false, false), "cancelled");
         assert_eq!(after(PlanVote::Unknown, Some(80)), (false, false));
     }

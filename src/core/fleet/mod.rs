@@ -28,7 +28,7 @@ mod decision_context;
 mod disks;
 mod duties;
 mod feed;
-mod former_images;
+mod former_releases;
 mod history;
 mod inspection;
 mod journal;
@@ -63,6 +63,8 @@ mod sync;
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
 mod upgrade_stops;
+#[cfg(test)]
+mod upgrade_tests;
 mod upgrades;
 mod validators;
 mod verification;
@@ -176,7 +178,7 @@ struct PolicyEntry {
     signers: BTreeSet<String>,
     replicas: BTreeMap<String, repair_facts::ReplicaHistory>,
     templates: rollouts::Templates,
-    former_images: former_images::FormerImages,
+    former_releases: former_releases::FormerReleases,
 }
 
 /// What is remembered of a policy's slots, across their pods.
@@ -215,8 +217,8 @@ struct TargetEntry {
     /// For a beacon node.
     optimism: optimism::Optimism,
     unexecuted: Option<UnexecutedBlock>,
-    /// The image of the pod before it, if that worked and had another.
-    former_image: Option<Box<str>>,
+    /// The release of the pod before it, if that worked and had another.
+    former_release: Option<Box<former_releases::Release>>,
     inspection: Option<Arc<Inspection>>,
     /// When it was last evaluated as healthy.
     healthy_at: Mono,

@@ -131,10 +131,8 @@ impl Fleet {
         } else if let Some(at) = find_unproven_rollout(entry, target, journal, now) {
             (at, format!("the rollout of revision {} with {image}", pod.revision().unwrap_or_default()))
         } else {
-            let former = target
-                .former_image
-                .as_deref()
-                .filter(|former| former != image && is_never_healthy(entry, target, now.mono))?;
+            let former = target.former_release.as_ref().map(|former| &former.image);
+            let former = former.filter(|former| *former != image && is_never_healthy(entry, target, now.mono))?;
             (pod.started?, format!("its image changed from {former} to {image}"))
         };
         let failure = self.find_failure(entry, target, since, now)?;
@@ -143,7 +141,7 @@ impl Fleet {
 }
 
 /// When a rollout made this pod, if the pod has not worked for `soak` since.
-fn find_unproven_rollout(
+pub(super) fn find_unproven_rollout(
     entry: &PolicyEntry,
     target: &TargetEntry,
     journal: &[Arc<NodeRemediation>],

@@ -5,7 +5,10 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
-use super::{Fleet, Key, PolicyEntry, TargetEntry, releases::find_last_taken};
+use super::{
+    Fleet, Key, PolicyEntry, TargetEntry,
+    releases::{find_last_taken, find_unproven_rollout},
+};
 use crate::{
     health::{HealthState, span},
     signal::{Mono, Now},
@@ -176,26 +179,35 @@ impl Fleet {
     /// A stop lasts until the pod works with the revision, or the template changes.
     fn explain_stop(&self, member: Member<'_>, journal: &[Arc<NodeRemediation>], now: Now) -> Option<String> {
         let (Member { entry, target, template }, name) = (member, &member.target.pod.name);
-        let (_, last) = find_last_taken(journal, (entry, target), |of| {
+        let failure = || Some(format!("{name}: {}", self.find_bad_release(entry, target, journal, now)?));
+        let last = find_last_taken(journal, (entry, target), |of| {
             let action = &of.spec.action;
             let rolled_out = action.rollout.as_ref().map(|rollout| &rollout.revision);
             rolled_out.or(action.rollback.as_ref().map(|rollback| &rollback.release)) == Some(&template.revision)
-        })?;
+        });
+        let Some((_, last)) = last else {
+            // A drain or a person has replaced it.
+            return failure().filter(|_| !member.is_outdated() && target.former_release.is_some());
+        };
         if let Some(rollback) = &last.spec.action.rollback {
             return Some(format!("{name} has failed with {}, and has {} back", rollback.from, rollback.to));
         }
-        let has_failed = last.phase() == Phase::Failed && member.health() != HealthState::Healthy;
+        let has_failed = last.phase() == Phase::Failed
+            && member.health() != HealthState::Healthy
+            && find_unproven_rollout(entry, target, journal, now).is_some();
         let message = last.status.as_ref().filter(|_| has_failed).map(|status| status.message.clone());
-        message.or_else(|| Some(format!("{name}: {}", self.find_bad_release(entry, target, journal, now)?)))
+        message.or_else(failure)
     }
 }
 
 /// Why the pods that this policy has replaced so far do not prove the release yet.
 fn explain_wait(entry: &PolicyEntry, journal: &[Arc<NodeRemediation>], now: Now) -> Option<String> {
     let soak = entry.policy.escalation.rollout.as_ref()?.soak.as_millis();
-    let own = journal.iter().filter(|of| of.spec.action.rollout.is_some() && of.serves(&entry.policy.id));
+    let mut own = journal.iter().filter(|of| of.spec.action.rollout.is_some() && of.serves(&entry.policy.id));
     // The one that is about to act has to find itself next again.
-    if let Some(running) = own.clone().find(|of| of.phase() == Phase::Verifying) {
+    let has_acted =
+        |of: &NodeRemediation| of.phase() == Phase::Verifying || !entry.targets.contains_key(&of.spec.target.uid);
+    if let Some(running) = own.find(|of| !of.phase().is_final() && has_acted(of)) {
         return Some(format!("{} does not work again yet", running.spec.target.pod));
     }
     entry.members().filter(|member| !member.is_outdated()).find_map(|member| {

@@ -114,7 +114,7 @@ impl Fleet {
                             signers: BTreeSet::new(),
                             replicas: BTreeMap::new(),
                             templates: super::rollouts::Templates::default(),
-                            former_images: super::former_images::FormerImages::default(),
+                            former_releases: super::former_releases::FormerReleases::default(),
                         },
                     );
                 }
@@ -128,11 +128,12 @@ impl Fleet {
             let Some(entry) = self.policies.get_mut(key) else { continue };
             let slots = entry.number_slots(mine);
             let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
-            let PolicyEntry { policy, targets, former_images, .. } = entry;
-            for (_, gone) in targets.extract_if(.., |uid, _| !uids.contains(uid.as_str())) {
-                former_images.note(policy, &gone, now);
+            let PolicyEntry { policy, targets, former_releases, .. } = entry;
+            for (_, gone) in targets.iter().filter(|(uid, _)| !uids.contains(uid.as_str())) {
+                former_releases.note(policy, gone, now);
             }
-            former_images.forget_old(now);
+            targets.retain(|uid, _| uids.contains(uid.as_str()));
+            former_releases.forget_old(now);
             entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
             // Its copies share the rules.
             let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
@@ -157,7 +158,7 @@ impl Fleet {
                         has_outdated_feed: false,
                         optimism: Optimism::default(),
                         unexecuted: None,
-                        former_image: entry.former_images.find(policy, pod),
+                        former_release: entry.former_releases.find(policy, pod),
                         inspection: None,
                         healthy_at: Mono(0),
                         disk_full_in: None,

@@ -54,8 +54,12 @@ impl UnexecutedBlock {
         })
     }
 
+    pub fn lasted(&self) -> u64 {
+        self.until.since(self.since)
+    }
+
     pub fn is_halt(&self) -> bool {
-        self.until.since(self.since) >= HALTED_FOR
+        self.lasted() >= HALTED_FOR
     }
 }
 

@@ -6,6 +6,7 @@ use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
 use super::{
     Fleet, Key, NetworkEntry, PolicyEntry, PolicySnapshot, TargetEntry,
+    snapshot::is_never_healthy,
     upgrade_stops::{StopSearch, UpgradeStop, last_fork},
 };
 use crate::{
@@ -21,6 +22,8 @@ use crate::{
 pub struct UpgradeFacts {
     /// Whether it answers from a block that it cannot execute, so that its log may name an upgrade.
     pub is_halted: bool,
+    /// For how long it has failed to execute its last block (milliseconds).
+    pub unexecuted_for: u64,
     pub stop: Option<Box<UpgradeStop>>,
     /// Whether Mainstay will switch it, or has just done so.
     pub is_switched: bool,
@@ -28,6 +31,8 @@ pub struct UpgradeFacts {
     pub last_fork: Option<Wall>,
     /// How it has failed since its release changed.
     pub bad_release: Option<String>,
+    /// Whether it has not worked since its template changed.
+    pub is_untried: bool,
 }
 
 impl Fleet {
@@ -58,6 +63,8 @@ impl Fleet {
         let search = StopSearch { policy: &entry.policy, target, network, now };
         UpgradeFacts {
             is_halted: search.is_halted(),
+            unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
+            is_untried: target.former_release.is_some() && is_never_healthy(entry, target, now.mono),
             stop: search.find().map(Box::new),
             is_switched: false,
             last_fork: last_fork(&entry.policy, target),

@@ -1,7 +1,7 @@
 //! `pull` has the machine of a pod fetch the image of an upgrade ahead: a kubelet stops the old container before it pulls.
 //! It comes with the step `upgrade`.
 
-use mainstay_resources::{Action, Duration, PullAction, reported::RemediationReason};
+use mainstay_resources::{Action, Duration, Phase, PullAction, reported::RemediationReason};
 
 use super::{Right, Situation, Step, StepLimits, StepSpec, Timing, Verification, Words, plan};
 use crate::{fleet::TargetSnapshot, plan::Guard};
@@ -63,10 +63,11 @@ pub(super) const SPEC: StepSpec = StepSpec {
 fn find_image<'a>(situation: &Situation<'a>, target: &TargetSnapshot, upgrade: &str) -> Option<&'a str> {
     let (network, pod, current) = (&situation.snapshot.network, &target.pod, situation.node_image(target)?);
     let image = network.find_image(upgrade, current).filter(|_| !network.is_release_of(upgrade, current))?;
-    let is_under_way =
-        situation.entries_of(target, Step::Pull).any(|of| of.spec.target.uid == pod.uid && !of.phase().is_final());
+    // It stays due until the journal has it, so that the next process goes on to verify it.
+    let mut entries = situation.entries_of(target, Step::Pull);
+    let is_unrecorded = entries.any(|of| of.spec.target.uid == pod.uid && of.phase() == Phase::Acting);
     let is_due = pod.running_since.is_some()
         && pod.find_upgrade_manager().is_none()
         && target.facts.plan_of(Step::Upgrade).is_none_or(|plan| matches!(plan, super::Plan::Waits(_)));
-    (is_due && (pod.find_pull(image).is_none() || is_under_way)).then_some(image)
+    (is_due && (pod.find_pull(image).is_none() || is_unrecorded)).then_some(image)
 }

@@ -87,6 +87,9 @@ fn find_outlook(
     if let Some(failure) = &target.upgrade.bad_release {
         return Some(Outlook::AtRisk(format!("{failure}: read its log, and declare an image that works")));
     }
+    if target.upgrade.unexecuted_for > SWITCHED_WITHIN && network.is_release_of(&upgrade.name, current) {
+        return Some(Outlook::AtRisk(format!("it has halted, so {current} is not the new release: declare that")));
+    }
     let knows_fork = match upgrade.activation {
         Activation::Time(time) => target.upgrade.last_fork.map(|fork| fork >= time),
         Activation::Height(_) => None,

@@ -75,14 +75,15 @@ for: 70m
 name: vouch-deployed-with-wrong-value
 about: A pipeline deploys one wrong value, and the validator client no longer reaches its key manager.
 source: https://research.lido.fi/t/post-mortem-staking-facilities-downtime-2025-01-22/9469
-# Teku stands in for Vouch. Left out: the key manager and the deployment.
+# Teku stands in for Vouch. Left out: the key manager.
 network: {family: EthereumConsensus, references: 2}
 workloads:
 - {name: validator, role: Validator, client: teku}
 events:
-- {fault: missesDuties, endedBy: [rollback, configuration]}
+- {fault: rollout}
+- {fault: missesDuties, afterRestart: true, endedBy: [configuration]}
 expect: alert
-causes: [Configuration, Partner]
+causes: [BadRelease, Configuration, Partner]
 ---
 name: vouch-hypervisor-crashes
 about: The hypervisor under a validator client crashes, and stays down until a person reboots it.

@@ -105,8 +105,14 @@ async fn upgrade_is_read_without_the_slashing_module() {
 async fn upgrade_by_signal_is_read_whether_or_not_the_chain_has_plans() {
     let pending = json!({"upgrade": {"app_version": "7", "upgrade_height": "9000"}});
     for (status, plan) in [(200, json!({"plan": null})), (501, json!({"code": 12}))] {
-        let server = node(COSMOS, [("/cosmos/upgrade/", status, plan), ("/signal/v1/upgrade", 200, pending.clone())]).await;
-        let upgrade = polled("cometbft: {port: 1, rest: 2}", &server, "cosmoshub-2").await.reported.upgrade.flatten().unwrap();
+        let server =
+            node(COSMOS, [("/cosmos/upgrade/", status, plan), ("/signal/v1/upgrade", 200, pending.clone())]).await;
+        let upgrade = polled("cometbft: {port: 1, rest: 2}", &server, "cosmoshub-2")
+            .await
+            .reported
+            .upgrade
+            .flatten()
+            .unwrap();
         assert_eq!((upgrade.name.as_str(), upgrade.height, upgrade.halts), ("v7", 9_000, false));
     }
 }
@@ -116,7 +122,8 @@ async fn forks_of_the_blob_schedule_count_and_the_first_ahead_is_the_next() {
     let forks = json!({"data": [{"epoch": "0"}, {"epoch": "1000"}]});
     let spec = json!({"data": {"CONFIG_NAME": "mainnet", "SECONDS_PER_SLOT": "12", "SLOTS_PER_EPOCH": "32",
         "BLOB_SCHEDULE": [{"EPOCH": "2000", "MAX_BLOBS_PER_BLOCK": "15"}, {"EPOCH": 3000, "MAX_BLOBS_PER_BLOCK": 21}]}});
-    let server = node(BEACON, [("/eth/v1/config/fork_schedule", 200, forks), ("/eth/v1/config/spec", 200, spec)]).await;
+    let server =
+        node(BEACON, [("/eth/v1/config/fork_schedule", 200, forks), ("/eth/v1/config/spec", 200, spec)]).await;
     let poll = polled("consensus: {port: 1}", &server, "mainnet").await;
     let time = |epoch: u64| 1_606_824_023 + epoch * 32 * 12;
     assert_eq!((poll.whole(Signal::ScheduledFork), poll.reported.next_fork), (Some(time(3000)), time(1000)));

@@ -117,6 +117,10 @@ fn tell_sinks(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) 
     if sinks.is_empty() || spec.action.page.is_some() || entry.reason == RemediationReason::Unverified.name() {
         return;
     }
+    // Every pod has a pull before every upgrade, and the network has one alert about those that fail.
+    if spec.action.pull.is_some() {
+        return;
+    }
     let notice = Notice {
         dedupe_key: format!("{}/{:?}", uid(object), entry.phase),
         severity: Severity::Notify,

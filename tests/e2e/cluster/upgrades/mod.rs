@@ -79,8 +79,8 @@ fn missing_image_is_paged_ahead_and_a_cancelled_plan_changes_nothing() {
     let height = fleet.plan_upgrade(70);
     fleet.wait_for_notice("page", &format!("{MISSING} cannot be pulled"));
     assert!(fleet.height("val-0") < height);
-    let pull = fleet.pod("full-0")["status"]["ephemeralContainerStatuses"][0]["state"]["waiting"].take();
-    assert!(pull["message"].as_str().unwrap().contains("connection refused"), "{pull}");
+    let pull = || fleet.pod("full-0")["status"]["ephemeralContainerStatuses"].to_string();
+    wait_for("the kubelet to try the registry", || pull().contains("connection refused").then_some(()));
 
     fleet.declare(NEXT);
     wait_for("the page to end", || fleet.sink.is_over());
