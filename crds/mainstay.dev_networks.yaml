@@ -129,6 +129,7 @@ spec:
                     time:
                       description: When it activates, such as `2027-03-01T12:00:00Z`.
                       format: date-time
+                      maxLength: 64
                       type: string
                   required:
                   - name

@@ -25,7 +25,7 @@ pub struct Args {
     /// A file with your Network or its policies, instead of the presets; may be repeated
     #[arg(long = "policy", value_name = "FILE")]
     policies: Vec<String>,
-    /// Add the steps grow, memory, move and resync to each policy whose role allows them
+    /// Add the steps grow, memory, move, resync, upgrade and rollout to each policy whose role allows them
     #[arg(long)]
     repairs: bool,
     /// Check and list the drills, and run none

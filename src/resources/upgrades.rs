@@ -30,6 +30,7 @@ pub struct DeclaredUpgrade {
     #[schemars(range(min = 1))]
     pub height: Option<i64>,
     /// When it activates, such as `2027-03-01T12:00:00Z`.
+    #[schemars(extend("maxLength" = 64))]
     pub time: Option<Time>,
 }
 

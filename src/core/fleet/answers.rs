@@ -110,6 +110,11 @@ impl Answers {
         self.silence == Some(Silence::Accepted)
     }
 
+    /// Whether not even its machine answers.
+    pub fn is_dropped(&self) -> bool {
+        self.silence == Some(Silence::Dropped)
+    }
+
     /// Whether its port is closed, which has ended the connections of its clients.
     pub fn is_refused(&self) -> bool {
         self.silence == Some(Silence::Refused)

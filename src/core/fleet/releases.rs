@@ -23,6 +23,8 @@ use crate::{
 /// The kubelet's third start of a container comes after this time (milliseconds). The first two may fail for a partner that
 /// is not up yet.
 const CRASHES_FOR: u64 = 25_000;
+/// So many crashes are no accident.
+const CRASHES: u64 = 3;
 /// The kubelet has tried four times by then (milliseconds).
 const PULLED_WITHIN: u64 = 120_000;
 /// A node that has moved within this time (milliseconds) may still catch up.
@@ -103,7 +105,7 @@ impl Fleet {
             && target.answers.start(pod, values.fault) == Start::Done;
         let reference = chain.view_without_blocks(&target.voter, now.mono).reference;
         let chain_moves = reference.is_none_or(|head| head.risen_at > finding.breach_since);
-        (has_had_time && chain_moves && !target.need_fails && (is_idle || !moves))
+        (has_had_time && chain_moves && !target.need_fails && !target.answers.is_dropped() && (is_idle || !moves))
             .then(|| finding.evidence.clone())
     }
 
@@ -116,10 +118,14 @@ impl Fleet {
         now: Now,
     ) -> Option<String> {
         let (policy, pod) = (&entry.policy, &*target.pod);
-        if target.state.health().kind == HealthState::Healthy || pod.terminating {
+        let image = &policy.node_container(pod).filter(|_| !pod.terminating)?.image;
+        let rollout = || format!("the rollout of revision {} with {image}", pod.revision().unwrap_or_default());
+        if crashes_within_each_soak(entry, target, journal, now) {
+            return Some(format!("it fails since {}: it has crashed {} times", rollout(), pod.restarts));
+        }
+        if target.state.health().kind == HealthState::Healthy {
             return None;
         }
-        let image = &policy.node_container(pod)?.image;
         let switch = find_last_taken(journal, (entry, target), |of| {
             of.spec.target.uid == pod.uid && of.spec.action.image().is_some()
         });
@@ -129,7 +135,11 @@ impl Fleet {
             of.spec.action.upgrade.as_ref().filter(|action| action.to == *image && !has_worked)?;
             (at, format!("its switch to {image}"))
         } else if let Some(at) = find_unproven_rollout(entry, target, journal, now) {
-            (at, format!("the rollout of revision {} with {image}", pod.revision().unwrap_or_default()))
+            let (_, last) = find_rollout_of(entry, target, journal)?;
+            // It has worked with this revision, and for long with this image: a restart is worth a try.
+            let is_known = last.phase() == Phase::Succeeded
+                && last.spec.action.rollout.as_ref().is_some_and(|of| of.from == of.to);
+            (Some(at).filter(|_| !is_known || !pod.waiting_reason.is_empty())?, rollout())
         } else {
             let former = target.former_release.as_ref().map(|former| &former.image);
             let former = former.filter(|former| *former != image && is_never_healthy(entry, target, now.mono))?;
@@ -140,6 +150,38 @@ impl Fleet {
     }
 }
 
+/// The rollout that gave this pod's replica its revision, and when.
+fn find_rollout_of<'a>(
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    journal: &'a [Arc<NodeRemediation>],
+) -> Option<(Server, &'a NodeRemediation)> {
+    let last = find_last_taken(journal, (entry, target), |of| of.spec.action.rollout.is_some());
+    last.filter(|(_, of)| of.spec.action.rollout.as_ref().map(|of| of.revision.as_str()) == target.pod.revision())
+}
+
+/// Whether a pod of a rollout works for some minutes after each start, and never for `soak`. The kubelet does not back off
+/// from that, and the pod is healthy most of the time.
+fn crashes_within_each_soak(
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    journal: &[Arc<NodeRemediation>],
+    now: Now,
+) -> bool {
+    let (policy, pod) = (&entry.policy, &target.pod);
+    let Some(step) = policy.escalation.rollout.as_ref().filter(|_| pod.restarts >= CRASHES) else { return false };
+    let (Some(node), Some((at, last))) = (policy.node_container(pod), find_rollout_of(entry, target, journal))
+    else {
+        return false;
+    };
+    let soak = step.soak.as_millis();
+    let last_run = node.failed_at.zip(node.failed_start).map(|(end, start)| end.since(start));
+    last.spec.action.rollout.as_ref().is_some_and(|action| action.to == node.image)
+        && now.server.since(at) <= step.within.as_millis() + CRASHES * soak
+        && last_run.is_some_and(|run| (CRASHES_FOR..soak).contains(&run))
+        && node.running_since.is_none_or(|since| now.server.since(since) < soak)
+}
+
 /// When a rollout made this pod, if the pod has not worked for `soak` since.
 pub(super) fn find_unproven_rollout(
     entry: &PolicyEntry,
@@ -148,8 +190,7 @@ pub(super) fn find_unproven_rollout(
     now: Now,
 ) -> Option<Server> {
     let soak = entry.policy.escalation.rollout.as_ref()?.soak.as_millis();
-    let (at, last) = find_last_taken(journal, (entry, target), |of| of.spec.action.rollout.is_some())?;
-    last.spec.action.rollout.as_ref().filter(|action| target.pod.revision() == Some(&action.revision))?;
+    let (at, last) = find_rollout_of(entry, target, journal)?;
     let began = mono_of(at, now);
     let has_soaked =
         entry.history.health[target.slot].is_some_and(|of| of.until.since(of.since.max(began)) >= soak);

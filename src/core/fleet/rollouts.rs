@@ -203,12 +203,17 @@ impl Fleet {
 /// Why the pods that this policy has replaced so far do not prove the release yet.
 fn explain_wait(entry: &PolicyEntry, journal: &[Arc<NodeRemediation>], now: Now) -> Option<String> {
     let soak = entry.policy.escalation.rollout.as_ref()?.soak.as_millis();
-    let mut own = journal.iter().filter(|of| of.spec.action.rollout.is_some() && of.serves(&entry.policy.id));
+    let has_release = |of: &NodeRemediation| of.spec.action.rollout.is_some() || of.spec.action.upgrade.is_some();
+    let own = || journal.iter().filter(|of| has_release(of) && of.serves(&entry.policy.id));
     // The one that is about to act has to find itself next again.
     let has_acted =
         |of: &NodeRemediation| of.phase() == Phase::Verifying || !entry.targets.contains_key(&of.spec.target.uid);
-    if let Some(running) = own.find(|of| !of.phase().is_final() && has_acted(of)) {
+    if let Some(running) = own().find(|of| !of.phase().is_final() && has_acted(of)) {
         return Some(format!("{} does not work again yet", running.spec.target.pod));
+    }
+    let mut switched = own().filter(|of| of.spec.action.upgrade.is_some() && of.phase() == Phase::Succeeded);
+    if let Some(last) = switched.find(|of| changed_at(of).is_some_and(|at| now.server.since(at) < soak)) {
+        return Some(format!("{} has to work for {} after its upgrade", last.spec.target.pod, span(soak)));
     }
     entry.members().filter(|member| !member.is_outdated()).find_map(|member| {
         let Member { target, template, .. } = member;
@@ -221,6 +226,8 @@ fn explain_wait(entry: &PolicyEntry, journal: &[Arc<NodeRemediation>], now: Now)
             (HealthState::Healthy, _) => now.mono.since(target.state.healthy_since()?),
             _ => return Some(format!("{} does not work", target.pod.name)),
         };
-        (worked_for < soak).then(|| format!("{} has to work for {}", target.pod.name, span(soak)))
+        let node = entry.policy.node_container(&target.pod);
+        let runs_for = node.and_then(|of| of.running_since).map_or(0, |since| now.server.since(since));
+        (worked_for.min(runs_for) < soak).then(|| format!("{} has to work for {}", target.pod.name, span(soak)))
     })
 }

@@ -9,7 +9,7 @@ use crate::{
     health::HealthState,
     plan::Start,
     policy::Policy,
-    signal::{LastKnown, Mono, Now, Poll, Signal, Wall},
+    signal::{Fault, LastKnown, Mono, Now, Poll, Signal, Wall},
     upgrade::{Activation, Scheduled},
 };
 
@@ -103,7 +103,7 @@ impl StopSearch<'_> {
         self.target.unexecuted.filter(|block| block.is_halt() && self.is_fresh(block.until)).map(|of| of.height)
     }
 
-    fn last_block(&self) -> Option<(u64, LastKnown)> {
+    pub fn last_block(&self) -> Option<(u64, LastKnown)> {
         let known = self.target.state.latest_values.last_known(Signal::Head).max_by_key(|known| known.until)?;
         Some((u64::try_from(known.micros / 1_000_000).ok()?, known))
     }
@@ -142,10 +142,18 @@ impl StopSearch<'_> {
             let state = self.target.state.latest_values.read(Signal::AppHash, self.now.mono);
             head == height && (self.target.unexecuted.is_some() || state.known().is_none())
         } else {
-            head <= height && height - head <= self.close_blocks() && !self.is_starting()
+            let is_close = head <= height && height - head <= self.close_blocks();
+            is_close && !self.is_starting() && !self.may_reach_its_halt(upgrade)
         };
         (is_there && self.chain_head() > Some(height))
             .then(|| self.stop(&upgrade.name, Some(height), format!("it has stopped at {upgrade}"), false))
+    }
+
+    /// A hung node has not halted yet. A restart gets it there, which helps only if it is then switched.
+    fn may_reach_its_halt(&self, upgrade: &Scheduled) -> bool {
+        self.target.state.latest_values.fault == Some(Fault::Hung)
+            && self.policy.escalation.upgrade.is_some()
+            && self.network.plan.images_of(&upgrade.name).next().is_some()
     }
 
     /// For an upgrade whose release may run ahead, so that a switch cannot come too early.

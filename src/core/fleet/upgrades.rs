@@ -24,6 +24,10 @@ pub struct UpgradeFacts {
     pub is_halted: bool,
     /// For how long it has failed to execute its last block (milliseconds).
     pub unexecuted_for: u64,
+    /// The last height that it has reported.
+    pub last_height: Option<u64>,
+    /// For how long it has not answered (milliseconds).
+    pub silent_for: u64,
     pub stop: Option<Box<UpgradeStop>>,
     /// Whether Mainstay will switch it, or has just done so.
     pub is_switched: bool,
@@ -61,7 +65,10 @@ impl Fleet {
         now: Now,
     ) -> UpgradeFacts {
         let search = StopSearch { policy: &entry.policy, target, network, now };
+        let silence = target.state.health().findings.iter().find(|of| of.signal == Some(Signal::Reachable));
         UpgradeFacts {
+            last_height: search.last_block().map(|(height, _)| height),
+            silent_for: silence.filter(|of| !of.clearing).map_or(0, |of| now.mono.since(of.breach_since)),
             is_halted: search.is_halted(),
             unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
             is_untried: target.former_release.is_some() && is_never_healthy(entry, target, now.mono),
@@ -129,8 +136,7 @@ impl Fleet {
         let is_proven = if switched.is_empty() {
             others().any(|(_, target)| has_passed(target))
         } else {
-            switched.iter().any(|target| has_passed(target))
-                && switched.iter().all(|target| has_passed(target) || !target.pod.waiting_reason.is_empty())
+            switched.iter().all(|target| has_passed(target) && target.pod.waiting_reason.is_empty())
         };
         (!is_proven)
             .then(|| format!("it is held back with its old data until the others have passed height {height}"))

@@ -160,7 +160,9 @@ impl Outage {
         let is_better = if self.urgency == Some(Urgency::Page) {
             current.depth() > known.depth()
         } else {
-            current.depth() > 0 || known.depth() == 0 || known.cause == Cause::ChainHalted
+            let has_passed =
+                known.cause == Cause::ChainHalted || (known.cause == Cause::UpgradeNeeded && !known.lasting);
+            current.depth() > 0 || known.depth() == 0 || has_passed
         };
         if is_better || current.cause == known.cause {
             self.diagnosis = current.clone();

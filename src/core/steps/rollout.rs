@@ -6,13 +6,14 @@ use serde_json::json;
 
 use super::{
     Situation, Step, StepLimits, StepSpec, Timing, Words,
-    plan::{self, Obstacle, waits},
+    plan::{self, Obstacle, Plan, waits},
 };
 use crate::{
     fleet::{RolloutState, TargetSnapshot},
     health::HealthState,
     plan::{Blocked, Facts, Guard, PodFacts, all, guards::checks},
-    policy::Problem,
+    policy::{NetworkPlan, Problem},
+    signal::Upgrade,
 };
 
 const MINUTE: u64 = 60_000;
@@ -134,6 +135,23 @@ pub(super) fn would_discard_work(facts: &Facts<'_>) -> Option<Blocked> {
     all(facts, Step::Restart).into_iter().filter(|of| protects(of.guard)).find_map(|of| of.held)
 }
 
+/// Whether a pod is behind an upgrade that its chain has passed, and either has not halted there or is left to `upgrade`.
+fn awaits_its_halt(
+    network: &NetworkPlan,
+    upgrade: &Upgrade,
+    target: &TargetSnapshot,
+    from: &str,
+    to: &str,
+) -> bool {
+    let is_behind = target
+        .upgrade
+        .last_height
+        .map_or_else(|| network.is_release_of(&upgrade.name, to), |at| at <= upgrade.height);
+    let has_halted = target.upgrade.stop.as_ref().is_some_and(|stop| stop.is_certain);
+    let is_left = target.facts.plan_of(Step::Upgrade).is_some_and(|plan| !matches!(plan, Plan::Impossible(_)));
+    upgrade.halts && is_behind && !network.is_release_of(&upgrade.name, from) && (!has_halted || is_left)
+}
+
 fn plan_removal(
     situation: &Situation<'_>,
     step: &RolloutStep,
@@ -143,7 +161,16 @@ fn plan_removal(
 ) -> Result<Action, Obstacle> {
     let (policy, network) = (&situation.snapshot.policy, &situation.snapshot.network);
     let current = situation.node_image(target).unwrap_or_default();
-    let planned = situation.fleet.network(&network.name, situation.now.mono).and_then(|network| network.upgrade);
+    let chain = situation.fleet.network(&network.name, situation.now.mono);
+    let (planned, passed) = chain.map_or((None, None), |chain| (chain.upgrade, chain.passed_upgrade));
+    if let Some(upgrade) =
+        passed.filter(|of| image != current && awaits_its_halt(network, of, target, current, image))
+    {
+        return waits(format!(
+            "it has to halt for {} at height {} with its present image",
+            upgrade.name, upgrade.height
+        ));
+    }
     if let Some((upgrade, is_near)) = planned {
         let is_its_release = upgrade.halts && image != current && network.is_release_of(&upgrade.name, image);
         if is_near || is_its_release {

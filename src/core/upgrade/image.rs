@@ -14,6 +14,11 @@ pub fn repository(image: &str) -> &str {
     name.strip_prefix("library/").unwrap_or(name)
 }
 
+/// Whether it stands for whichever release is the latest.
+pub fn has_moving_tag(image: &str) -> bool {
+    !image.contains('@') && matches!(split(image).1, "" | "latest")
+}
+
 /// The numbers of a tag such as `v22.0.1` or `v22.0.1-alpine`. A single number may as well be a date or a commit.
 fn version(image: &str) -> Option<Vec<u64>> {
     let numbers = split(image).1.trim_start_matches('v').split(['-', '_']).next()?;

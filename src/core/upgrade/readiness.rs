@@ -6,7 +6,8 @@ use mainstay_resources::policy::Mode;
 
 use super::{Activation, Scheduled, image::repository};
 use crate::{
-    fleet::{PodView, PolicySnapshot, PullState, TargetSnapshot},
+    fleet::{PodView, PolicySnapshot, PullState, RolloutState, TargetSnapshot},
+    outage::patience,
     plan::Step,
     policy::Policy,
     steps::{Plan, Right},
@@ -84,11 +85,8 @@ fn find_outlook(
 ) -> Option<Outlook> {
     let (policy, network, pod) = (&snapshot.policy, &snapshot.network, &target.pod);
     let current = &policy.node_container(pod)?.image;
-    if let Some(failure) = &target.upgrade.bad_release {
-        return Some(Outlook::AtRisk(format!("{failure}: read its log, and declare an image that works")));
-    }
-    if target.upgrade.unexecuted_for > SWITCHED_WITHIN && network.is_release_of(&upgrade.name, current) {
-        return Some(Outlook::AtRisk(format!("it has halted, so {current} is not the new release: declare that")));
+    if let Some(fault) = find_fault(upgrade, snapshot, target, current) {
+        return Some(Outlook::AtRisk(fault));
     }
     let knows_fork = match upgrade.activation {
         Activation::Time(time) => target.upgrade.last_fork.map(|fork| fork >= time),
@@ -114,11 +112,55 @@ fn find_outlook(
         .or_else(|| stop.map(|why| format!("the emergency stop is active: {why}")))
         .or_else(|| target.facts.stopped.as_ref().map(|why| format!("the cluster refuses the step: {why}")))
         .or_else(stuck);
+    let rollout = snapshot.rollout.as_ref().map(|rollout| &rollout.state);
+    if let Some(RolloutState::Stopped(why)) = rollout.filter(|_| !upgrade.halts) {
+        return Some(Outlook::AtRisk(format!("the rollout has stopped ({why}): roll out a release that works")));
+    }
+    let is_committed =
+        matches!(rollout, Some(RolloutState::Next { image, .. }) if network.is_release_of(&upgrade.name, image));
     Some(match obstacle {
+        None if upgrade.halts && is_committed => Outlook::Doubtful(
+            "its template has the new image already: a pod that is created before the height would fail".into(),
+        ),
         None if upgrade.halts => Outlook::Ready,
         None => Outlook::Doubtful(format!("roll out {image} ahead, or it is switched only once it has stopped")),
         Some(why) if upgrade.halts => Outlook::AtRisk(why),
         Some(_) => Outlook::AtRisk(format!("roll out {image} ahead")),
+    })
+}
+
+/// What is wrong with a pod, whichever image it will get.
+fn find_fault(
+    upgrade: &Scheduled,
+    snapshot: &PolicySnapshot,
+    target: &TargetSnapshot,
+    current: &str,
+) -> Option<String> {
+    let (policy, network, facts) = (&snapshot.policy, &snapshot.network, &target.upgrade);
+    let has_release = network.is_release_of(&upgrade.name, current);
+    // The release of a plan in `x/upgrade` refuses to run ahead of it. That of a declared height may.
+    let is_early = matches!(upgrade.activation, Activation::Height(at) if facts.last_height.is_some_and(|own| own + 1 < at))
+        && upgrade.halts
+        && network.scheduled().all(|declared| declared != *upgrade)
+        && policy.escalation.upgrade.is_some()
+        && target.pod.find_upgrade_manager().is_none();
+    // The new release may migrate its data before it opens its port.
+    let is_down = target.chain.upgrade.is_some()
+        && facts.silent_for > patience(policy.role)
+        && facts.stop.is_none()
+        && (target.accepts_connections || !has_release);
+    Some(if let Some(failure) = &facts.bad_release {
+        format!("{failure}: read its log, and declare an image that works")
+    } else if has_release && facts.unexecuted_for > SWITCHED_WITHIN {
+        format!("it has halted, so {current} is not the new release: declare that")
+    } else if has_release && is_early {
+        format!(
+            "{current} runs ahead of the height, and counts as the new release: correct the declared image, or the pod's"
+        )
+    } else if is_down {
+        "it does not answer, and nothing is restarted during an upgrade: read its log, and restart it".into()
+    } else {
+        return None;
     })
 }
 

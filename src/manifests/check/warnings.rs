@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use mainstay_core::{
     limitations::{Limitation, limitations},
     policy::{Policy, validate_network},
+    upgrade::image::{has_moving_tag, repository},
 };
-use mainstay_resources::{Duration, FailoverGroup, Network, SigningIdentity, reported::ConditionReason as Reason};
+use mainstay_resources::{
+    Duration, FailoverGroup, Network, NetworkSpec, SigningIdentity, reported::ConditionReason as Reason,
+};
 use mainstay_signing::split;
 
 use super::{Finding, Weight, object::Object};
@@ -53,6 +56,7 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
                     format!("{name} is not among allowedNamespaces, so this has no effect: add it there");
                 warn("spec.hostNetworkNamespaces", message);
             }
+            declared_upgrades(spec, &mut warn);
             if network.spec.allowed_namespaces.is_empty() {
                 warn("spec.allowedNamespaces", "it allows no namespace: no policy can use this network".into());
             }
@@ -153,6 +157,27 @@ fn key<'a>(
     }
 }
 
+fn declared_upgrades(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
+    for (index, own) in spec.declared_upgrades.iter().enumerate() {
+        let (path, name) = (format!("spec.declaredUpgrades[{index}]"), &own.name);
+        for earlier in spec.declared_upgrades[..index].iter().filter(|of| of.name.eq_ignore_ascii_case(name)) {
+            if let Some((first, second)) = earlier.image.as_ref().zip(own.image.as_ref())
+                && first != second
+                && repository(first) == repository(second)
+            {
+                warn(&path, format!("an earlier entry has {first} for the same upgrade, and wins: keep one"));
+            }
+            let activations = [earlier, own].map(|of| (of.height, of.time.as_ref()));
+            if activations[0] != activations[1] && !activations.contains(&(None, None)) {
+                warn(&path, "an earlier entry has another height or time for the same upgrade: keep one".into());
+            }
+        }
+        if own.image.as_ref().is_some_and(|image| has_moving_tag(image)) {
+            warn(&path, "a pod may get any release by this image: write a version or a digest".into());
+        }
+    }
+}
+
 fn escalation(policy: &Policy, warn: &mut impl FnMut(&str, String)) {
     let Some(restart) = &policy.escalation.restart else { return };
     if restart.within < 60_000 {
@@ -183,4 +208,26 @@ fn limited(object: &Object, policy: &Policy, networks: &[&Network]) -> Vec<Findi
         object.finding(if is_usual { Weight::Note } else { Weight::Warning }, field, message)
     };
     limitations(policy, network.as_ref(), None).into_iter().map(finding).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::check::check;
+
+    #[test]
+    fn declared_upgrades_that_contradict_each_other_or_name_no_release_get_a_warning() {
+        for (entries, words) in [
+            ("{name: v2, image: 'a:2.0'}, {name: V2, image: 'a:2.1'}", "[1]: an earlier entry has a:2.0"),
+            ("{name: v2, height: 5}, {name: v2, height: 6}", "[1]: an earlier entry has another height"),
+            ("{name: v2, image: 'host:5000/a'}", "[0]: a pod may get any release"),
+            ("{name: v2, image: 'a:2.0', height: 5}, {name: v2, image: 'b:latest@sha256:0a'}", "0 warnings"),
+        ] {
+            let text = format!(
+                "apiVersion: mainstay.dev/v1alpha1\nkind: Network\nmetadata: {{name: hub}}\n\
+                 spec: {{family: CometBFT, chainId: hub-4, allowedNamespaces: [x], declaredUpgrades: [{entries}]}}\n"
+            );
+            let report = check(&[("n.yaml".into(), text)], None).to_string();
+            assert!(report.contains(words), "{report}");
+        }
+    }
 }

@@ -6,6 +6,8 @@ use super::{run, run_keeping_the_promises, times_of};
 
 const DECLARED: &str = "[{name: v2, image: 'simulated:2.0'}]";
 const NEW_RELEASE: &str = "{fault: {rollout: {image: 'simulated:2.0'}}, targets: [validator, nodes]}";
+/// A harmless fault, without which a drill ends when all pods work.
+const KEEP_RUNNING: &str = "{fault: {slow: {latency: 1ms}}, targets: [references], lasts: 30m}";
 
 /// A validator and `pods` full nodes. `policy`: further fields, each with its comma.
 fn drill(pods: usize, policy: &str, step: &str, declared: &str, events: &str) -> String {
@@ -59,7 +61,8 @@ fn lagging_node_is_switched_at_its_own_halt_and_a_later_pod_again() {
     let report = run_keeping_the_promises(&upgrade(3, "", "upgrade: {}", events));
     assert_unattended(&report);
     assert!(matches!(switches(&report, "nodes-0")[..], [360..400]), "{report:#?}");
-    assert!(matches!(switches(&report, "nodes-1")[..], [190..210, 480..490]), "{report:#?}");
+    let changes = times_of(&report, "upgrade of nodes-1: the image changes");
+    assert!(matches!(changes[..], [190..210, 480..490]), "{report:#?}");
     assert!(!times_of(&report, "nodes-1: commit image: simulated:2.0").is_empty(), "{report:#?}");
 }
 
@@ -81,6 +84,7 @@ fn what_hinders_a_switch_is_paged_before_the_height() {
     for (policy, step, declared, words) in [
         ("", "upgrade: {}", "[]", "add {name: v2, image: simulated:TAG} to spec.declaredUpgrades"),
         ("", "upgrade: {}", "[{name: v2, image: 'simulated:missing'}]", "simulated:missing cannot be pulled"),
+        ("", "upgrade: {}", "[{name: v2, image: 'simulated:1.0'}]", "correct the declared image"),
         ("", "move: null", DECLARED, "add the step upgrade to policy nodes"),
         ("mode: DryRun,", "upgrade: {}", DECLARED, "is in mode DryRun"),
         ("mode: Approve,", "upgrade: {}", DECLARED, "add simulated:2.0 to remediation.upgrade.approved"),
@@ -131,6 +135,42 @@ fn node_that_is_held_back_stays_so_while_the_new_image_crashes() {
 }
 
 #[test]
+fn node_that_is_held_back_stays_so_while_only_some_crash() {
+    let crashes = "{fault: crashLoop, targets: [nodes], withImage: 'simulated:2.0'}";
+    let report = run(&(upgrade(2, "", "upgrade: {}", crashes) + ", for: 10m"));
+    assert_eq!((switches(&report, "validator-0").len(), switches(&report, "nodes-1")), (1, vec![]), "{report:#?}");
+}
+
+#[test]
+fn validator_that_hangs_during_the_halt_is_paged() {
+    for hang in ["at: 2m", "withImage: 'simulated:2.0'"] {
+        let events = format!(
+            "{{fault: {{upgrade: {{in: 3m, halt: 25m}}}}}}, {{fault: hung, targets: [validator], {hang}}}"
+        );
+        let report = run_keeping_the_promises(&(drill(1, "", "upgrade: {}", DECLARED, &events) + ", for: 8m"));
+        assert!(
+            report.pages.iter().any(|page| page.text.contains("validator-0: it does not answer")),
+            "{report:#?}"
+        );
+    }
+}
+
+#[test]
+fn node_that_hangs_just_before_the_height_is_restarted_and_then_switched() {
+    let hang = "{fault: hung, targets: [nodes-0], at: 179s, endedBy: [restart]}";
+    let report = run_keeping_the_promises(&upgrade(1, "", "upgrade: {}", hang));
+    assert_eq!((report.outcome, report.restarts, report.pages.len()), (Outcome::Repaired, 1, 0), "{report:#?}");
+}
+
+#[test]
+fn slow_migration_is_not_paged_as_a_missing_upgrade() {
+    let fleet = drill(2, "", "upgrade: {}", DECLARED, "{fault: {upgrade: {in: 3m, halt: 12m}}}");
+    let report = run(&(fleet.replace("pods: 2", "pods: 2, startsIn: 10m") + ", for: 28m"));
+    assert_eq!(switches(&report, "nodes-1").len(), 1, "{report:#?}");
+    assert_eq!(times_of(&report, "page (UpgradeNeeded)"), [0; 0], "{report:#?}");
+}
+
+#[test]
 fn node_that_missed_a_fork_is_switched_and_one_that_hangs_later_is_restarted() {
     for (at, repair, switched) in [("0s", "image", 1), ("5m", "restart", 0)] {
         let report = run(&format!(
@@ -148,9 +188,7 @@ fn node_that_missed_a_fork_is_switched_and_one_that_hangs_later_is_restarted() {
 
 #[test]
 fn rollout_takes_one_pod_at_a_time_and_the_validator_last() {
-    // The last event only keeps the drill running.
-    let events =
-        format!("{NEW_RELEASE}, {{fault: {{slow: {{latency: 1ms}}}}, targets: [references], lasts: 30m}}");
+    let events = format!("{NEW_RELEASE}, {KEEP_RUNNING}");
     let report = run(&drill(4, "", "rollout: {soak: 5m}", "[]", &events));
     let times = ["nodes-3", "nodes-2", "nodes-1", "nodes-0", "validator-0"].map(|pod| switches(&report, pod));
     assert!(times.windows(2).all(|pair| pair[1].len() == 1 && pair[0][0] + 300 < pair[1][0]), "{report:#?}");
@@ -186,8 +224,51 @@ fn corrected_template_reaches_the_failed_pod_first() {
 
 #[test]
 fn template_with_the_image_of_a_halt_is_not_rolled_out_early() {
-    let events = format!("{{fault: {{upgrade: {{in: 8m}}}}}}, {NEW_RELEASE}");
-    assert_unattended(&run(&drill(2, "", "upgrade: {}, rollout: {}", DECLARED, &events)));
+    let events = format!("{{fault: {{upgrade: {{in: 8m}}}}}}, {NEW_RELEASE}, {KEEP_RUNNING}");
+    let report = run(&drill(2, "", "upgrade: {}, rollout: {soak: 3m}", DECLARED, &events));
+    assert_unattended(&report);
+    assert!(matches!(times_of(&report, "not prepared for its upgrade")[..], [0..120]), "{report:#?}");
+    let upgraded = *times_of(&report, "message: upgrade").last().unwrap();
+    assert!(times_of(&report, "Mainstay removes")[0] >= upgraded + 170, "{report:#?}");
+}
+
+#[test]
+fn rollout_leaves_a_node_that_is_behind_an_upgrade_its_image() {
+    let events =
+        format!("{{fault: {{upgrade: {{in: 5m}}}}}}, {NEW_RELEASE}, {{fault: hung, targets: [nodes-0], at: 1m}}");
+    let report = run(&(drill(2, "", "upgrade: {}, rollout: {soak: 1m}", DECLARED, &events) + ", for: 15m"));
+    assert_eq!(switches(&report, "nodes-0"), [0; 0], "{report:#?}");
+    assert_ne!(times_of(&report, "page (Hung): nodes-0"), [0; 0], "{report:#?}");
+}
+
+#[test]
+fn release_that_crashes_every_few_minutes_reaches_one_pod() {
+    let events = format!(
+        "{NEW_RELEASE}, {{fault: {{crashLoop: {{after: 6m}}}}, targets: [nodes], withImage: 'simulated:2.0'}}"
+    );
+    let report = run(&(drill(2, "", "rollout: {rollbackTo: ['simulated:1.0']}", "[]", &events) + ", for: 24m"));
+    assert_eq!(times_of(&report, "starts with simulated:2.0").len(), 1, "{report:#?}");
+    assert_eq!(times_of(&report, "nodes-1 starts with simulated:1.0").len(), 1, "{report:#?}");
+}
+
+#[test]
+fn rollout_that_stops_ahead_of_a_fork_is_paged() {
+    let events = format!("{NEW_RELEASE}, {{fault: crashLoop, targets: [nodes], withImage: 'simulated:2.0'}}");
+    let step = "upgrade: {}, rollout: {rollbackTo: ['simulated:1.0']}";
+    let fleet = drill(2, "", step, "[{name: osaka, image: 'simulated:2.0', at: 30m}]", &events);
+    let report = run(&(fleet + ", for: 5m"));
+    assert!(report.pages.iter().any(|page| page.text.contains("the rollout has stopped")), "{report:#?}");
+}
+
+#[test]
+fn other_faults_are_not_blamed_on_a_release() {
+    let stall = "{fault: stalled, targets: [nodes-1], at: 90s, endedBy: [restart]}";
+    let machine = "{fault: machineLost, targets: [nodes-1], at: 1m, lasts: 4m}";
+    for (release, fault) in [(NEW_RELEASE.replace("2.0", "1.0"), stall), (NEW_RELEASE.into(), machine)] {
+        let report = run(&(drill(2, "", "rollout: {}", "[]", &format!("{release}, {fault}")) + ", for: 12m"));
+        assert_eq!(times_of(&report, "removes the pod nodes-1").len(), 1, "{report:#?}");
+        assert_eq!((times_of(&report, "has stopped its rollout"), report.pages.len()), (vec![], 0), "{report:#?}");
+    }
 }
 
 fn kill_at_every_write(fleet: impl Fn(&str) -> String, changes: usize) {

@@ -119,7 +119,7 @@ async fn upgrade_by_signal_is_read_whether_or_not_the_chain_has_plans() {
 
 #[tokio::test]
 async fn forks_of_the_blob_schedule_count_and_the_first_ahead_is_the_next() {
-    let forks = json!({"data": [{"epoch": "0"}, {"epoch": "1000"}]});
+    let forks = json!({"data": [{"epoch": "1000"}]});
     let spec = json!({"data": {"CONFIG_NAME": "mainnet", "SECONDS_PER_SLOT": "12", "SLOTS_PER_EPOCH": "32",
         "BLOB_SCHEDULE": [{"EPOCH": "2000", "MAX_BLOBS_PER_BLOCK": "15"}, {"EPOCH": 3000, "MAX_BLOBS_PER_BLOCK": 21}]}});
     let server =
