@@ -11,11 +11,27 @@ use crate::chart::{
     named,
 };
 
+/// `only_a_listed_image_is_set_or_pulled` shows at the real API server what this policy refuses.
+fn keeps_ephemeral_containers_from_running(all: &[Value]) -> bool {
+    let is_bound = |name: &Value| {
+        all.iter()
+            .any(|of| of["spec"]["policyName"] == *name && of["spec"]["validationActions"] == json!(["Deny"]))
+    };
+    all.iter().any(|of| {
+        let spec = &of["spec"];
+        spec["matchConstraints"].to_string().contains("pods/ephemeralcontainers")
+            && spec["validations"].to_string().contains("/dev/null")
+            && spec["failurePolicy"] == "Fail"
+            && is_bound(&of["metadata"]["name"])
+    })
+}
+
 #[test]
 #[ignore = "needs helm"]
 fn permissions_have_no_wildcards_and_allow_no_escalation() {
     for (profile, values) in profiles() {
-        for grant in grants(&manifests(&values)) {
+        let all = manifests(&values);
+        for grant in grants(&all) {
             let Grant { namespace: _, group, resource, subresource, verb, resource_name: _ } = &grant;
             for word in [group, resource, verb].into_iter().chain(subresource) {
                 assert!(!word.contains('*'), "{profile}: {grant}");
@@ -23,8 +39,13 @@ fn permissions_have_no_wildcards_and_allow_no_escalation() {
             assert!(!["secrets", "serviceaccounts"].contains(&resource.as_str()), "{profile}: {grant}");
             assert!(!group.contains("rbac") && !group.contains("authentication"), "{profile}: {grant}");
             assert!(
-                !["exec", "attach", "portforward", "proxy", "ephemeralcontainers", "token"]
+                !["exec", "attach", "portforward", "proxy", "token"]
                     .contains(&subresource.as_deref().unwrap_or_default()),
+                "{profile}: {grant}"
+            );
+            assert!(
+                subresource.as_deref() != Some("ephemeralcontainers")
+                    || (values["upgrade"]["enabled"] == true && keeps_ephemeral_containers_from_running(&all)),
                 "{profile}: {grant}"
             );
             assert!(
@@ -178,7 +199,8 @@ fn signing_records_are_writable_only_if_enabled() {
 fn each_repair_adds_only_its_own_permissions() {
     let usual = grants(&manifests(&json!({})));
     let added = repair_values().as_object().unwrap().clone().into_iter().map(|(name, value)| {
-        let granted = grants(&manifests(&json!({&name: value})));
+        let logs = json!({"enabled": name == "logs" || name == "upgrade"});
+        let granted = grants(&manifests(&json!({"logs": logs, &name: value})));
         let added: Vec<_> = granted.difference(&usual).map(ToString::to_string).collect();
         format!("{name}\n  {}\n", added.join("\n  "))
     });
@@ -194,6 +216,11 @@ fn repair_without_its_bounds_is_refused() {
         (json!({"memory": {"enabled": true}}), "memory.max is not set"),
         (json!({"resync": {"enabled": true, "snapshots": {"enabled": true, "max": "1Ti"}}}), "claimPrefixes"),
         (without_admission, "admission.enabled"),
+        (json!({"upgrade": {"enabled": true}}), "logs.enabled"),
+        (
+            json!({"upgrade": {"enabled": true}, "logs": {"enabled": true}, "admission": {"enabled": false}}),
+            "admission.enabled",
+        ),
     ] {
         let error = template("mainstay", NAMESPACE, &values).unwrap_err();
         assert!(error.contains(words), "{error}");
