@@ -50,6 +50,10 @@ impl Readiness {
         Self(pods)
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub fn is_ready(&self) -> bool {
         self.0.values().all(|outlook| *outlook == Outlook::Ready)
     }

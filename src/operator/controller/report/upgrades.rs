@@ -41,11 +41,16 @@ pub(super) async fn conditions(
         left < if kind.find(known).is_some() { ahead + ahead / 4 } else { ahead }
     };
     let page_ahead = if upgrade.halts { PAGE_AHEAD_OF_HALT } else { PAGE_AHEAD_OF_FORK };
-    let is_unprepared = !readiness.is_ready() && is_within(MESSAGE_AHEAD, ConditionType::UpgradeUnprepared);
+    // The nodes may run where no policy watches them.
+    let lacks_image =
+        readiness.is_empty() && upgrade.halts && network.plan.images_of(&upgrade.name).next().is_none();
+    let is_unprepared =
+        (lacks_image || !readiness.is_ready()) && is_within(MESSAGE_AHEAD, ConditionType::UpgradeUnprepared);
     let is_at_risk =
         network.plan.upgrades && readiness.is_at_risk() && is_within(page_ahead, ConditionType::UpgradeAtRisk);
-    let message =
-        format!("{upgrade}, in {}: {}", countdown(left), listed(readiness.explain()).unwrap_or_default());
+    let advice = lacks_image.then(|| "no image is declared: name it in spec.declaredUpgrades".to_owned());
+    let outlook = listed(readiness.explain().chain(advice)).unwrap_or_default();
+    let message = format!("{upgrade}, in {}: {outlook}", countdown(left));
     let message_if = |holds: bool| holds.then(|| message.clone());
     conditions.extend(present([
         (ConditionType::UpgradePlanned, ConditionReason::ChainPlan, message_if(!is_unprepared)),
