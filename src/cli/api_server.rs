@@ -13,8 +13,11 @@ use http::StatusCode;
 use kube::{Client, Config, client::ClientBuilder};
 use tower::layer::layer_fn;
 
+mod kubeconfig;
+mod proxy;
 mod requests;
 
+pub use kubeconfig::ClusterChoice;
 use requests::Requests;
 
 /// How long a wait may take before a message is printed.
@@ -25,22 +28,35 @@ pub struct Cluster {
     pub client: Client,
     /// The namespace of the current context.
     pub namespace: String,
+    /// The address of the API server.
+    pub url: String,
 }
 
-/// Connects to the cluster of the current context. Each request has the same deadline as one of the operator process;
+/// Connects to the cluster of the chosen context. Each request has the same deadline as one of the operator process;
 /// `total` limits all of them together.
 pub async fn connect(total: Option<Duration>) -> Result<Cluster, kube::Error> {
-    let mut config = Config::infer().await.map_err(kube::Error::InferConfig)?;
+    let choice = ClusterChoice::current();
+    let (mut config, own_proxy) = match choice.read_kubeconfig().await {
+        Ok(read) => read,
+        // Only without a flag does the service account of a pod take the place of a kubeconfig.
+        Err(_) if choice.is_default() => (Config::infer().await.map_err(kube::Error::InferConfig)?, None),
+        Err(error) => return Err(kube::Error::Service(format!("check{}: {error}", choice.format_flags()).into())),
+    };
+    let proxy = proxy::choose_proxy(&config.cluster_url, own_proxy.as_deref(), |name| std::env::var(name).ok())?;
+    config.proxy_url = None;
     // kube 5.0.0 would repeat a refused request 15 times, for minutes; `Requests` repeats it within the deadline.
     config.default_retry = false;
     let namespace = config.default_namespace.clone();
     let url = config.cluster_url.to_string().trim_end_matches('/').to_owned();
     // Runs the credential plugin of the kubeconfig, which blocks. It has no deadline: it may ask for a password.
-    let builder = tokio::task::spawn_blocking(move || ClientBuilder::try_from(config));
+    let builder = tokio::task::spawn_blocking(move || match proxy {
+        Some(proxy) => Ok(ClientBuilder::new(proxy::connect_through(&proxy, &config)?, config.default_namespace)),
+        None => ClientBuilder::try_from(config),
+    });
     let builder = announced("the credential plugin of the kubeconfig", &AtomicBool::new(false), builder).await;
     let builder = builder.map_err(|error| kube::Error::Service(error.into()))??;
     let requests = layer_fn(|service| Requests::new(service, url.clone(), total).into_service());
-    Ok(Cluster { client: builder.with_layer(&requests).build(), namespace })
+    Ok(Cluster { client: builder.with_layer(&requests).build(), namespace, url })
 }
 
 /// Waits, and prints what it waits for after `QUIET`, unless `said` is set.

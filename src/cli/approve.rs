@@ -64,7 +64,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 async fn approve(args: &Args) -> Result<String, ApproveError> {
-    let Cluster { client, namespace } = api_server::connect(None).await?;
+    let Cluster { client, namespace, .. } = api_server::connect(None).await?;
     let namespace = args.namespace.clone().unwrap_or(namespace);
     let remediations: Api<NodeRemediation> = Api::namespaced(client.clone(), &namespace);
     let object = remediations.get_opt(&args.name).await?;

@@ -1,6 +1,7 @@
 //! The objects of a cluster as a user may read them: the source of `mainstay status` and `mainstay dashboard`.
 
 use std::{
+    collections::BTreeSet,
     fmt::Debug,
     sync::Arc,
     time::{Duration, Instant},
@@ -10,15 +11,16 @@ use futures::{future::BoxFuture, join};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::{Api, Client, ResourceExt, api::ListParams, core::NamespaceResourceScope};
+use mainstay_core::signal::text;
 use mainstay_operator::{
     cluster::STOP_ANNOTATION,
     dashboard::{Details, Filter, Source, State, TargetRow},
 };
-use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation};
+use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, SHARD};
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 
-use super::{api_server, stop};
+use super::{api_server, leaders::explain_missing_leader, stop};
 
 /// How often the objects are read while a page is open.
 const EVERY: Duration = Duration::from_secs(3);
@@ -53,10 +55,14 @@ impl Lists {
         match listed {
             Ok(list) => list.items.into_iter().map(Arc::new).collect(),
             Err(error) => {
-                self.notes.push(format!("{kind} are not shown: {}", api_server::reason(&error)));
+                self.note(kind, &error);
                 Vec::new()
             }
         }
+    }
+
+    fn note(&mut self, kind: &str, error: &kube::Error) {
+        self.notes.push(format!("{kind} are not shown: {}", api_server::reason(error)));
     }
 }
 
@@ -75,7 +81,8 @@ impl ClusterReader {
         }
     }
 
-    pub async fn read(&self) -> State {
+    /// With the error of the policies, without which nothing is known.
+    pub async fn read(&self) -> (State, Option<kube::Error>) {
         // From the cache of the API server, which is at most seconds old.
         let all = ListParams::default().match_any();
         let (networks, policies, remediations, groups, maps) = (
@@ -94,35 +101,43 @@ impl ClusterReader {
             maps.list_metadata(&stops),
         );
         let mut lists = Lists { notes: Vec::new() };
+        let networks = lists.take("Networks", networks);
+        let maps = lists.take("Emergency stops and leaders", maps);
         let mut banners = Vec::new();
-        match maps {
-            Ok(maps) => {
-                for map in maps.items {
-                    let name = map.name_any();
-                    if let (Some(of), Some(why)) =
-                        (stop::stopped_by(&name), map.annotations().get(STOP_ANNOTATION))
-                    {
-                        let namespace = map.namespace().unwrap_or_default();
-                        banners.push(format!(
-                            "Emergency stop of {namespace}/{of}: {why}. No pod is touched until `mainstay resume -n {namespace}`."
-                        ));
-                    }
-                }
+        for map in &maps {
+            let (namespace, name) = (map.namespace().unwrap_or_default(), map.name_any());
+            let Some(installation) = stop::stopped_by(&name) else { continue };
+            if let Some(why) = map.annotations().get(STOP_ANNOTATION) {
+                banners.push(format!(
+                    "Emergency stop of {namespace}/{installation}: {}. No pod is touched until `mainstay resume -n {namespace}`.",
+                    text::line(why)
+                ));
             }
-            Err(error) => {
-                lists.notes.push(format!("An emergency stop would not be shown: {}", api_server::reason(&error)));
+            let shards: BTreeSet<_> =
+                networks.iter().filter_map(|of| Some(of.labels().get(SHARD)?.as_str())).collect();
+            match explain_missing_leader(&self.client, (&namespace, installation), &Vec::from_iter(shards)).await {
+                Ok(banner) => banners.extend(banner),
+                Err(error) => lists.note("Leaders", &error),
             }
         }
-        State {
+        let (policies, failure) = match policies {
+            Ok(list) => (list.items.into_iter().map(Arc::new).collect(), None),
+            Err(error) => {
+                lists.note("Policies", &error);
+                (Vec::new(), Some(error))
+            }
+        };
+        let state = State {
             now: Timestamp::now(),
-            networks: lists.take("Networks", networks),
-            policies: lists.take("Policies", policies),
+            networks,
+            policies,
             remediations: lists.take("Remediations", remediations),
             groups: lists.take("Failover groups", groups),
             banners,
             notes: lists.notes,
             ..State::default()
-        }
+        };
+        (state, failure)
     }
 
     /// Asks the operator for the latest values of a target, through the API server.
@@ -168,7 +183,7 @@ impl Source for ClusterReader {
             if let Some((_, state)) = known.as_ref().filter(|(at, _)| at.elapsed() < EVERY) {
                 return Arc::clone(state);
             }
-            let state = Arc::new(self.read().await);
+            let state = Arc::new(self.read().await.0);
             *known = Some((Instant::now(), Arc::clone(&state)));
             state
         })

@@ -16,6 +16,7 @@ mod family;
 mod identity;
 mod keep;
 mod keymanager;
+mod leaders;
 mod learn;
 mod notify;
 pub mod order;
@@ -47,6 +48,8 @@ use clap::{Parser, Subcommand};
 struct Cli {
     #[command(subcommand)]
     command: Command,
+    #[command(flatten)]
+    cluster: api_server::ClusterChoice,
 }
 
 /// In the order in which users need them.
@@ -130,7 +133,13 @@ pub fn command() -> clap::Command {
 
 /// Runs the command that the arguments name.
 pub fn main() -> ExitCode {
-    let done = match Cli::parse().command {
+    let Cli { command, cluster } = Cli::parse();
+    let is_chosen = !cluster.is_default();
+    cluster.apply();
+    let done = match command {
+        Command::Run(_) | Command::Signer(_) if is_chosen => {
+            Err("this command runs in a pod, and takes no --context or --kubeconfig: set KUBECONFIG".into())
+        }
         Command::Demo(args) => demo::run(&args),
         Command::Status(args) => status::run(&args),
         Command::Dashboard(args) => dashboard::run(&args),

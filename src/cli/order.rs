@@ -157,7 +157,7 @@ fn run(what: &OrderCommand<'_>) -> Result<ExitCode, CliError> {
     // A closed stdout is no error: the order was created.
     let say = |text: &str| drop(print(text));
     Ok(block_on(async {
-        let Cluster { client, namespace } = api_server::connect(None).await?;
+        let Cluster { client, namespace, .. } = api_server::connect(None).await?;
         submit(client, namespace, what, say).await
     })??)
 }

@@ -101,7 +101,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 async fn ask(args: &Args) -> Result<String, RequestError> {
-    let Cluster { client, namespace } = api_server::connect(None).await?;
+    let Cluster { client, namespace, .. } = api_server::connect(None).await?;
     let namespace = args.namespace.clone().unwrap_or(namespace);
     let object = Api::<NodeHealthPolicy>::namespaced(client.clone(), &namespace).get(&args.policy).await?;
     let network = Api::<Network>::all(client.clone()).get(&object.spec.network).await?;

@@ -30,12 +30,13 @@ impl StatusError {
     }
 }
 
-/// Exit code 0: nothing needs attention; 1: something does.
+/// Exit code 0: nothing needs attention; 1: something does, or nothing is watched; 2: the policies cannot be read.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let filter = Filter { network: args.network.clone().unwrap_or_default(), ..Filter::default() };
     let state = block_on(async {
         let cluster = api_server::connect(None).await.map_err(StatusError)?;
-        Ok::<_, StatusError>(ClusterReader::new(cluster.client, args.namespace.clone()).read().await)
+        let (state, failure) = ClusterReader::new(cluster.client, args.namespace.clone()).read().await;
+        failure.map_or(Ok(state), |error| Err(StatusError(error)))
     })??;
     let overview = Overview::of(&state, &filter);
     if let Some(name) = args.network.as_ref().filter(|_| overview.networks.is_empty()) {
@@ -44,5 +45,5 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     print(&text(&state, &filter))?;
     let well = overview.matters.is_empty() && overview.more == 0 && state.banners.is_empty();
-    Ok(if well { ExitCode::SUCCESS } else { ExitCode::from(1) })
+    Ok(if well && !state.policies.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }

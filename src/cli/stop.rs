@@ -14,14 +14,14 @@ use mainstay_operator::cluster::{STOP_ANNOTATION, clients::DEADLINE};
 use serde_json::json;
 
 use super::{
-    api_server::{self, complain},
+    api_server::{self, ClusterChoice, complain},
     terminal::{CliError, block_on, print},
 };
 
 #[derive(Debug, clap::Args)]
 pub struct Scope {
     /// The namespace of the installation; defaults to the installation in `MAINSTAY_INSTALLATION` (namespace/name), or else
-    /// to the namespace of the current context
+    /// to those in the namespace of the current context, or to the only one of the cluster
     #[arg(long, short)]
     namespace: Option<String>,
     /// Every installation of the cluster
@@ -82,6 +82,8 @@ pub enum StopError {
     Find(kube::Error, String),
     #[error("no installation of Mainstay in {0}: name its namespace with --namespace, or use --all-namespaces")]
     NotFound(String),
+    #[error("there are several installations ({0}): name one with --namespace, or use --all-namespaces")]
+    Several(String),
 }
 
 /// Which installations to change.
@@ -124,12 +126,39 @@ async fn set(wanted: Wanted, why: Option<&str>) -> Result<bool, StopError> {
     let found = match wanted {
         Wanted::One(installation) => vec![installation],
         Wanted::All => find(&cluster.client, None, why).await?,
-        Wanted::Namespace(namespace) => {
-            find(&cluster.client, Some(&namespace.unwrap_or(cluster.namespace)), why).await?
-        }
+        Wanted::Namespace(Some(namespace)) => find(&cluster.client, Some(&namespace), why).await?,
+        Wanted::Namespace(None) => find_nearest(&cluster.client, &cluster.namespace, why).await?,
     };
     let reached = join_all(found.iter().map(|installation| installation.set(&cluster.client, why))).await;
+    complain(&format!("the cluster is {}", cluster.url));
     Ok(reached.into_iter().all(|reached| reached))
+}
+
+/// Those of the context's namespace, or else the only one of the cluster.
+async fn find_nearest(
+    client: &Client,
+    namespace: &str,
+    why: Option<&str>,
+) -> Result<Vec<Installation>, StopError> {
+    let here = find(client, Some(namespace), why).await;
+    let is_forbidden = matches!(&here, Err(StopError::Find(kube::Error::Api(status), _)) if status.code == 403);
+    let error = match here {
+        Ok(found) => return Ok(found),
+        // The context's namespace is seldom that of the installation.
+        Err(StopError::Find(error, _)) if !is_forbidden => {
+            return Err(StopError::Find(error, kubectl_by_label("-A", why)));
+        }
+        Err(error) => error,
+    };
+    match find(client, None, why).await {
+        Ok(found) if found.len() == 1 => Ok(found),
+        Ok(found) => {
+            let names: Vec<_> = found.iter().map(|of| format!("{}/{}", of.namespace, of.name)).collect();
+            Err(StopError::Several(names.join(", ")))
+        }
+        Err(nowhere @ StopError::NotFound(_)) => Err(nowhere),
+        Err(_) => Err(error),
+    }
 }
 
 async fn find(
@@ -142,8 +171,7 @@ async fn find(
         None => (Api::all(client.clone()), "-A".to_owned()),
     };
     let listed = maps.list_metadata(&ListParams::default().labels(SELECTOR)).await;
-    let listed =
-        listed.map_err(|error| StopError::Find(error, kubectl(&place, &format!("-l {SELECTOR}"), why)))?;
+    let listed = listed.map_err(|error| StopError::Find(error, kubectl_by_label(&place, why)))?;
     let installation = |map: &_| {
         let name = stopped_by(&ResourceExt::name_any(map))?.to_owned();
         Some(Installation { namespace: ResourceExt::namespace(map)?, name })
@@ -164,9 +192,10 @@ impl Installation {
         let map = format!("{name}{SUFFIX}");
         let patch = json!({"metadata": {"annotations": {STOP_ANNOTATION: why}}});
         let maps: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
+        let flags = ClusterChoice::current().format_flags();
         let (done, not_done) = match why {
             Some(_) => (
-                format!("stopped; no pod is touched until `mainstay resume --namespace {namespace}`"),
+                format!("stopped; no pod is touched until `mainstay resume --namespace {namespace}{flags}`"),
                 "NOT stopped",
             ),
             None => ("resumed".to_owned(), "still stopped"),
@@ -200,7 +229,13 @@ fn kubectl(place: &str, which: &str, why: Option<&str>) -> String {
         None => format!("{STOP_ANNOTATION}-"),
     };
     // kubectl accepts `-A` only after its subcommand.
-    format!("kubectl annotate --field-manager={MANAGER} configmap {which} {place} {change}")
+    let flags = ClusterChoice::current().format_flags();
+    format!("kubectl{flags} annotate --field-manager={MANAGER} configmap {which} {place} {change}")
+}
+
+/// kubectl succeeds when a selector matches nothing.
+fn kubectl_by_label(place: &str, why: Option<&str>) -> String {
+    format!("{} | grep annotated", kubectl(place, &format!("-l {SELECTOR}"), why))
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod canary;
+mod cluster_access;
 mod orders;
 mod prepare;
 pub mod runner;

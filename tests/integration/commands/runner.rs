@@ -22,18 +22,21 @@ pub struct Cli {
     folder: TempDir,
     /// The value of `MAINSTAY_INSTALLATION`.
     pub installation: &'static str,
+    /// Further variables of its environment.
+    pub variables: &'static [(&'static str, &'static str)],
 }
 
 impl Cli {
     pub fn new(url: &str, token: &str) -> Self {
         let folder = TempDir::new().unwrap();
         write_kubeconfig(&folder.path().join("kubeconfig"), url, token);
-        Self { folder, installation: "" }
+        Self { folder, installation: "", variables: &[] }
     }
 
     pub async fn run(&self, arguments: &[&str]) -> Output {
         let mut command = Command::new(PROGRAM);
         command.args(arguments).env("KUBECONFIG", self.folder.path().join("kubeconfig"));
+        command.envs(self.variables.iter().copied());
         command.env("MAINSTAY_INSTALLATION", self.installation).stdin(Stdio::null()).kill_on_drop(true);
         let output = timeout(PATIENCE, command.output()).await;
         let output = output.unwrap_or_else(|_| panic!("mainstay {arguments:?} does not end")).unwrap();
