@@ -3,6 +3,7 @@
 use std::{
     env,
     io::Write,
+    path::Path,
     process::{Command, Stdio},
 };
 
@@ -23,8 +24,18 @@ pub fn template(release: &str, namespace: &str, values: &Value) -> Result<Vec<Va
 
 /// The same with exactly these values, and with `more` arguments.
 pub fn render(release: &str, namespace: &str, values: &Value, more: &[&str]) -> Result<Vec<Value>, String> {
+    render_chart(&crate::repository("charts/mainstay"), release, namespace, values, more)
+}
+
+/// The same for the chart in another folder.
+pub fn render_chart(
+    chart: &Path,
+    release: &str,
+    namespace: &str,
+    values: &Value,
+    more: &[&str],
+) -> Result<Vec<Value>, String> {
     let helm = env::var("HELM").unwrap_or_else(|_| "helm".into());
-    let chart = crate::repository("charts/mainstay");
     let chart = chart.to_str().expect("a path in UTF-8");
     let mut child = Command::new(&helm)
         .args(["template", release, chart, "--namespace", namespace, "--kube-version", "1.33.0", "--values", "-"])

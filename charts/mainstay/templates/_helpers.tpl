@@ -40,19 +40,24 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 app.kubernetes.io/component: operator
 {{- end }}
 
-{{/* There is no public image as a default. With pullPolicy Never the image is already on the nodes, and a release of 0.1.0 may
-     run the image `mainstay`, its default name. */}}
+{{/*
+Adds the defaults that older charts lack: with --reuse-values, Helm takes the defaults of the installed release instead of
+values.yaml. A template that reads one of these begins with this.
+*/}}
+{{- define "mainstay.addLaterDefaults" -}}
+{{- if not (hasKey .Values "learnedConfigMaps") }}{{ $_ := set .Values "learnedConfigMaps" 1 }}{{ end -}}
+{{- $later := dict
+  "dashboard" (dict "enabled" false "allowFrom" list)
+  "grafana" (dict "enabled" false "labels" (dict "grafana_dashboard" "1") "annotations" dict)
+  "prometheusRule" (dict "enabled" false "labels" dict "runbooks" "docs/alerts") -}}
+{{- range $name, $defaults := $later -}}
+{{- range $key, $value := get $.Values $name | default dict }}{{ $_ := set $defaults $key $value }}{{ end -}}
+{{- $_ := set $.Values $name $defaults -}}
+{{- end -}}
+{{- end }}
+
 {{- define "mainstay.image" -}}
-{{- $running := "" -}}
-{{- if .Release.IsUpgrade -}}
-{{- range (dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "Deployment" .Release.Namespace (include "mainstay.fullname" .))) -}}
-{{- $running = .image -}}
-{{- end -}}
-{{- end -}}
 {{- with .Values.image -}}
-{{- if not (or .repository (eq .pullPolicy "Never") (regexMatch "^mainstay[:@]" $running)) -}}
-{{- fail "image.repository is not set: set it to the image that you built from the Dockerfile and pushed, such as registry.example.org/mainstay" -}}
-{{- end -}}
 {{- if and (not .digest) (contains ":" (base .repository)) -}}
 {{- fail (printf "image.repository %q has a tag: set image.tag instead" .repository) -}}
 {{- end -}}

@@ -1,3 +1,4 @@
+{{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.grafana.enabled }}
 {{- range $path, $_ := .Files.Glob "files/boards/*.json" }}
 ---

@@ -1,3 +1,4 @@
+{{- include "mainstay.addLaterDefaults" . }}
 {{- range $shard := prepend (.Values.shards | default list) "" }}
 {{- with $ }}
 ---

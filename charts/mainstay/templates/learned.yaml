@@ -1,3 +1,4 @@
+{{- include "mainstay.addLaterDefaults" . }}
 {{- range $lease := splitList " " (include "mainstay.leases" $) }}
 {{- range until (int $.Values.learnedConfigMaps) }}
 ---

@@ -1,3 +1,4 @@
+{{- include "mainstay.addLaterDefaults" . }}
 {{- $global := include "mainstay.globalName" . }}
 {{- include "mainstay.grant" (dict "root" . "name" $global "rules" (include "mainstay.clusterRules" .)) }}
 {{- $rules := include "mainstay.namespacedRules" . }}

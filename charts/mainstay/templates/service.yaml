@@ -1,3 +1,4 @@
+{{- include "mainstay.addLaterDefaults" . }}
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,6 +5,7 @@ mod monitoring;
 mod objects;
 mod platforms;
 mod policies;
+mod released_values;
 mod rights;
 mod shards;
 

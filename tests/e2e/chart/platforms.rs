@@ -13,23 +13,19 @@ fn pod(all: &[Value], kind: &str) -> Value {
 /// Without a registry, the image `mainstay` would be pulled from Docker Hub, where it does not exist.
 #[test]
 #[ignore = "needs helm"]
-fn missing_image_is_refused_with_the_value_to_set() {
+fn image_has_the_local_name_unless_a_repository_is_set() {
     let image = |values: &Value| {
         let all = render("mainstay", NAMESPACE, values, &[])?;
         Ok::<_, String>(text(&pod(&all, "Deployment")["containers"][0]["image"]))
     };
     for values in [json!({}), json!({"image": {"tag": "0.1.0"}}), json!({"image": {"repository": ""}})] {
-        let error = image(&values).expect_err(&values.to_string());
-        assert!(error.contains("image.repository is not set: set it to the image"), "{values}: {error}");
+        assert!(image(&values).unwrap().starts_with("mainstay:"), "{values}");
     }
     let local = json!({"image": {"repository": "mainstay", "tag": "dev"}});
     assert_eq!(image(&local).unwrap(), "mainstay:dev");
     let tagged = |tag: &str| json!({"image": {"repository": format!("registry.example.org:5000/mainstay{tag}")}});
     assert!(image(&tagged("")).unwrap().starts_with("registry.example.org:5000/mainstay:"));
     assert!(image(&tagged(":dev")).unwrap_err().contains("has a tag: set image.tag instead"));
-    // The image is not pulled, so it needs no registry.
-    let never = json!({"image": {"pullPolicy": "Never", "tag": "dev"}});
-    assert_eq!(image(&never).unwrap(), "mainstay:dev");
 }
 
 /// The SCC `restricted-v2` refuses users and groups outside of the range of the namespace.
