@@ -1,10 +1,10 @@
 //! `mainstay notify test`: sends a test notice to a configured sink.
 
-use std::{collections::BTreeMap, path::PathBuf, process::ExitCode};
+use std::{collections::BTreeMap, env, path::PathBuf, process::ExitCode};
 
 use jiff::Timestamp;
 use mainstay_operator::{
-    config::{Config, ConfigError, NamedSink, Sink},
+    config::{Config, ConfigError, NamedSink},
     notify::{self, Notice, Severity},
 };
 
@@ -43,7 +43,7 @@ enum NotifyError {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let What::Test(args) = &args.what;
     let config = Config::load(args.config.as_deref()).map_err(NotifyError::from)?;
-    let Some(NamedSink { sink, .. }) = config.sinks.get(&args.sink).cloned() else {
+    let Some(sink) = config.sinks.get(&args.sink).cloned() else {
         let names = config.sinks.keys().cloned().collect::<Vec<_>>().join(", ");
         return Err(NotifyError::Unknown(args.sink.clone(), names).into());
     };
@@ -54,12 +54,17 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         Err(why) => {
             warn(&format!("`{}` did not accept the test alert: {why}", args.sink));
+            if sink.proxy.is_none()
+                && ["HTTPS_PROXY", "https_proxy"].iter().any(|name| env::var_os(name).is_some())
+            {
+                warn("HTTPS_PROXY is not used for sinks: write the proxy into the sink's `proxyUrl`");
+            }
             Ok(ExitCode::from(1))
         }
     }
 }
 
-async fn test(name: &str, sink: &Sink, config: &Config) -> Result<(), String> {
+async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), String> {
     let now = Timestamp::now();
     let notice = Notice {
         dedupe_key: format!("test/{name}/{}", now.as_millisecond()),
@@ -97,7 +102,7 @@ mod tests {
         tokio::spawn(async { axum::serve(listener, router).await });
         let config =
             Config::parse("c".as_ref(), &format!("sinks: {{chat: {{webhook: {{url: '{url}'}}}}}}")).unwrap();
-        let delivery = test("chat", &config.sinks["chat"].sink, &config).await;
+        let delivery = test("chat", &config.sinks["chat"], &config).await;
         let received = received.lock().unwrap().clone();
         (delivery, received)
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fs::File, path::Path, path::PathBuf};
 
 use mainstay_core::decode;
 use reqwest::{
-    Certificate,
+    Certificate, Url,
     header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue},
 };
 
@@ -22,6 +22,8 @@ pub struct Access {
     pub headers: BTreeMap<String, String>,
     /// Certificate authorities in PEM, trusted in addition to those of the system.
     pub ca_file: Option<PathBuf>,
+    /// The proxy of the sink.
+    pub proxy: Option<Url>,
 }
 
 impl Access {

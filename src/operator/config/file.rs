@@ -211,7 +211,7 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
             return Err(problem(at, format!("`{shown}` or its value is not valid in an HTTP header")));
         }
     }
-    Ok((value, Access { authorization_file, bearer_token_file, headers, ca_file }))
+    Ok((value, Access { authorization_file, bearer_token_file, headers, ca_file, proxy: None }))
 }
 
 pub(super) fn absolute(place: &str, name: &str, file: &Path) -> Result<(), Problem> {

@@ -86,6 +86,8 @@ pub struct NamedSink {
     pub min_severity: Severity,
     /// Interval between reminders of an active alert; `None`: that of its kind.
     pub reminders: Option<Duration>,
+    /// The HTTP proxy through which it is reached.
+    pub proxy: Option<Url>,
 }
 
 /// How urgent a notice is. The end of an alert has the severity of the alert.

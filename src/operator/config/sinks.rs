@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{
     Access, Endpoint, NamedSink, Severity, Sink, Telegram,
-    file::{Problem, absolute, access, checked, duration, named, problem, typed},
+    file::{Problem, absolute, access, address, checked, duration, named, problem, typed},
 };
 
 const MAX_SINKS: usize = 32;
@@ -26,6 +26,7 @@ struct RawSink {
     namespaces: Option<Vec<String>>,
     min_severity: Option<Severity>,
     reminders: Option<Value>,
+    proxy_url: Option<String>,
     webhook: Option<Value>,
     alertmanager: Option<Value>,
     slack: Option<Value>,
@@ -119,7 +120,11 @@ fn sink(name: &str, value: Value) -> Result<NamedSink, Problem> {
         (Sink::PagerDuty { .. }, _) => Severity::Page,
         (_, least) => least.unwrap_or(Severity::Heartbeat),
     };
-    Ok(NamedSink { sink, namespaces: raw.namespaces, min_severity, reminders })
+    let refuse = |_| {
+        problem(format!("{place}.proxyUrl"), "write an address such as http://proxy:3128, without credentials")
+    };
+    let proxy = raw.proxy_url.map(|url| address(&url).map_err(refuse)).transpose()?;
+    Ok(NamedSink { sink, namespaces: raw.namespaces, min_severity, reminders, proxy })
 }
 
 fn reminders(place: &str, value: Value) -> Result<Duration, Problem> {

@@ -11,7 +11,7 @@ use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp, fmt::rfc2822};
 use mainstay_net::Environment;
 use reqwest::{
-    Client, ClientBuilder, Response, StatusCode, Url,
+    Client, ClientBuilder, Proxy, Response, StatusCode, Url,
     header::{CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER},
     redirect, retry,
 };
@@ -24,7 +24,7 @@ use super::{
     sink::SinkClient,
     wire,
 };
-use crate::config::{self, Access, Endpoint, Sink, Telegram};
+use crate::config::{self, Access, Endpoint, NamedSink, Sink, Telegram};
 
 /// From the first byte sent to the last one read.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,8 +44,8 @@ pub enum SinkClientError {
     Authorities(String),
 }
 
-/// The HTTP client for one address, without cluster credentials, redirects, proxies or retries. `plain`: the address begins
-/// with `http://`.
+/// The HTTP client for one address, without cluster credentials, redirects, retries or the proxies of the environment.
+/// `plain`: the address begins with `http://`.
 pub(super) fn client(
     plain: bool,
     access: &Access,
@@ -59,8 +59,11 @@ pub(super) fn client(
         .retry(retry::never())
         .no_proxy()
         .referer(false);
+    let proxy = access.proxy.clone().map(Proxy::all).transpose().map_err(SinkClientError::Client)?;
+    let builder = proxy.into_iter().fold(builder, ClientBuilder::proxy);
     // Plain HTTP must also work in an image without CA certificates.
-    let builder = if plain { builder.tls_certs_only([]) } else { builder };
+    let is_plain = plain && access.proxy.as_ref().is_none_or(|proxy| proxy.scheme() == "http");
+    let builder = if is_plain { builder.tls_certs_only([]) } else { builder };
     let builder = builder.tls_certs_merge(access.authorities().map_err(SinkClientError::Authorities)?);
     more(builder).build().map_err(SinkClientError::Client)
 }
@@ -93,6 +96,8 @@ enum Address {
     Url(Url),
     /// Read at each request, because it may rotate.
     File(PathBuf),
+    /// The same. Discord reports a message that it has not saved only to a client that waits.
+    Discord(PathBuf),
     /// The method `sendMessage` of the bot whose token is in the file.
     Bot {
         url: Url,
@@ -102,7 +107,7 @@ enum Address {
 
 impl HttpSinkClient {
     pub(super) fn new(
-        sink: &Sink,
+        sink: &NamedSink,
         dashboard: Option<&Url>,
         environment: &Environment,
     ) -> Result<Self, SinkClientError> {
@@ -110,7 +115,7 @@ impl HttpSinkClient {
     }
 
     pub(super) fn within(
-        sink: &Sink,
+        NamedSink { sink, proxy, .. }: &NamedSink,
         dashboard: Option<&Url>,
         timeout: Duration,
         environment: &Environment,
@@ -123,8 +128,10 @@ impl HttpSinkClient {
             key_file: None,
             chat: AtomicI64::new(0),
         };
-        let one =
-            |address, access: &Access, plain| Ok(target(address, access, Replicas::one(plain, access, timeout)?));
+        let one = |address, access: &Access, plain| {
+            let access = Access { proxy: proxy.clone(), ..access.clone() };
+            Ok(target(address, &access, Replicas::one(plain, &access, timeout)?))
+        };
         let none = Access::default();
         let is_plain = |url: &Url| url.scheme() == "http";
         let (targets, body): (_, Body) = match sink {
@@ -137,6 +144,10 @@ impl HttpSinkClient {
             Sink::Alertmanager { replicas, severities } => {
                 let each = |of: &Endpoint| {
                     let address = Address::Url(wire::alerts_url(&of.url));
+                    // Only the proxy may be able to resolve the name.
+                    if proxy.is_some() {
+                        return one(address, &of.access, is_plain(&of.url));
+                    }
                     Ok(target(address, &of.access, Replicas::all(of, timeout)?))
                 };
                 let severities = severities.clone();
@@ -149,7 +160,7 @@ impl HttpSinkClient {
                 (vec![one(Address::File(file.clone()), &none, false)?], Box::new(services::slack))
             }
             Sink::Discord(file) => {
-                (vec![one(Address::File(file.clone()), &none, false)?], Box::new(services::discord))
+                (vec![one(Address::Discord(file.clone()), &none, false)?], Box::new(services::discord))
             }
             Sink::Telegram(Telegram { url, token_file, chat, topic }) => {
                 let address = Address::Bot { url: url.clone(), token_file: token_file.clone() };
@@ -204,9 +215,14 @@ impl Target {
         let read = environment.spawn_blocking(move || {
             let url = match address {
                 Address::Url(url) => url,
-                Address::File(file) => config::text(&file, MAX_ADDRESS)
-                    .and_then(|text| config::address(text.trim()))
-                    .map_err(|why| format!("failed to read the address in {}: {why}", file.display()))?,
+                Address::File(file) => read_address(&file)?,
+                Address::Discord(file) => {
+                    let mut url = read_address(&file)?;
+                    if url.query_pairs().all(|(name, _)| name != "wait") {
+                        url.query_pairs_mut().append_pair("wait", "true");
+                    }
+                    url
+                }
                 Address::Bot { url, token_file } => {
                     below(&url, &[&format!("bot{}", secret(&token_file)?), "sendMessage"])
                 }
@@ -335,6 +351,11 @@ fn secrets(url: &Url, headers: &HeaderMap, key: &str) -> Vec<String> {
     let credentials = headers.values().filter_map(|value| value.to_str().ok()).flat_map(str::split_whitespace);
     let all = parts.chain(credentials.filter(|word| word.len() >= 8)).chain([key]);
     all.filter(|part| !part.is_empty()).map(str::to_owned).collect()
+}
+
+fn read_address(file: &Path) -> Result<Url, String> {
+    let address = config::text(file, MAX_ADDRESS).and_then(|text| config::address(text.trim()));
+    address.map_err(|why| format!("failed to read the address in {}: {why}", file.display()))
 }
 
 /// A credential that belongs into an address or a body.

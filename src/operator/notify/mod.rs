@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::{sync::oneshot, time::Instant};
 
 use crate::{
-    config::{Config, NamedSink, Sink},
+    config::{Config, NamedSink},
     server::{Metrics, NoticeResult},
 };
 
@@ -130,7 +130,7 @@ impl Notifier {
             let NamedSink { sink, namespaces, min_severity, .. } = named;
             let selection = Selection { namespaces: namespaces.clone(), min_severity: *min_severity };
             selections.insert(name.clone(), selection);
-            let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref(), environment)?;
+            let client = http::HttpSinkClient::new(named, config.dashboard_url.as_ref(), environment)?;
             let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
             open.insert(name.clone(), sink::OutboxHandle::open(name, kind, pacing, client, &metrics, environment));
         }
@@ -351,7 +351,7 @@ impl Notifier {
 }
 
 /// Sends one alert and its end to a sink, each in one attempt. Returns why it was not accepted.
-pub async fn test(config: &Config, sink: &Sink, notice: Notice) -> Result<(), String> {
+pub async fn test(config: &Config, sink: &NamedSink, notice: Notice) -> Result<(), String> {
     let environment = Environment::system();
     let client = http::HttpSinkClient::new(sink, config.dashboard_url.as_ref(), &environment)
         .map_err(|error| error.to_string())?;

@@ -3,6 +3,8 @@
 //! Notices contain names and texts from outside: no service may read markup, mentions or links in them. A text that exceeds
 //! the limit of a service would be refused as a whole, so it is cut before.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use mainstay_core::signal::text::first_utf16_units;
 use reqwest::Url;
@@ -65,14 +67,17 @@ pub(super) fn slack(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
 
 pub(super) fn discord(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
     let each = DISCORD_MESSAGE / posts.len().max(1) - DISCORD_TITLE;
+    // Discord refuses a message with a link whose host has no dot, and shows only the first embed with each link.
+    let dashboard = moment.dashboard.filter(|url| url.host_str().is_some_and(|host| host.contains('.')));
+    let mut links = BTreeSet::new();
     let embed = |post: &PendingNotice| {
         let text = [post.notice.text.clone(), place(post)].join("\n");
-        json!({
+        without_nulls(json!({
             "title": discord_escaped(&heading(post), DISCORD_TITLE),
             "description": discord_escaped(&text, each.min(4096)),
-            "url": link(moment.dashboard, &post.notice),
+            "url": link(dashboard, &post.notice).filter(|link| links.insert(link.clone())),
             "color": colour(post),
-        })
+        }))
     };
     json!({"allowed_mentions": {"parse": []}, "embeds": posts.iter().map(embed).collect::<Vec<_>>()})
 }
@@ -116,18 +121,26 @@ pub(super) fn pagerduty(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
     if !resolved {
         let label = |name: &str| notice.labels.get(name).cloned();
         let source = label("pod").or_else(|| label("network")).unwrap_or_else(|| "mainstay".to_owned());
-        event["payload"] = json!({
+        event["payload"] = without_nulls(json!({
             "summary": first_utf16_units(&notice.title, PAGERDUTY_SUMMARY),
             "source": source,
             "severity": if notice.severity == Severity::Page { "critical" } else { "info" },
             "timestamp": notice.starts_at.min(moment.now),
             "group": label("network"),
             "custom_details": {"text": notice.text, "labels": notice.labels},
-        });
+        }));
         event["client"] = json!("Mainstay");
         event["client_url"] = json!(link(moment.dashboard, notice));
     }
-    event
+    without_nulls(event)
+}
+
+/// The schemas of the services have optional fields, and none that may be null.
+fn without_nulls(mut object: Value) -> Value {
+    if let Some(fields) = object.as_object_mut() {
+        fields.retain(|_, value| !value.is_null());
+    }
+    object
 }
 
 /// The end of a long key distinguishes replicas and remediations, so the middle is replaced by a checksum.

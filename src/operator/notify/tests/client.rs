@@ -84,7 +84,10 @@ async fn answer(With(server): With<Server>, uri: Uri, headers: HeaderMap, body: 
 
 pub async fn post_to(sink: &Sink, timeout: Duration) -> Outcome {
     let post = PendingNotice::of(page("k"), State::Firing { expires_after: Duration::from_secs(60) });
-    HttpSinkClient::within(sink, None, timeout, &mainstay_net::Environment::system()).unwrap().post(&[post]).await
+    HttpSinkClient::within(&for_all(sink.clone()), None, timeout, &mainstay_net::Environment::system())
+        .unwrap()
+        .post(&[post])
+        .await
 }
 
 fn why(outcome: Outcome) -> String {
@@ -302,7 +305,7 @@ async fn sink_gets_nothing_from_a_namespace_that_it_does_not_serve() {
 }
 
 pub fn for_all(sink: Sink) -> NamedSink {
-    NamedSink { sink, namespaces: None, min_severity: Severity::Heartbeat, reminders: None }
+    NamedSink { sink, namespaces: None, min_severity: Severity::Heartbeat, reminders: None, proxy: None }
 }
 
 fn alertmanager(replicas: Vec<Endpoint>) -> Sink {

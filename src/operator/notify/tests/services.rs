@@ -23,7 +23,7 @@ use super::{
     wire::at,
 };
 use crate::{
-    config::{Config, NamedSink, Severity, Sink, Telegram},
+    config::{Access, Config, Endpoint, NamedSink, Severity, Sink, Telegram},
     notify::{
         Alert, Delivery, Notice, Notifier, State,
         outbox::{Outcome, PendingNotice},
@@ -88,6 +88,39 @@ fn message_has_place_time_and_link() {
     assert_eq!(services::pagerduty(&posts, &moment)["client_url"], link);
     let slack = services::slack(&posts, &moment);
     assert_eq!(slack["blocks"][1]["elements"][0]["text"], format!("<{link}|Open in Mainstay>"));
+}
+
+#[test]
+fn discord_gets_no_link_that_would_hide_or_refuse_a_notice() {
+    let posts = [post("a", "b"), post("c", "d")];
+    for (dashboard, expected) in
+        [("https://mainstay.example.org", [true, false]), ("http://mainstay:8081", [false; 2])]
+    {
+        let dashboard: Url = dashboard.parse().unwrap();
+        let message = services::discord(&posts, &Moment { dashboard: Some(&dashboard), ..at(now()) });
+        assert_eq!([0, 1].map(|at| message["embeds"][at].get("url").is_some()), expected, "{dashboard}");
+    }
+}
+
+#[test]
+fn pagerduty_gets_no_null() {
+    let event = services::pagerduty(&[PendingNotice::of(page("k"), FIRING)], &at(now()));
+    assert!(!event.to_string().contains("null"), "{event}");
+}
+
+#[tokio::test]
+async fn every_kind_of_sink_is_reached_through_its_proxy() {
+    let (proxy, mut closed) =
+        (Server::start(|_| 200.into_status()).await, Server::start(|_| 500.into_status()).await);
+    closed.base = "http://127.0.0.1:1".into();
+    let (secret, hook) = (file("secret"), file(&format!("{}/hook", closed.base)));
+    let endpoint = Endpoint { url: closed.base.parse().unwrap(), access: Access::default() };
+    let alertmanager = Sink::Alertmanager { replicas: vec![endpoint.clone()], severities: BTreeMap::new() };
+    let others = [("webhook", Sink::Webhook(endpoint)), ("alertmanager", alertmanager)];
+    for (name, sink) in services_at(&closed, &secret, &hook).into_iter().chain(others) {
+        let sink = NamedSink { proxy: Some(proxy.base.parse().unwrap()), ..for_all(sink) };
+        assert_eq!(deliver(&[(name, sink)], 1).await, [Delivery::Delivered], "{name}");
+    }
 }
 
 /// A text that is too long is refused as a whole, and the alert is not delivered.
