@@ -997,11 +997,11 @@ spec:
                       maxLength: 20
                       maximum: 999999999999
                       minimum: -999999999999
-                      pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
+                      pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$|^[0-9]{1,3}([.][0-9]{1,4})?%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
-                      - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
+                      - message: write a whole number (10), a decimal in quotes ("0.95"), a percentage (95%) or, for signals in seconds, a duration (3s)
+                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h') || '%s'.format([self]).endsWith('%'))
                     absent:
                       description: The rule is breached while the signal is unknown.
                       type: object
@@ -1013,11 +1013,11 @@ spec:
                       maxLength: 20
                       maximum: 999999999999
                       minimum: -999999999999
-                      pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
+                      pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$|^[0-9]{1,3}([.][0-9]{1,4})?%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
-                      - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
+                      - message: write a whole number (10), a decimal in quotes ("0.95"), a percentage (95%) or, for signals in seconds, a duration (3s)
+                        rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h') || '%s'.format([self]).endsWith('%'))
                     breaching:
                       description: 'Instead of `for`: how many of the last samples must breach the rule.'
                       properties:
@@ -1051,11 +1051,11 @@ spec:
                           maxLength: 20
                           maximum: 999999999999
                           minimum: -999999999999
-                          pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
+                          pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$|^[0-9]{1,3}([.][0-9]{1,4})?%$
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
+                          - message: write a whole number (10), a decimal in quotes ("0.95"), a percentage (95%) or, for signals in seconds, a duration (3s)
+                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h') || '%s'.format([self]).endsWith('%'))
                         below:
                           anyOf:
                           - type: integer
@@ -1064,11 +1064,11 @@ spec:
                           maxLength: 20
                           maximum: 999999999999
                           minimum: -999999999999
-                          pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$
+                          pattern: ^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$|^[0-9]{1,3}([.][0-9]{1,4})?%$
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - message: write a whole number (10), a decimal in quotes ("0.95") or, for signals in seconds, a duration (3s)
-                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h'))
+                          - message: write a whole number (10), a decimal in quotes ("0.95"), a percentage (95%) or, for signals in seconds, a duration (3s)
+                            rule: ('%s'.format([self]).endsWith('0') || '%s'.format([self]).endsWith('1') || '%s'.format([self]).endsWith('2') || '%s'.format([self]).endsWith('3') || '%s'.format([self]).endsWith('4') || '%s'.format([self]).endsWith('5') || '%s'.format([self]).endsWith('6') || '%s'.format([self]).endsWith('7') || '%s'.format([self]).endsWith('8') || '%s'.format([self]).endsWith('9') || '%s'.format([self]).endsWith('s') || '%s'.format([self]).endsWith('m') || '%s'.format([self]).endsWith('h') || '%s'.format([self]).endsWith('%'))
                         for:
                           description: How long that must last without interruption.
                           maxLength: 10

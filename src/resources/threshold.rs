@@ -1,4 +1,4 @@
-//! Numbers in manifests: thresholds (`10`, `"0.95"`, `3s`) and shares (`1`, `51%`).
+//! Numbers in manifests: thresholds (`10`, `"0.95"`, `95%`, `3s`) and shares (`1`, `51%`).
 
 use std::{fmt, str::FromStr};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{Duration, schema::inline_schema};
 
-/// The value with which a signal is compared: an integer, a decimal in quotes, or a duration for signals in seconds.
+/// The value with which a signal is compared: an integer, a decimal in quotes, a percentage, or a duration for signals in seconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Threshold {
     /// A whole number in the signal's own unit.
@@ -27,8 +27,7 @@ pub struct ThresholdError {
     help: &'static str,
 }
 
-const THRESHOLD_HELP: &str =
-    "write a whole number (10), a decimal in quotes (\"0.95\") or, for signals in seconds, a duration (3s)";
+const THRESHOLD_HELP: &str = "write a whole number (10), a decimal in quotes (\"0.95\"), a percentage (95%) or, for signals in seconds, a duration (3s)";
 const SHARE_HELP: &str = "write a whole number of targets (1) or a percentage from 0% to 100% (\"51%\")";
 
 impl Threshold {
@@ -57,6 +56,14 @@ impl FromStr for Threshold {
             || ThresholdError { text: text.chars().take(40).collect(), what: "threshold", help: THRESHOLD_HELP };
         if let Ok(duration) = text.parse() {
             return Ok(Self::Time(duration));
+        }
+        if let Some(percent) = text.strip_suffix('%') {
+            let is_plain = percent.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+            let micros = percent.parse::<Self>().ok().filter(|_| is_plain).map(|percent| percent.micros());
+            return micros
+                .filter(|micros| micros % 100 == 0)
+                .map(|micros| Self::Micros(micros / 100))
+                .ok_or_else(refuse);
         }
         let (negative, digits) = match text.strip_prefix('-') {
             Some(rest) => (true, rest),
@@ -136,10 +143,10 @@ inline_schema!(
         "maxLength": 20,
         "minimum": -999_999_999_999_i64,
         "maximum": 999_999_999_999_i64,
-        "pattern": "^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$",
+        "pattern": "^(-?[0-9]{1,12}([.][0-9]{1,6})?|[1-9][0-9]{0,5}(ms|s|m|h))$|^[0-9]{1,3}([.][0-9]{1,4})?%$",
         "x-kubernetes-validations": [{
             // `pattern` is exact; this rule adds the help for the usual mistakes.
-            "rule": ends_with_one_of("self", "0123456789smh"),
+            "rule": ends_with_one_of("self", "0123456789smh%"),
             "message": THRESHOLD_HELP,
         }],
     })
@@ -235,6 +242,14 @@ mod tests {
             assert_eq!(threshold.micros(), micros, "{text}");
             assert_eq!(threshold.to_string(), text);
         }
+    }
+
+    #[test]
+    fn percentage_is_a_share_of_one() {
+        for (text, micros) in [("95%", 950_000), ("99.95%", 999_500), ("150%", 1_500_000)] {
+            assert_eq!(text.parse(), Ok(Threshold::Micros(micros)));
+        }
+        assert!(["%", "5%%", "5s%", "-5%", "0.00001%"].iter().all(|text| text.parse::<Threshold>().is_err()));
     }
 
     #[test]

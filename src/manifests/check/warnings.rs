@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use mainstay_core::{
     limitations::{Limitation, limitations},
-    policy::{Policy, validate_network},
+    policy::{Condition, Policy, Rule, validate_network},
+    signal::{Signal, Unit},
     upgrade::image::{has_moving_tag, repository},
 };
 use mainstay_resources::{
-    Duration, FailoverGroup, Network, NetworkSpec, SigningIdentity, reported::ConditionReason as Reason,
+    Duration, FailoverGroup, Network, NetworkSpec, NodeHealthPolicy, SigningIdentity,
+    reported::ConditionReason as Reason,
 };
 use mainstay_signing::split;
 
@@ -22,7 +24,8 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
             findings.extend(limited(object, policy, &networks));
         }
         let mut warn = |path: &str, message: String| findings.push(object.finding(Weight::Warning, path, message));
-        if let Some((_, policy)) = &object.policy {
+        if let Some((written, policy)) = &object.policy {
+            thresholds(written, policy, &mut warn);
             admission(&policy.network, &policy.id.namespace, &networks, &mut warn);
             escalation(policy, &mut warn);
         }
@@ -157,6 +160,36 @@ fn key<'a>(
     }
 }
 
+/// Rules whose threshold is outside of the values that their signal can have.
+fn thresholds(written: &NodeHealthPolicy, policy: &Policy, warn: &mut impl FnMut(&str, String)) {
+    const ONE: i64 = 1_000_000;
+    for (index, own) in written.spec.rules.iter().enumerate() {
+        let Some(Rule { signal, condition, .. }) = policy.rules.iter().find(|of| of.name == own.name) else {
+            continue;
+        };
+        let is_share = matches!(
+            signal,
+            Signal::DiskUsedRatio | Signal::MemoryUsedRatio | Signal::GasUtilisation | Signal::MissedRatio
+        );
+        let is_bounded = is_share || signal.unit() == Unit::Flag;
+        let is_positive = is_bounded || matches!(signal.unit(), Unit::Count | Unit::Height | Unit::Coins);
+        let effect = match *condition {
+            // A validator may miss more blocks than allowed before it is jailed.
+            Condition::Above(ONE) if *signal == Signal::MissedRatio => continue,
+            Condition::Above(limit) if is_bounded && limit >= ONE => "never fires",
+            Condition::Below(limit) if is_positive && limit <= 0 => "never fires",
+            Condition::Below(limit) if is_bounded && limit > ONE => "always fires",
+            _ => continue,
+        };
+        let range = match (is_share, is_bounded) {
+            (true, _) => "is between 0 and 1: write a percentage, such as 90%",
+            (_, true) => "is 0 or 1: write `above: 0` or `below: 1`",
+            _ => "is never negative: write `below: 1` for none",
+        };
+        warn(&format!("spec.rules[{index}]"), format!("the rule {effect}, because its signal {range}"));
+    }
+}
+
 fn declared_upgrades(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
     for (index, own) in spec.declared_upgrades.iter().enumerate() {
         let (path, name) = (format!("spec.declaredUpgrades[{index}]"), &own.name);
@@ -213,6 +246,29 @@ fn limited(object: &Object, policy: &Policy, networks: &[&Network]) -> Vec<Findi
 #[cfg(test)]
 mod tests {
     use crate::check::check;
+
+    #[test]
+    fn rule_beyond_the_values_of_its_signal_gets_a_warning() {
+        for (rule, effect) in [
+            ("signal: disk_used_ratio, above: 90", Some("never")),
+            ("signal: peers, below: 0", Some("never")),
+            ("signal: syncing, above: 1", Some("never")),
+            ("signal: memory_used_ratio, below: 10", Some("always")),
+            ("signal: disk_used_ratio, above: 90%", None),
+            ("signal: feed_overdue, above: 2", None),
+        ] {
+            let text = format!(
+                "apiVersion: mainstay.dev/v1alpha1\nkind: Network\nmetadata: {{name: hub}}\n\
+                 spec: {{family: CometBFT, chainId: hub-4, allowedNamespaces: [x]}}\n---\n\
+                 apiVersion: mainstay.dev/v1alpha1\nkind: NodeHealthPolicy\nmetadata: {{name: a, namespace: x}}\n\
+                 spec: {{network: hub, role: FullNode, selector: {{matchLabels: {{a: b}}}}, rules: [{{name: own, {rule}}}]}}\n"
+            );
+            let report = check(&[("p.yaml".into(), text)], None).to_string();
+            let found =
+                ["never", "always"].into_iter().find(|of| report.contains(&format!("the rule {of} fires")));
+            assert_eq!(found, effect, "{report}");
+        }
+    }
 
     #[test]
     fn declared_upgrades_that_contradict_each_other_or_name_no_release_get_a_warning() {

@@ -36,10 +36,14 @@ pub fn pinned_except(name: &str, today: &BTreeSet<String>, is_kept_otherwise: im
     );
 }
 
-/// Whether a required argument or field became optional, or a flag allows further values at the end of its list.
+/// Whether a required argument or field became optional, a pattern has a further alternative, or a flag allows further values
+/// at the end of its list.
 fn allows_more(new: &str, old: &str) -> bool {
     if let Some((object, before)) = required_fields(old) {
         return required_fields(new).is_some_and(|(of, now)| of == object && now.is_subset(&before));
+    }
+    if let Some(pattern) = old.strip_suffix('"').filter(|_| old.contains(" pattern=")) {
+        return new.strip_prefix(pattern).is_some_and(|rest| rest.starts_with('|'));
     }
     if !old.starts_with("mainstay ") {
         return false;
@@ -56,6 +60,13 @@ fn allows_more(new: &str, old: &str) -> bool {
 fn required_fields(line: &str) -> Option<(&str, BTreeSet<String>)> {
     let (object, fields) = line.split_once(" required=")?;
     Some((object, serde_json::from_str(fields).ok()?))
+}
+
+#[test]
+fn pattern_may_only_get_a_further_alternative() {
+    let old = r#"spec pattern="^a$""#;
+    assert!(allows_more(r#"spec pattern="^a$|^b$""#, old));
+    assert!(!allows_more(r#"spec pattern="^a$b""#, old) && !allows_more(r#"spec pattern="^b$""#, old));
 }
 
 #[test]
