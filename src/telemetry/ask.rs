@@ -10,7 +10,7 @@ use serde::{
 };
 use serde_json::{Value as Json, json};
 
-/// The largest answer of which only the beginning is needed (bytes).
+/// The largest answer with a long list (bytes).
 const LIST_CAP: usize = 16 * BODY_CAP;
 
 /// A base URL, and how long one poll may take.
@@ -101,6 +101,11 @@ impl Session<'_> {
     /// The JSON document at a path. HTTP 404, 405 and 501 mean that it is not supported.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
         document_of(&self.fetch(path).await?)
+    }
+
+    /// The same for a list whose entries may be large.
+    pub async fn get_list<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
+        document_of(&self.fetch_up_to(path, LIST_CAP).await?)
     }
 
     /// The same for a POST.

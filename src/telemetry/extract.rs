@@ -6,7 +6,7 @@ use mainstay_core::{
     policy::{Conversion, Pick},
     signal::{
         Mono, Position, Reported, Signal, Unit, Unknown, Value, Wall, float,
-        metrics::{How, Own, known},
+        metrics::{Exclusions, How, Own, known},
         text::excerpt,
     },
 };
@@ -50,7 +50,7 @@ struct Want {
     signal: Signal,
     name: String,
     labels: Vec<(String, String)>,
-    without: Option<(&'static str, &'static [&'static str])>,
+    without: Exclusions,
     /// Whether it describes a node of one chain, and so must not be combined across chains.
     of_one_chain: bool,
     /// `None`: more than one series is an error.
@@ -111,7 +111,7 @@ impl Extract {
             name: pick.at.clone(),
             labels: pick.labels.clone(),
             combine: pick.combine,
-            without: None,
+            without: &[],
             of_one_chain: false,
             how: if let Conversion::Decimals(places) = pick.conversion {
                 How::Decimals(places)
@@ -209,7 +209,7 @@ impl Page<'_> {
                 |(label, value): &(String, String)| series.labels.get(label).is_some_and(|is| is == *value);
             let excluded =
                 |(label, values): (_, &[&str])| series.labels.get(label).is_some_and(|is| values.contains(&&*is));
-            if !want.labels.iter().all(carries) || want.without.is_some_and(excluded) {
+            if !want.labels.iter().all(carries) || want.without.iter().copied().any(excluded) {
                 continue;
             }
             let found = &mut self.found[*index];

@@ -12,8 +12,8 @@ use super::{
 
 /// Reading the state is costly for the node, and a status changes rarely (milliseconds).
 const EVERY: u64 = 60_000;
-/// As many as one source may name.
-const IDS_PER_REQUEST: usize = 64;
+/// Lodestar 1.44.0 refuses more.
+const IDS_PER_REQUEST: usize = 20;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Validators {
@@ -48,7 +48,12 @@ struct Record {
 
 impl List {
     async fn read(session: &Session<'_>, ids: &[String]) -> Result<Self, AskError> {
-        session.get(&format!("/eth/v1/beacon/states/head/validators?id={}", ids.join("&id="))).await
+        let mut data = Vec::new();
+        for ids in ids.chunks(IDS_PER_REQUEST) {
+            let path = format!("/eth/v1/beacon/states/head/validators?id={}", ids.join("&id="));
+            data.extend(session.get::<Self>(&path).await?.data);
+        }
+        Ok(Self { data })
     }
 
     /// The node leaves out validators that it does not know.
@@ -66,13 +71,9 @@ pub(super) async fn active_indices(
     session: &Session<'_>,
     ids: &[String],
 ) -> Result<BTreeMap<String, u64>, AskError> {
-    let mut indices = BTreeMap::new();
-    for ids in ids.chunks(IDS_PER_REQUEST) {
-        let list = List::read(session, ids).await?;
-        let index = |id: &str| list.find_active(id).filter(|of| !of.validator.slashed)?.index.parse::<u64>().ok();
-        indices.extend(ids.iter().filter_map(|id| Some((id.clone(), index(id)?))));
-    }
-    Ok(indices)
+    let list = List::read(session, ids).await?;
+    let index = |id: &str| list.find_active(id).filter(|of| !of.validator.slashed)?.index.parse::<u64>().ok();
+    Ok(ids.iter().filter_map(|id| Some((id.clone(), index(id)?))).collect())
 }
 
 impl Validators {

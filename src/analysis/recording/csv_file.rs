@@ -9,7 +9,7 @@ use mainstay_core::signal::{
 };
 
 use super::{
-    Point, RecordingError,
+    MOST_TARGETS, Point, RecordingError,
     spelling::{decimal_sign, instant, number, slashes},
 };
 
@@ -54,6 +54,12 @@ pub fn read(
         None => Columns::Long([0, 1, 2, 3]),
         Some(row) => columns(row),
     };
+    if let Columns::Wide(_, targets) = &columns {
+        let count = targets.values().filter(|name| !name.starts_with('@')).count();
+        if count > MOST_TARGETS {
+            return Err(RecordingError::Targets(count));
+        }
+    }
     let data = &rows[header.map_or(0, |index| index + 1)..];
     let at = match &columns {
         Columns::Long([time, ..]) | Columns::Wide(time, _) => *time,

@@ -34,6 +34,8 @@ pub enum RecordingError {
     NoTarget { file: String, labels: String },
     #[error("{file}: {target} has two heights at once, {one} and {other}: select one chain or stage in the query")]
     Heights { file: String, target: String, one: f64, other: f64 },
+    #[error("{file}: several pods are named {target}: select one value of the label {label} in the query")]
+    SameName { file: String, target: String, label: &'static str },
     #[error("the recording has no data of any target")]
     Empty,
     #[error("{0}: the query found no series")]
@@ -55,7 +57,10 @@ pub fn parse(
     repeats: Repeats,
     warn: impl FnMut(&str),
 ) -> Result<Vec<Point>, RecordingError> {
-    if text.trim_start().starts_with(['{', '<']) {
+    // The title of a CSV file may begin with a bracket too.
+    let start = text.trim_start();
+    let is_list = start.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['{', ']']));
+    if is_list || start.starts_with(['{', '<']) {
         prometheus::read(file, text, signal, label, warn)
     } else {
         csv_file::read(file, text, signal, repeats)

@@ -18,6 +18,13 @@ use super::{Point, RecordingError, milliseconds};
 
 /// Series of one height that differ by more blocks are not of the same chain or stage.
 const HEIGHTS_APART: f64 = 1_000.0;
+/// Pods of one name are different ones if they differ in one of these.
+const PLACE_LABELS: [&str; 2] = ["namespace", "cluster"];
+/// Series that differ only in these are one measurement, scraped through two Services, by two servers or at two addresses.
+const SCRAPE_LABELS: [&str; 7] =
+    ["job", "service", "instance", "endpoint", "prometheus", "prometheus_replica", "replica"];
+
+type Labels = BTreeMap<String, String>;
 
 #[derive(Deserialize)]
 struct Answer {
@@ -37,7 +44,7 @@ struct Data {
 
 #[derive(Deserialize)]
 struct Series {
-    metric: BTreeMap<String, String>,
+    metric: Labels,
     #[serde(default)]
     values: Vec<(f64, Number)>,
 }
@@ -52,8 +59,43 @@ impl<'de> Deserialize<'de> for Number {
     }
 }
 
+/// The series of one target and signal.
+#[derive(Default)]
+struct Found<'a> {
+    /// The labels of the first one.
+    first: Option<&'a Labels>,
+    /// The value at each time, and the labels of the series that gave the first part of it.
+    values: BTreeMap<i64, (f64, &'a Labels)>,
+    /// For sums: the times at which each measurement is counted, however often it is scraped.
+    counted: BTreeMap<Vec<(&'a String, &'a String)>, BTreeSet<i64>>,
+    /// The times at which one container answers and another does not.
+    disputed: BTreeSet<i64>,
+}
+
+/// The series of a response, or of the output of `promtool query range -o json`.
+fn read_series(file: &str, text: &str, warn: &mut impl FnMut(&str)) -> Result<Vec<Series>, String> {
+    if text.trim_start().starts_with('<') {
+        return Err("it is HTML, such as the page of a login".into());
+    }
+    if text.trim_start().starts_with('[') {
+        return serde_json::from_str(text).map_err(|error| error.to_string());
+    }
+    let answer: Answer = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    if !answer.error.is_empty() {
+        return Err(format!("Prometheus refused the query: {}", answer.error));
+    }
+    let data = answer.data.ok_or("it has no data")?;
+    if data.result_type != "matrix" {
+        return Err(format!("its result is a {} and not a matrix", data.result_type));
+    }
+    for warning in answer.warnings.iter().filter(|warning| !warning.starts_with("PromQL ")) {
+        warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
+    }
+    Ok(data.result)
+}
+
 /// Parses a response of Prometheus. Several series of one target and signal are combined as the operator process does.
-/// `warn` gets the warnings of Prometheus.
+/// `warn` gets the warnings of Prometheus, and what is left out.
 pub fn read(
     file: &str,
     text: &str,
@@ -62,62 +104,77 @@ pub fn read(
     mut warn: impl FnMut(&str),
 ) -> Result<Vec<Point>, RecordingError> {
     let wrong = |why: String| RecordingError::Answer { file: file.to_owned(), why: line(&why) };
-    if text.trim_start().starts_with('<') {
-        return Err(wrong("it is HTML, such as the page of a login".into()));
-    }
-    let answer: Answer = serde_json::from_str(text).map_err(|error| wrong(error.to_string()))?;
-    if !answer.error.is_empty() {
-        return Err(wrong(format!("Prometheus refused the query: {}", answer.error)));
-    }
-    let data = answer.data.ok_or_else(|| wrong("it has no data".into()))?;
-    if data.result_type != "matrix" {
-        return Err(wrong(format!("its result is a {} and not a matrix", data.result_type)));
-    }
-    if data.result.is_empty() {
+    let all = read_series(file, text, &mut warn).map_err(wrong)?;
+    if all.is_empty() {
         return Err(RecordingError::NoSeries(file.to_owned()));
     }
-    for warning in answer.warnings.iter().filter(|warning| !warning.starts_with("PromQL ")) {
-        warn(&format!("{file} may lack values, because Prometheus warned: {}", line(warning)));
-    }
     let labels: Vec<&str> = label.map_or_else(|| vec!["pod", "instance"], |label| vec![label]);
-    let mut found = BTreeMap::<(Rc<str>, Signal), BTreeMap<i64, (f64, Option<&String>)>>::new();
+    let mut found = BTreeMap::<(Rc<str>, Signal), Found<'_>>::new();
     let mut strange = BTreeSet::new();
-    for series in &data.result {
-        let Some((reported, how, combine)) = meaning(&series.metric, signal) else {
-            strange.extend(series.metric.get("__name__").map(|name| line(name)));
+    for Series { metric, values } in &all {
+        let Some((reported, how, combine)) = meaning(metric, signal) else {
+            let name = metric.get("__name__").filter(|name| !name.is_empty());
+            strange.insert(name.map_or_else(|| "a series without a name".into(), |name| line(name)));
             continue;
         };
-        let target = labels.iter().find_map(|label| series.metric.get(*label));
+        let target = labels.iter().find_map(|label| metric.get(*label)).map(|target| line(target));
         let target =
             target.ok_or_else(|| RecordingError::NoTarget { file: file.to_owned(), labels: labels.join(", ") })?;
-        let values = found.entry((line(target).into(), reported)).or_default();
-        let (name, denomination) = (series.metric.get("__name__"), series.metric.get("denom").map(String::as_str));
-        for &(seconds, Number(value)) in &series.values {
+        let own = found.entry((target.as_str().into(), reported)).or_default();
+        let first = *own.first.get_or_insert(metric);
+        let differs = |label: &&str| first.get(*label).zip(metric.get(*label)).is_some_and(|(one, of)| one != of);
+        if let Some(label) = PLACE_LABELS.into_iter().find(differs) {
+            return Err(RecordingError::SameName { file: file.to_owned(), target, label });
+        }
+        let measurement = metric.iter().filter(|(label, _)| !SCRAPE_LABELS.contains(&label.as_str()));
+        let counted = own.counted.entry(measurement.collect()).or_default();
+        for &(seconds, Number(value)) in values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;
-            let Some(number) = float::of_series(how, value, denomination) else { continue };
-            let Some((before, named)) = values.get_mut(&at) else {
-                values.insert(at, (number, name));
+            let Some(number) = float::of_series(how, value, metric.get("denom").map(String::as_str)) else {
                 continue;
             };
-            if reported.unit() == Unit::Height && *named == name && (*before - number).abs() > HEIGHTS_APART {
+            let is_repeated = combine == Combine::Sum && !counted.insert(at);
+            let Some((before, earlier)) = own.values.get_mut(&at) else {
+                own.values.insert(at, (number, metric));
+                continue;
+            };
+            let is_same = |label: &str| earlier.get(label) == metric.get(label);
+            if reported.unit() == Unit::Height && is_same("__name__") && (*before - number).abs() > HEIGHTS_APART {
                 return Err(RecordingError::Heights {
                     file: file.to_owned(),
-                    target: line(target),
+                    target,
                     one: *before,
                     other: number,
                 });
             }
-            *before = combined(combine, *before, number);
+            if reported == Signal::Reachable && !is_same("container") && (*before > 0.0) != (number > 0.0) {
+                own.disputed.insert(at);
+            }
+            if !is_repeated {
+                *before = combined(combine, *before, number);
+            }
         }
     }
     if found.is_empty() {
-        let named = if strange.is_empty() { String::new() } else { format!(" (it has {})", join(&strange)) };
-        return Err(RecordingError::NoSignal { file: file.to_owned(), named });
+        return Err(RecordingError::NoSignal {
+            file: file.to_owned(),
+            named: format!(" (it has {})", join(&strange)),
+        });
     }
-    let points = found.into_iter().flat_map(|((target, signal), values)| {
+    if !strange.is_empty() {
+        warn(&format!("{file}: left out, as no known signal: {}", join(&strange)));
+    }
+    let disputed = found.iter().filter(|(_, of)| !of.disputed.is_empty());
+    let disputed: BTreeSet<_> = disputed.map(|((target, _), _)| target.to_string()).collect();
+    if !disputed.is_empty() {
+        let advice = "those samples are left out. Select the node's container in the query";
+        warn(&format!("{file}: at times only some containers of {} answer: {advice}", join(&disputed)));
+    }
+    let points = found.into_iter().flat_map(|((target, signal), Found { values, disputed, .. })| {
         // An invalid value, such as NaN, means unknown.
         let valid = move |number| float::value(number, signal.unit()).ok();
-        values.into_iter().filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
+        let values = values.into_iter().filter(move |(at, _)| !disputed.contains(at));
+        values.filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
     });
     Ok(points.collect())
 }
@@ -129,7 +186,7 @@ fn join(names: &BTreeSet<String>) -> String {
 }
 
 /// The signal of a series.
-fn meaning(labels: &BTreeMap<String, String>, signal: Option<Signal>) -> Option<(Signal, How, Combine)> {
+fn meaning(labels: &Labels, signal: Option<Signal>) -> Option<(Signal, How, Combine)> {
     if let Some(signal) = signal {
         let combine = match signal.unit() {
             Unit::Count | Unit::PerSecond | Unit::Number => Combine::Sum,
@@ -147,7 +204,7 @@ fn meaning(labels: &BTreeMap<String, String>, signal: Option<Signal>) -> Option<
     let has = |(label, value): (&str, &str)| labels.get(label).is_some_and(|found| found == value);
     let has_any = |(label, values): (&str, &[&str])| values.iter().any(|value| has((label, value)));
     let carries =
-        |metric: &&Metric| metric.labels.iter().copied().all(has) && !metric.without.is_some_and(has_any);
+        |metric: &&Metric| metric.labels.iter().copied().all(has) && !metric.without.iter().copied().any(has_any);
     let all = EXPORTERS.iter().flat_map(|exporter| known(*exporter));
     // The others need the local time at which they were read, which the recording does not have.
     let tellable = |metric: &&Metric| {
@@ -188,6 +245,45 @@ mod tests {
         let series = ["0", "1"].map(|up| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, up]]}));
         let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
         assert_eq!(read("f", &text, Some(Signal::Reachable), None, |_| ()).unwrap()[0].3, Value::Whole(0));
+    }
+
+    /// The values of one sample each with these labels beside `pod: a`, as promtool writes them, and the warnings.
+    fn read_samples(samples: &[(&str, &str)]) -> Result<(Vec<Value>, String), RecordingError> {
+        let series = |(labels, value): &(&str, &str)| {
+            format!(r#"{{"metric": {{"pod": "a", {labels}}}, "values": [[1, "{value}"]]}}"#)
+        };
+        let text = format!("[{}]", samples.iter().map(series).collect::<Vec<_>>().join(","));
+        let mut warnings = String::new();
+        let points =
+            crate::recording::parse("f", &text, None, None, crate::recording::Repeats::Refuse, |warning| {
+                warnings += warning;
+            })?;
+        Ok((points.into_iter().map(|(.., value)| value).collect(), warnings))
+    }
+
+    #[test]
+    fn only_different_measurements_of_one_pod_are_added() {
+        let peers = |label: &str| {
+            let [one, other] =
+                ["x", "y"].map(|of| format!(r#""__name__": "cometbft_p2p_peers", "{label}": "{of}""#));
+            read_samples(&[(&one, "30"), (&other, "30")]).map(|(values, _)| values)
+        };
+        assert_eq!(peers("direction").unwrap(), [Value::Whole(60)]);
+        for label in ["service", "instance", "prometheus_replica"] {
+            assert_eq!(peers(label).unwrap(), [Value::Whole(30)], "{label}");
+        }
+        for label in ["namespace", "cluster"] {
+            assert!(peers(label).unwrap_err().to_string().contains(label));
+        }
+    }
+
+    #[test]
+    fn nothing_is_left_out_without_a_warning() {
+        let [node, exporter] = ["node", "exporter"].map(|of| format!(r#""__name__": "up", "container": "{of}""#));
+        let (values, warnings) = read_samples(&[(&node, "1"), (&exporter, "0")]).unwrap();
+        assert!(values.is_empty() && warnings.contains("only some containers of a answer"), "{warnings}");
+        let (values, warnings) = read_samples(&[(&node, "1"), (r#""job": "x""#, "7")]).unwrap();
+        assert!(values.len() == 1 && warnings.contains("a series without a name"), "{warnings}");
     }
 
     #[test]

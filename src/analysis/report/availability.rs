@@ -1,7 +1,9 @@
-//! Uptime, signed blocks and time in jail. Time without samples counts as neither good nor bad.
+//! Uptime, signed blocks and time in jail. Time without samples counts as neither good nor bad, except for a pod that was gone.
+
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use mainstay_core::signal::Value;
+use mainstay_core::signal::{Signal, Value};
 use serde::Serialize;
 
 use super::Period;
@@ -27,27 +29,48 @@ pub struct Row {
 }
 
 pub fn rows(recording: &Recording, period: Period, source: &str) -> Vec<Row> {
-    let rows = recording.series().filter(|(target, ..)| !target.starts_with('@')).filter_map(
-        |(target, signal, points)| {
-            let (measure, good) = match signal.name() {
-                "reachable" => ("uptime", true),
-                "jailed" => ("not jailed", false),
-                SIGNED => (BLOCKS, true),
-                _ => return None,
-            };
-            let sample = |(at, value): &(i64, Value)| (*at, (value.micros() > Some(0)) == good);
-            Some(row(target, measure, points.iter().map(sample).collect(), period, source))
-        },
-    );
+    let series = || recording.series().filter(|(target, ..)| !target.starts_with('@'));
+    let reachable = series().filter(|(_, signal, _)| *signal == Signal::Reachable);
+    let mut observed = BTreeSet::new();
+    observed.extend(reachable.flat_map(|(.., points)| points.iter().map(|(at, _)| *at)));
+    let rows = series().filter_map(|(target, signal, points)| {
+        let (measure, good) = match signal.name() {
+            "reachable" => ("uptime", true),
+            "jailed" => ("not jailed", false),
+            SIGNED => (BLOCKS, true),
+            _ => return None,
+        };
+        let sample = |(at, value): &(i64, Value)| (*at, (value.micros() > Some(0)) == good);
+        let mut samples: Vec<_> = points.iter().map(sample).collect();
+        samples.dedup_by_key(|(at, _)| *at);
+        if signal == Signal::Reachable {
+            add_absences(&mut samples, &observed);
+        }
+        Some(row(target, measure, samples, period, source))
+    });
     rows.collect()
+}
+
+/// Prometheus has no `up` for a pod that does not exist. Between two of its samples, it was down while others were `observed`.
+fn add_absences(samples: &mut Vec<(i64, bool)>, observed: &BTreeSet<i64>) {
+    for pair in with_intervals(samples).windows(2) {
+        let ((last, _, interval), (next, ..)) = (pair[0], pair[1]);
+        if is_gap(next - last - interval, interval) {
+            samples.extend(observed.range(last + interval..next).map(|at| (*at, false)));
+        }
+    }
+    samples.sort_by_key(|(at, _)| *at);
+}
+
+/// Whether `length` without a sample is more than jitter.
+fn is_gap(length: i64, interval: i64) -> bool {
+    length > (interval / 2).max(30_000)
 }
 
 fn row(target: &str, measure: &'static str, mut samples: Vec<(i64, bool)>, period: Period, source: &str) -> Row {
     let (from, to) = (period.from.as_millisecond(), period.to.as_millisecond());
-    samples.dedup_by_key(|(at, _)| *at);
     samples.retain(|(at, _)| (from..to).contains(at));
     let samples = with_intervals(&samples);
-    let is_gap = |length: i64, interval: i64| length > (interval / 2).max(30_000);
     let between = |from, to| {
         let [from, to] = [from, to].map(|at| Timestamp::from_millisecond(at).unwrap_or_default());
         Period { from, to }
@@ -95,6 +118,20 @@ fn with_intervals(samples: &[(i64, bool)]) -> Vec<(i64, bool, i64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn pod_is_down_while_only_others_are_observed() {
+        let minutes = |pod: &'static str, ranges: &'static [(i64, i64)]| {
+            let times = ranges.iter().flat_map(|(from, to)| *from..*to);
+            times.map(move |at| (pod.to_owned(), Signal::Reachable, at * 60_000, Value::Whole(1)))
+        };
+        let points = minutes("gone", &[(0, 25), (50, 100), (150, 250)]).chain(minutes("late", &[(200, 250)]));
+        let recording = Recording::of(points.chain(minutes("other", &[(0, 100), (150, 250)]))).unwrap();
+        let period = Period { from: Timestamp::UNIX_EPOCH, to: Timestamp::from_second(250 * 60).unwrap() };
+        let results: Vec<_> =
+            rows(&recording, period, "").iter().map(|of| (of.percent, of.interruptions.len())).collect();
+        assert_eq!(results, [(Some(87.5), 1), (Some(100.0), 0), (Some(100.0), 0)]);
+    }
 
     #[test]
     fn uptime_does_not_depend_on_the_interval() {

@@ -1,6 +1,6 @@
 //! Reads history from Prometheus, a day per request: it refuses more than 11,000 points of a series at once.
 
-use std::{io::IsTerminal, path::PathBuf};
+use std::{collections::BTreeSet, io::IsTerminal, path::PathBuf};
 
 use mainstay_analysis::{
     recording::{self, RecordingError},
@@ -33,6 +33,12 @@ impl Server {
     pub async fn fetch(&self, days: i64, until: i64, label: Option<&str>) -> Result<Recording, CliError> {
         let server = self.connect()?;
         let (now, mut points) = (until / 60 * 60, Vec::new());
+        let mut warned = BTreeSet::new();
+        let mut warn_once = |text: &str| {
+            if warned.insert(text.to_owned()) {
+                warn(text);
+            }
+        };
         for (signal, query) in self.queries.iter().map(|query| recording::with_signal(query)) {
             let before = points.len();
             for day in 0..days {
@@ -43,7 +49,7 @@ impl Server {
                 let answer = server.range(query, (end - DAY + 60, end), 60).await;
                 let answer =
                     answer.map_err(|failure| format!("failed to read {query} from Prometheus: {failure}"))?;
-                match recording::prometheus::read(query, &answer, signal, label, warn) {
+                match recording::prometheus::read(query, &answer, signal, label, &mut warn_once) {
                     // Before the retention of the server, or in an outage.
                     Err(RecordingError::NoSeries(_)) => {}
                     Err(RecordingError::Answer { why, .. }) => {

@@ -24,7 +24,11 @@ use crate::cli::{
 pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let (mut entries, mut origins) = (Vec::new(), Vec::new());
     for file in &args.journals {
-        let read = journal::parse(&terminal::read(file)?);
+        let text = terminal::read(file)?;
+        // Unlike its reader of JSON, the journal's reader of YAML has no limit on the depth.
+        let is_yaml = !text.trim_start().starts_with(['{', '[']);
+        let refusal = is_yaml.then(|| mainstay_manifests::documents(&text).1).flatten();
+        let read = refusal.map_or_else(|| journal::parse(&text), |error| Err(error.message.into()));
         entries
             .extend(read.map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?);
         origins.push(described(file));

@@ -1,13 +1,13 @@
 //! Open proposals, our votes and the slashing parameters, from the REST API of the references. Written after cosmos-sdk
-//! v0.54 (`x/gov`, API v1, which exists since v0.46).
+//! v0.54 (`x/gov`), v0.46 and v0.45.
 
 use std::time::Duration;
 
 use futures::future::join_all;
 use mainstay_core::{
-    governance::{ChainGovernance, Proposal},
+    governance::{ChainGovernance, Proposal, Slashing},
     policy::NetworkPlan,
-    signal::text::excerpt,
+    signal::{Unknown, text::excerpt},
 };
 use mainstay_net::Client;
 use serde::Deserialize;
@@ -17,10 +17,13 @@ use super::rest::{self, SlashingParams};
 use crate::{
     Expected,
     ask::{AskError, Endpoint, Session, document, encoded},
-    number::Decimal,
+    number::{Decimal, decimal},
 };
 
-const PROPOSALS: &str = "/cosmos/gov/v1/proposals";
+/// Since SDK 0.46, in the fork of `AtomOne`, and before SDK 0.46.
+const MODULES: [&str; 3] = ["/cosmos/gov/v1", "/atomone/gov/v1", "/cosmos/gov/v1beta1"];
+/// A reference whose last block is older than another's by more than this (seconds) may lack proposals and votes.
+const STALE_AFTER: i64 = 600;
 const MOST: usize = 20;
 const WITHIN: Duration = Duration::from_secs(20);
 
@@ -31,15 +34,52 @@ struct Page {
 
 #[derive(Deserialize)]
 struct Open {
+    #[serde(alias = "proposal_id")]
     id: Decimal,
     #[serde(default)]
     title: String,
     voting_end_time: jiff::Timestamp,
     #[serde(default)]
     messages: Vec<Value>,
+    #[serde(default)]
+    content: Value,
 }
 
-/// Proposals come from the first reference that has them with all votes. Parameters need most of the references, because
+impl Open {
+    /// Before SDK 0.47, the title and changes of parameters are in its content, or in that of a message.
+    fn contents(&self) -> impl Iterator<Item = &Value> {
+        self.messages.iter().map(|message| &message["content"]).chain([&self.content])
+    }
+
+    fn find_title(&self) -> &str {
+        let own = Some(self.title.as_str()).filter(|title| !title.is_empty());
+        own.or_else(|| self.contents().find_map(|content| content["title"].as_str())).unwrap_or_default()
+    }
+
+    /// The parameters that it would set. An old proposal names only those that change.
+    fn find_slashing(&self, current: Option<Slashing>) -> Option<Slashing> {
+        let is_update = |message: &&Value| message["@type"] == "/cosmos.slashing.v1beta1.MsgUpdateParams";
+        if let Some(update) = self.messages.iter().find(is_update) {
+            return SlashingParams::deserialize(update).ok()?.read();
+        }
+        let find_change = |key: &str| {
+            let mut changes = self.contents().filter_map(|content| content["changes"].as_array()).flatten();
+            let change = changes.find(|of| of["subspace"] == "slashing" && of["key"] == key)?;
+            Some(change["value"].as_str()?.trim_matches('"'))
+        };
+        let window = find_change("SignedBlocksWindow").and_then(decimal);
+        let min_signed = find_change("MinSignedPerWindow").and_then(rest::fraction);
+        if window.is_none() && min_signed.is_none() {
+            return None;
+        }
+        Some(Slashing {
+            window: window.or(current.map(|of| of.window))?,
+            min_signed: min_signed.or(current.map(|of| of.min_signed))?,
+        })
+    }
+}
+
+/// Proposals come from the first current reference that has them with all votes. Parameters need most of the references, because
 /// policies may adapt to them.
 pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String]) -> ChainGovernance {
     let urls = network.references.iter().filter_map(|reference| reference.rest.clone());
@@ -50,8 +90,8 @@ pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String
     let agreeing = |with| params.iter().flatten().filter(|other| **other == with).count();
     let slashing = params.iter().flatten().copied().find(|one| 2 * agreeing(*one) > endpoints.len());
     let mut open = Err(AskError::unsupported());
-    for endpoint in &endpoints {
-        let read = async { proposals(&verified(endpoint, network).await?, voters).await }.await;
+    for endpoint in choose_current(&endpoints, network).await {
+        let read = async { proposals(&verified(endpoint, network).await?, voters, slashing).await }.await;
         if read.is_ok() || open.is_err() {
             open = read;
         }
@@ -69,6 +109,38 @@ pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String
     ChainGovernance { proposals, slashing, errors }
 }
 
+/// Without those that are known to be stale, and with those last whose newest block is unknown.
+async fn choose_current<'a>(endpoints: &'a [Endpoint], network: &NetworkPlan) -> Vec<&'a Endpoint> {
+    if endpoints.len() < 2 {
+        return endpoints.iter().collect();
+    }
+    let read_block_time = async |endpoint: &Endpoint| {
+        let session = verified(endpoint, network).await.ok()?;
+        let answer = session.fetch_before("/cosmos/base/tendermint/v1beta1/blocks/latest", "txs").await.ok()?;
+        let latest: Value = document(&answer.body).ok()?;
+        Some(latest["block"]["header"]["time"].as_str()?.parse::<jiff::Timestamp>().ok()?.as_second())
+    };
+    let times = join_all(endpoints.iter().map(read_block_time)).await;
+    let oldest = times.iter().flatten().max().map(|newest| newest - STALE_AFTER);
+    let mut current: Vec<_> =
+        endpoints.iter().zip(times).filter(|(_, at)| at.is_none() || *at >= oldest).collect();
+    current.sort_by_key(|(_, at)| at.is_none());
+    current.into_iter().map(|(endpoint, _)| endpoint).collect()
+}
+
+/// The open proposals, and the path of the module that has them.
+async fn read_page(session: &Session<'_>) -> Result<(Page, &'static str), AskError> {
+    for module in MODULES {
+        // Status 2 is the voting period.
+        let path = format!("{module}/proposals?proposal_status=2&pagination.limit={}", MOST + 1);
+        match session.get_list(&path).await {
+            Err(AskError::Unusable(Unknown::Unsupported)) => {}
+            page => return Ok((page?, module)),
+        }
+    }
+    Err(AskError::unsupported())
+}
+
 async fn verified<'a>(endpoint: &'a Endpoint, network: &NetworkPlan) -> Result<Session<'a>, AskError> {
     let session = endpoint.session()?;
     Expected::exactly(&network.chain_id).check(&[&excerpt(rest::chain(&session).await?.as_bytes())])?;
@@ -76,41 +148,41 @@ async fn verified<'a>(endpoint: &'a Endpoint, network: &NetworkPlan) -> Result<S
 }
 
 /// The open proposals, and what is missing in them.
-async fn proposals(session: &Session<'_>, voters: &[String]) -> Result<(Vec<Proposal>, Vec<String>), AskError> {
-    // Status 2 is the voting period.
-    let page: Page = session.get(&format!("{PROPOSALS}?proposal_status=2&pagination.limit={}", MOST + 1)).await?;
+async fn proposals(
+    session: &Session<'_>,
+    voters: &[String],
+    slashing: Option<Slashing>,
+) -> Result<(Vec<Proposal>, Vec<String>), AskError> {
+    let (page, module) = read_page(session).await?;
     let (mut proposals, mut gaps) = (Vec::new(), Vec::new());
     if page.proposals.len() > MOST {
         gaps.push(format!("more than {MOST} proposals are open, and only the first {MOST} are read"));
     }
-    for Open { id: Decimal(id), title, voting_end_time, messages } in page.proposals.into_iter().take(MOST) {
-        let mut cast = Vec::new();
+    for open in page.proposals.into_iter().take(MOST) {
+        let (id, mut cast) = (open.id.0, Vec::new());
         for voter in voters {
             let name = excerpt(voter.as_bytes());
-            match vote(session, id, voter).await {
+            match vote(session, module, id, voter).await {
                 Ok(vote) => cast.push((name, vote)),
                 Err(error) => {
                     gaps.push(format!("failed to read the vote of {name} on proposal {id}: {}", error.unknown()));
                 }
             }
         }
-        let update =
-            messages.iter().find(|message| message["@type"] == "/cosmos.slashing.v1beta1.MsgUpdateParams");
-        let slashing = update.and_then(|message| SlashingParams::deserialize(message).ok()?.read());
         proposals.push(Proposal {
             id,
-            title: excerpt(title.as_bytes()),
-            ends: voting_end_time,
+            title: excerpt(open.find_title().as_bytes()),
+            ends: open.voting_end_time,
             votes: cast,
-            slashing,
+            slashing: open.find_slashing(slashing),
         });
     }
     proposals.sort_by_key(|proposal| proposal.ends);
     Ok((proposals, gaps))
 }
 
-async fn vote(session: &Session<'_>, id: u64, voter: &str) -> Result<Option<String>, AskError> {
-    let response = session.fetch(&format!("{PROPOSALS}/{id}/votes/{}", encoded(voter))).await?;
+async fn vote(session: &Session<'_>, module: &str, id: u64, voter: &str) -> Result<Option<String>, AskError> {
+    let response = session.fetch(&format!("{module}/proposals/{id}/votes/{}", encoded(voter))).await?;
     let answer: Value = document(&response.body).unwrap_or_default();
     let Some(options) = answer["vote"]["options"].as_array() else {
         // A missing vote is an error too; only the text distinguishes it.

@@ -259,7 +259,7 @@ fn is_after(text: &str, wall: i64) -> Result<bool, AskError> {
 }
 
 /// A ratio such as `0.500000000000000000`, in millionths.
-fn fraction(text: &str) -> Option<u32> {
+pub(super) fn fraction(text: &str) -> Option<u32> {
     let (whole, rest) = text.split_once('.').unwrap_or((text, ""));
     let micros: String = rest.chars().chain(std::iter::repeat('0')).take(6).collect();
     let value = decimal(whole)?.checked_mul(1_000_000)?.checked_add(decimal(&micros)?)?;

@@ -18,6 +18,8 @@ use crate::{AnySource, Source};
 const VALID: i64 = 60;
 /// Failed rounds in a row after which an address is down: longer than a change of Mainstay's leader.
 const FAILURES: u32 = 4;
+/// The nodes of a chain that has halted stand at most so many blocks apart.
+const HALT_SPREAD: u64 = 10;
 
 pub struct Observer {
     network: NetworkPlan,
@@ -107,6 +109,7 @@ impl Observer {
             let claim = chain.stalled_since.map(|_| Claim::Down).or(chain.head?.rise().map(|_| Claim::Up))?;
             Some(statement(CHAIN, claim, Some(chain.head?.height)))
         });
+        let chain = chain.filter(|chain| !is_disproved(chain, answers.iter().flatten().flatten().copied()));
         let rising = chain.as_ref().filter(|chain| chain.claim == Claim::Up).and_then(|chain| chain.height);
         let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
             let answer = match answer {
@@ -129,6 +132,12 @@ impl Observer {
         });
         chain.into_iter().chain(addresses).collect()
     }
+}
+
+/// Whether a halt is only that of the references, because an endpoint has later blocks.
+fn is_disproved(chain: &Statement, mut heights: impl Iterator<Item = u64>) -> bool {
+    let last = chain.height.filter(|_| chain.claim == Claim::Down);
+    last.is_some_and(|last| heights.any(|height| height > last.saturating_add(HALT_SPREAD)))
 }
 
 impl Address {
@@ -160,6 +169,13 @@ impl Address {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn halt_is_not_claimed_below_the_height_of_an_endpoint() {
+        let (chain_id, subject) = (String::new(), CHAIN.to_owned());
+        let halt = Statement { chain_id, subject, claim: Claim::Down, height: Some(100), time: 0, valid_until: 0 };
+        assert!(is_disproved(&halt, [90, 5_000].into_iter()) && !is_disproved(&halt, [90, 101].into_iter()));
+    }
 
     #[test]
     fn standing_head_counts_only_while_the_chain_rises() {

@@ -130,6 +130,23 @@ async fn forks_of_the_blob_schedule_count_and_the_first_ahead_is_the_next() {
 }
 
 #[tokio::test]
+async fn slashing_is_seen_at_a_beacon_node_that_takes_twenty_ids() {
+    let recording = recorded_answers::recording(BEACON);
+    let server = Server::start(move |path| match path.strip_prefix("/eth/v1/beacon/states/head/validators?id=") {
+        Some(ids) if ids.split("&id=").count() > 20 => Reaction::Send(answer(400, "id must be array")),
+        Some(ids) => {
+            let entry = |id| json!({"index": id, "status": "active_ongoing", "validator": {"pubkey": "", "slashed": id == "31"}});
+            Reaction::Send(ok(json!({"data": ids.split("&id=").map(entry).collect::<Vec<_>>()}).to_string()))
+        }
+        None => recording.reaction(path),
+    })
+    .await;
+    let ids: Vec<_> = (0..32).map(|id: u8| id.to_string()).collect();
+    let poll = polled(&format!("consensus: {{port: 1}}, validators: {ids:?}"), &server, "mainnet").await;
+    assert_eq!((poll.whole(Signal::Tombstoned), poll.whole(Signal::Signing)), (Some(1), Some(1)));
+}
+
+#[tokio::test]
 async fn briefly_blocked_consensus_is_no_silent_signer() {
     crate::telemetry::with_growing_timeout(async |timeout| {
         let (recording, asked) = (recorded_answers::recording(COSMOS), AtomicUsize::new(0));

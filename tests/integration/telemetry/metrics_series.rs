@@ -157,8 +157,25 @@ fn head_rises_during_block_sync() {
         (known(&poll, Signal::Head), known(&poll, Signal::Syncing)),
         (Some(Value::Whole(4_000)), Some(Value::Whole(1)))
     );
-    let state_sync = "cometbft_statesync_syncing{chain_id=\"hub\"} 1\n".to_owned();
-    assert_eq!(known(&last(Exporter::CometBFT, &[state_sync]), Signal::Syncing), Some(Value::Whole(1)));
+    for name in ["cometbft_statesync", "cometbft_consensus_state", "tendermint_consensus_state"] {
+        let state_sync = format!("{name}_syncing{{chain_id=\"hub\"}} 1\n");
+        assert_eq!(
+            known(&last(Exporter::CometBFT, &[state_sync]), Signal::Syncing),
+            Some(Value::Whole(1)),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn immutable_root_is_no_full_disk() {
+    let disk = |kind: &str, free: u8| {
+        format!(
+            "node_filesystem_avail_bytes{{fstype=\"{kind}\"}} {free}\nnode_filesystem_size_bytes{{fstype=\"{kind}\"}} 100\n"
+        )
+    };
+    let used = known(&last(Exporter::Machine, &[disk("erofs", 0) + &disk("ext4", 50)]), Signal::DiskUsedRatio);
+    assert_eq!(used.and_then(|used| used.micros()), Some(500_000));
 }
 
 #[test]

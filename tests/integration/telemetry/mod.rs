@@ -10,6 +10,7 @@ mod duties;
 mod fake_node;
 mod faulty_answers;
 mod fuzz;
+mod governance;
 mod http_client;
 mod jail;
 mod memory;

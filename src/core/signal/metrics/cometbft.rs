@@ -31,6 +31,8 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::new(Signal::Syncing, "tendermint_consensus_fast_syncing").by(Combine::Max).how(How::IsNot(0)),
     // The metrics of block sync do not exist until state sync is over.
     Metric::new(Signal::Syncing, "cometbft_statesync_syncing").by(Combine::Max).how(How::IsNot(0)),
+    Metric::new(Signal::Syncing, "cometbft_consensus_state_syncing").by(Combine::Max).how(How::IsNot(0)),
+    Metric::new(Signal::Syncing, "tendermint_consensus_state_syncing").by(Combine::Max).how(How::IsNot(0)),
     Metric::progress("cometbft_state_block_processing_time_count"),
     Metric::progress("tendermint_state_block_processing_time_count"),
 ];

@@ -38,6 +38,9 @@ const fn custom(name: &str) -> Signal {
     }
 }
 
+/// Labels, each with the values that a series must not have.
+pub type Exclusions = &'static [(&'static str, &'static [&'static str])];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metric {
     /// The signal that it provides.
@@ -45,8 +48,7 @@ pub struct Metric {
     pub name: &'static str,
     /// Labels that a series must have.
     pub labels: &'static [(&'static str, &'static str)],
-    /// A label, and the values of it that a series must not have.
-    pub without: Option<(&'static str, &'static [&'static str])>,
+    pub without: Exclusions,
     /// How to combine several series.
     pub combine: Combine,
     /// How its value is converted to that of the signal.
@@ -102,7 +104,7 @@ pub enum How {
 
 impl Metric {
     const fn new(signal: Signal, name: &'static str) -> Self {
-        Self { signal, name, labels: &[], without: None, combine: Combine::Sum, how: How::AsIs, own: None }
+        Self { signal, name, labels: &[], without: &[], combine: Combine::Sum, how: How::AsIs, own: None }
     }
 
     const fn progress(name: &'static str) -> Self {
@@ -113,8 +115,8 @@ impl Metric {
         Self { labels, ..self }
     }
 
-    const fn without(self, label: &'static str, values: &'static [&'static str]) -> Self {
-        Self { without: Some((label, values)), ..self }
+    const fn without(self, without: Exclusions) -> Self {
+        Self { without, ..self }
     }
 
     const fn by(self, combine: Combine) -> Self {

@@ -36,9 +36,9 @@ pub(super) const RLY: &[Metric] = &[
 pub(super) const HYPERLANE: &[Metric] = &[
     // Messages in `confirm_queue` are delivered, and wait for finality.
     Metric::new(Signal::RelayBacklog, "hyperlane_submitter_queue_length")
-        .without("queue_name", &["confirm_queue"]),
+        .without(&[("queue_name", &["confirm_queue"])]),
     Metric::new(Signal::RelayBacklogAge, "hyperlane_submitter_queue_length")
-        .without("queue_name", &["confirm_queue"])
+        .without(&[("queue_name", &["confirm_queue"])])
         .by(Combine::Max)
         .how(How::NotZero),
     // The oldest of the loops that read the chains counts.

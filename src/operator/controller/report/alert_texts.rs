@@ -54,11 +54,15 @@ pub(super) enum UpgradeCare {
 const UPGRADE_HALT: i64 = 30 * 60_000;
 
 /// Conditions of the chain that have an alert.
-pub(super) const fn network(cause_of_stall: Cause, upgrade: UpgradeCare) -> [ConditionAlert<'static>; 9] {
+pub(super) const fn network(cause_of_stall: Cause, upgrade: UpgradeCare) -> [ConditionAlert<'static>; 10] {
     [
         lasting(ConditionType::WitnessedOutage, "has an outage according to its witnesses"),
         warning(ConditionType::WitnessContradiction, "has a witness that contradicts itself"),
         warning(ConditionType::VoteMissing, "has a proposal that ends soon without our vote"),
+        ConditionAlert {
+            after: 3_600_000,
+            ..warning(ConditionType::GovernanceUnknown, "has had governance that cannot be read for an hour")
+        },
         warning(ConditionType::UpgradeUnprepared, "has nodes that are not prepared for its upgrade"),
         caused(Cause::UpgradeNeeded, ConditionType::UpgradeAtRisk, "has nodes that will not pass its upgrade"),
         warning(ConditionType::SlashingChanged, "has new slashing parameters"),
