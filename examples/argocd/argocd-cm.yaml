@@ -21,7 +21,7 @@ data:
     end
     for _, condition in ipairs(status.conditions or {}) do
       if condition.type == "Paused" and condition.status == "True" and health.status == "Healthy" then
-        health.status = "Suspended"
+        -- Suspended would keep later waves and hooks of a sync waiting.
         health.message = condition.message
       end
     end

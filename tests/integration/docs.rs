@@ -154,7 +154,7 @@ fn known_metrics() -> String {
         for Metric { signal, name, labels, without, combine, how, own } in known(exporter) {
             let mut labels: Vec<_> =
                 labels.iter().map(|(label, value)| format!("`{label}=\"{value}\"`")).collect();
-            labels.extend(without.map(|(label, values)| format!("`{label}!~\"{}\"`", values.join("\\|"))));
+            labels.extend(without.iter().map(|(label, values)| format!("`{label}!~\"{}\"`", values.join("\\|"))));
             labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
             let how = match how {
                 How::AsIs => "the value".to_owned(),
@@ -263,7 +263,7 @@ fn argo_cd_shows_the_health_of_resources() {
     for kind in ["NodeHealthPolicy", "Network", "FailoverGroup"] {
         assert_eq!(health(kind, &object(2, "True", "False")), "Healthy: why");
         assert_eq!(health(kind, &object(2, "False", "True")), "Degraded: why");
-        assert_eq!(health(kind, &object(2, "True", "True")), "Suspended: release");
+        assert_eq!(health(kind, &object(2, "True", "True")), "Healthy: release");
         assert!(health(kind, &object(1, "True", "False")).starts_with("Progressing: "));
         assert!(health(kind, "{metadata = {generation = 1}}").starts_with("Progressing: "));
     }
