@@ -48,6 +48,8 @@ pub async fn connect(total: Option<Duration>) -> Result<Cluster, kube::Error> {
     config.default_retry = false;
     let namespace = config.default_namespace.clone();
     let url = config.cluster_url.to_string().trim_end_matches('/').to_owned();
+    let route =
+        proxy.as_ref().map_or_else(|| url.clone(), |proxy| format!("{url} through the proxy {}", proxy.uri()));
     // Runs the credential plugin of the kubeconfig, which blocks. It has no deadline: it may ask for a password.
     let builder = tokio::task::spawn_blocking(move || match proxy {
         Some(proxy) => Ok(ClientBuilder::new(proxy::connect_through(&proxy, &config)?, config.default_namespace)),
@@ -55,7 +57,7 @@ pub async fn connect(total: Option<Duration>) -> Result<Cluster, kube::Error> {
     });
     let builder = announced("the credential plugin of the kubeconfig", &AtomicBool::new(false), builder).await;
     let builder = builder.map_err(|error| kube::Error::Service(error.into()))??;
-    let requests = layer_fn(|service| Requests::new(service, url.clone(), total).into_service());
+    let requests = layer_fn(|service| Requests::new(service, route.clone(), total).into_service());
     Ok(Cluster { client: builder.with_layer(&requests).build(), namespace, url })
 }
 

@@ -19,7 +19,14 @@ use super::{Point, RecordingError, milliseconds};
 /// Series of one height that differ by more blocks are not of the same chain or stage.
 const HEIGHTS_APART: f64 = 1_000.0;
 /// Pods of one name are different ones if they differ in one of these.
-const PLACE_LABELS: [&str; 2] = ["namespace", "cluster"];
+const PLACE_LABELS: [&str; 6] = [
+    "namespace",
+    "kubernetes_namespace",
+    "exported_namespace",
+    "k8s_namespace_name",
+    "cluster",
+    "k8s_cluster_name",
+];
 /// Series that differ only in these are one measurement, scraped through two Services, by two servers or at two addresses.
 const SCRAPE_LABELS: [&str; 7] =
     ["job", "service", "instance", "endpoint", "prometheus", "prometheus_replica", "replica"];
@@ -272,7 +279,7 @@ mod tests {
         for label in ["service", "instance", "prometheus_replica"] {
             assert_eq!(peers(label).unwrap(), [Value::Whole(30)], "{label}");
         }
-        for label in ["namespace", "cluster"] {
+        for label in ["namespace", "kubernetes_namespace", "cluster"] {
             assert!(peers(label).unwrap_err().to_string().contains(label));
         }
     }

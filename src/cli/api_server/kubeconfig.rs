@@ -1,6 +1,6 @@
 //! Which cluster a command talks to, with the flags of kubectl.
 
-use std::{fmt::Write as _, path::PathBuf, sync::OnceLock};
+use std::{env, fmt::Write as _, path::PathBuf, sync::OnceLock};
 
 use kube::{
     Config,
@@ -48,7 +48,7 @@ impl ClusterChoice {
 
     /// The configuration, and the `proxy-url` of its cluster.
     pub(super) async fn read_kubeconfig(&self) -> Result<(Config, Option<String>), KubeconfigError> {
-        let file = self.kubeconfig.as_ref().map_or_else(Kubeconfig::read, Kubeconfig::read_from)?;
+        let file = self.kubeconfig.as_ref().map_or_else(read_listed_files, Kubeconfig::read_from)?;
         let context = self.context.clone().or_else(|| file.current_context.clone());
         let find_proxy = || {
             let context = file.contexts.iter().find(|of| Some(&of.name) == context.as_ref())?.context.as_ref()?;
@@ -58,4 +58,14 @@ impl ClusterChoice {
         let options = KubeConfigOptions { context, ..KubeConfigOptions::default() };
         Ok((Config::from_custom_kubeconfig(file, &options).await?, proxy))
     }
+}
+
+/// kubectl skips the files of `KUBECONFIG` that do not exist; kube 5.0.0 fails.
+fn read_listed_files() -> Result<Kubeconfig, KubeconfigError> {
+    let listed = env::var_os("KUBECONFIG").unwrap_or_default();
+    let files: Vec<_> = env::split_paths(&listed).filter(|file| file.exists()).collect();
+    if files.is_empty() {
+        return Kubeconfig::read();
+    }
+    files.iter().try_fold(Kubeconfig::default(), |all, file| all.merge(Kubeconfig::read_from(file)?))
 }

@@ -73,7 +73,7 @@ fn errors_name_the_file_the_place_and_the_fix() {
         ),
         (
             "sinks: {a: {mail: {}}}".to_owned(),
-            "sinks.a: unknown field `mail`, expected one of `namespaces`, `minSeverity`, `reminders`, `webhook`",
+            "sinks.a: unknown field `mail`, expected one of `namespaces`, `minSeverity`, `reminders`, `proxyUrl`, `webhook`",
         ),
         (webhook("uri: x"), "sinks.a.webhook: unknown field `uri`, expected `url` or `urlFile`"),
         (webhook("authorizationFile: /x"), "sinks.a.webhook: write either `url` or `urlFile`"),

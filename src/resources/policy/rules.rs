@@ -30,6 +30,7 @@ use crate::{Duration, Threshold, threshold::ends_with_one_of};
 #[x_kube(validation = Rule::new(hysteresis("above", "below", "<=")).message("inverted hysteresis: clear.below must be at most above, and written in the same unit").field_path(".clear"))]
 #[x_kube(validation = Rule::new(hysteresis("below", "above", ">=")).message("inverted hysteresis: clear.above must be at least below, and written in the same unit").field_path(".clear"))]
 #[x_kube(validation = Rule::new(format!("!has(self.signal) || self.signal in {} || self.signal.startsWith('custom/') || ((!has(self.above) || !{}) && (!has(self.below) || !{}))", time_signals(), is_duration("self.above"), is_duration("self.below"))).message("this signal is not a time: write a plain number"))]
+#[x_kube(validation = Rule::new(format!("!has(self.signal) || self.signal.endsWith('_ratio') || self.signal in ['gas_utilisation', 'feed_overdue'] || self.signal.startsWith('custom/') || ((!has(self.above) || !{}) && (!has(self.below) || !{}))", is_percentage("self.above"), is_percentage("self.below"))).message("this signal is not a share: write a plain number"))]
 pub struct HealthRule {
     /// Name of the rule, unique in the policy. `preset/NAME` replaces that rule of the preset.
     #[schemars(length(min = 1, max = 63))]
@@ -127,8 +128,10 @@ pub enum Severity {
 fn hysteresis(outer: &str, inner: &str, relation: &str) -> String {
     let (edge, back) = (format!("self.{outer}"), format!("self.clear.{inner}"));
     let (edge_is_duration, back_is_duration) = (is_duration(&edge), is_duration(&back));
+    // Cutting off the sign of a percentage would exceed the cost limit of Kubernetes 1.33, so the operator compares those.
+    let has_percentage = format!("{} || {}", is_percentage(&edge), is_percentage(&back));
     format!(
-        "!has({edge}) || !has(self.clear) || !has({back}) || ({edge_is_duration} \
+        "!has({edge}) || !has(self.clear) || !has({back}) || {has_percentage} || ({edge_is_duration} \
          ? {back_is_duration} && duration({back}) {relation} duration({edge}) \
          : !{back_is_duration} && double({back}) {relation} double({edge}))"
     )
@@ -137,6 +140,10 @@ fn hysteresis(outer: &str, inner: &str, relation: &str) -> String {
 /// CEL: whether the threshold `field` has a unit of time.
 fn is_duration(field: &str) -> String {
     ends_with_one_of(field, "smh")
+}
+
+fn is_percentage(field: &str) -> String {
+    ends_with_one_of(field, "%")
 }
 
 // serde's `skip_serializing_if` passes a reference.

@@ -113,6 +113,22 @@ async fn proxy_of_the_environment_leaves_a_server_on_loopback_alone() {
 }
 
 #[tokio::test]
+async fn missing_file_in_the_list_of_kubeconfigs_is_skipped() {
+    let mut cli = Cli::new(&cluster(&["ops"], 0).await, "token");
+    cli.lists_missing_file = true;
+    let output = cli.run(&["stop", "--why", "x"]).await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+}
+
+#[tokio::test]
+async fn error_names_the_proxy_without_its_password() {
+    let file = write_contexts(&json!({"server": CLOSED, "proxy-url": "socks5://user:secret@127.0.0.1:2"}));
+    let arguments = ["status", "--kubeconfig", file.path().to_str().unwrap(), "--context", "other"];
+    let output = Cli::new(CLOSED, "token").run(&arguments).await;
+    assert!(output.stderr.contains("through the proxy socks5://127.0.0.1:2"), "{output:?}");
+}
+
+#[tokio::test]
 async fn stop_does_not_choose_between_installations() {
     let output = Cli::new(&cluster(&["a", "b"], 0).await, "token").run(&["stop", "--why", "x"]).await;
     assert!(output.code == Some(2) && output.stderr.contains("a/mainstay, b/mainstay"), "{output:?}");

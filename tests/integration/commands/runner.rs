@@ -22,6 +22,8 @@ pub struct Cli {
     folder: TempDir,
     /// The value of `MAINSTAY_INSTALLATION`.
     pub installation: &'static str,
+    /// Whether `KUBECONFIG` begins with a file that does not exist.
+    pub lists_missing_file: bool,
     /// Further variables of its environment.
     pub variables: &'static [(&'static str, &'static str)],
 }
@@ -30,12 +32,14 @@ impl Cli {
     pub fn new(url: &str, token: &str) -> Self {
         let folder = TempDir::new().unwrap();
         write_kubeconfig(&folder.path().join("kubeconfig"), url, token);
-        Self { folder, installation: "", variables: &[] }
+        Self { folder, installation: "", lists_missing_file: false, variables: &[] }
     }
 
     pub async fn run(&self, arguments: &[&str]) -> Output {
         let mut command = Command::new(PROGRAM);
-        command.args(arguments).env("KUBECONFIG", self.folder.path().join("kubeconfig"));
+        let files = ["missing", "kubeconfig"].map(|name| self.folder.path().join(name));
+        let list = if self.lists_missing_file { &files[..] } else { &files[1..] };
+        command.args(arguments).env("KUBECONFIG", std::env::join_paths(list).unwrap());
         command.envs(self.variables.iter().copied());
         command.env("MAINSTAY_INSTALLATION", self.installation).stdin(Stdio::null()).kill_on_drop(true);
         let output = timeout(PATIENCE, command.output()).await;
