@@ -191,9 +191,13 @@ pub(super) fn find_unproven_rollout(
 ) -> Option<Server> {
     let soak = entry.policy.escalation.rollout.as_ref()?.soak.as_millis();
     let (at, last) = find_rollout_of(entry, target, journal)?;
-    let began = mono_of(at, now);
-    let has_soaked =
-        entry.history.health[target.slot].is_some_and(|of| of.until.since(of.since.max(began)) >= soak);
+    // A validator client that never attests counts as healthy for two epochs, so only a verified pod soaks from its start.
+    let began = match last.phase() {
+        Phase::Succeeded => Some(at),
+        phase => changed_at(last).filter(|_| phase.is_final()),
+    };
+    let health = entry.history.health[target.slot].zip(began);
+    let has_soaked = health.is_some_and(|(of, began)| of.until.since(of.since.max(mono_of(began, now))) >= soak);
     // This process has not seen the time after the rollout.
     let is_old = last.phase() == Phase::Succeeded
         && changed_at(last)

@@ -261,6 +261,14 @@ fn rollout_that_stops_ahead_of_a_fork_is_paged() {
 }
 
 #[test]
+fn validator_client_that_never_attests_after_a_rollout_is_paged_and_not_restarted() {
+    let report = run("network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [BadRelease], for: 20m,
+         workloads: [{name: validator, role: Validator, client: teku, policy: {remediation: {restart: {}, rollout: {}, page: {}}}}],
+         events: [{fault: rollout}, {fault: missesDuties, afterRestart: true, endedBy: [configuration]}]");
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+}
+
+#[test]
 fn other_faults_are_not_blamed_on_a_release() {
     let stall = "{fault: stalled, targets: [nodes-1], at: 90s, endedBy: [restart]}";
     let machine = "{fault: machineLost, targets: [nodes-1], at: 1m, lasts: 4m}";
