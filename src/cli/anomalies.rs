@@ -9,6 +9,7 @@ use mainstay_analysis::{
 };
 
 use super::{
+    progress::Progress,
     recording::recording,
     terminal::{CliError, print, warn},
 };
@@ -37,7 +38,9 @@ enum Output {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let mut rows = Vec::new();
     for file in args.recordings.chunks(1) {
-        match find(&recording(file, args.label.as_deref(), Repeats::AllowFew)?) {
+        let recording = recording(file, args.label.as_deref(), Repeats::AllowFew)?;
+        let _progress = Progress::show(format!("searching {}", file[0]));
+        match find(&recording) {
             Some(found) => rows.extend(found),
             None => warn(&format!(
                 "{} was not searched: it needs 49 samples, a minute or more apart, of a signal that is no height or flag and does not run out",
@@ -56,19 +59,20 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 
 fn text(rows: &[Row]) -> String {
     let mut page = String::new();
-    for Row { time, target, signal, value, expected, score } in rows {
+    for Row { time, target, signal, value, expected, score, notice } in rows {
         let _ = writeln!(
             page,
-            "{time}  {target}: {} was {value} instead of about {} (score {score})",
+            "{time}  {target}: {} was {value} instead of about {} (score {score}){}",
             signal.name(),
-            rounded(*expected)
+            rounded(*expected),
+            if *notice { "; it lasted, and has a notice" } else { "" }
         );
     }
-    format!("{page}anomalies: {}\n", rows.len())
+    format!("{page}anomalies: {}\nnotices: {}\n", rows.len(), rows.iter().filter(|row| row.notice).count())
 }
 
 fn csv(rows: Vec<Row>) -> Result<String, CliError> {
-    let header = b"time,target,signal,value,expected,score\n".to_vec();
+    let header = b"time,target,signal,value,expected,score,notice\n".to_vec();
     let mut writer = csv::WriterBuilder::new().has_headers(false).from_writer(header);
     for mut row in rows {
         // A spreadsheet would run it as a formula.
@@ -97,11 +101,21 @@ mod tests {
     #[test]
     fn spike_is_one_row_and_no_formula() {
         let rows: Vec<_> = spike(1).lines().skip(1).map(str::to_owned).collect();
-        assert_eq!(rows, ["1970-01-02T01:00:00Z,\"'=a,b\",mempool,90.0,3.0,1000.0"]);
+        assert_eq!(rows, ["1970-01-02T01:00:00Z,\"'=a,b\",mempool,90.0,3.0,1000.0,false"]);
+    }
+
+    #[test]
+    fn only_a_lasting_change_for_the_worse_has_a_notice() {
+        for (signal, notice) in [(Signal::Mempool, true), (Signal::Peers, false)] {
+            let value = |minute| Value::Whole(if minute > 4_000 { 90 } else { 3 });
+            let points = (0..4_100).map(|minute| ("a".to_owned(), signal, minute * 60_000, value(minute)));
+            let rows = find(&Recording::of(points).unwrap()).unwrap();
+            assert_eq!(rows.iter().map(|row| row.notice).collect::<Vec<_>>(), [notice]);
+        }
     }
 
     #[test]
     fn unhealthy_target_is_not_searched() {
-        assert_eq!(spike(0), "time,target,signal,value,expected,score\n");
+        assert_eq!(spike(0), "time,target,signal,value,expected,score,notice\n");
     }
 }

@@ -1,11 +1,12 @@
-//! When one series reaches a limit. It keeps the distance to the limit, negative until then, at three resolutions.
+//! When one series reaches a limit.
 
 use mainstay_core::signal::Arrival;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Goal, Seasonal,
-    numbers::{HOUR, Prediction, float, hours, median, narrow, whole},
+    Goal,
+    history::{BLOCKS_A_DAY, History},
+    numbers::{HOUR, Prediction, float, hours, median, whole},
     trend::Trend,
 };
 
@@ -15,114 +16,166 @@ const FURTHEST: f64 = 60.0 * 24.0;
 const WIDEST: f64 = 3.0;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Forecaster {
-    /// Means of the hours before `hour`.
-    hourly: Vec<f32>,
-    hour: i64,
-    /// Sum and number of the samples in that hour.
-    partial: (f64, f64),
-    /// Samples at the goal's step, and at ten times that.
-    recent: [Vec<(i64, f32)>; 2],
-    #[serde(skip)]
-    seasonal: Option<Box<Seasonal>>,
+pub struct Forecaster(pub(super) History);
+
+/// One sample and its past. Times are hours.
+struct Moment<'a> {
+    goal: &'a Goal,
+    history: &'a History,
+    at: i64,
+    distance: f64,
 }
 
 impl Forecaster {
-    /// Takes a sample at a Unix time in milliseconds. `None`: the limit is too far away, or the range is too wide.
+    /// Takes a sample at a Unix time in milliseconds. `None`: the limit is too far away, the range is too wide, or the
+    /// series has turned back from here before.
     pub fn observe(&mut self, goal: &Goal, at: i64, value: f64) -> Option<Arrival> {
         let distance = (value - float(goal.limit.reaches) / 1e6) * if goal.limit.falling { -1.0 } else { 1.0 };
-        self.record(goal.step(), at, distance);
+        self.0.record(goal.step(), at, distance);
         if distance >= 0.0 {
             return Some(Arrival::default());
         }
-        // The mean of the last complete hour belongs to its middle.
-        let age = hours(at - self.hour * HOUR) + 0.5;
-        self.by_trend(goal, at, age, distance).or_else(|| {
-            let seasonal = self.seasonal.as_ref()?;
-            // After a reset the model is outdated until it has seen the new level.
-            let (expected, error) = seasonal.predict(age);
-            let shift = (distance - expected + error).min(0.0);
-            arrival(goal, FURTHEST, |ahead| {
+        let moment = Moment { goal, history: &self.0, at, distance };
+        let of_level = moment.by_trend().or_else(|| moment.by_season()).or_else(|| moment.by_bursts());
+        of_level.into_iter().chain(moment.by_peaks()).min_by_key(|arrival| arrival.expected)
+    }
+
+    /// Whether the newest sample is no further from the limit than the one 60 steps before.
+    pub(super) fn approaches(&self) -> bool {
+        self.0.recent[0].first().zip(self.0.recent[0].last()).is_some_and(|(first, last)| last.1 >= first.1)
+    }
+}
+
+impl Moment<'_> {
+    fn warning(&self) -> f64 {
+        hours(self.goal.limit.within.cast_signed())
+    }
+
+    /// How far ahead a rise of `span` hours is extended.
+    fn reach(&self, span: f64) -> f64 {
+        let (age, warning) = (float(self.history.hourly.len() + 1), self.warning());
+        if !self.goal.may_swing() || (age > warning && span >= warning / 12.0) {
+            return (span * self.goal.reach).min(FURTHEST);
+        }
+        // It may be the first rise of a swing. Before a day has passed, even the routine of the day is unknown.
+        span.min(if age <= (warning / 2.0).min(24.0) { age / 2.0 } else { FURTHEST })
+    }
+
+    /// The forecast for a rise in the last `span` hours, unless such a rise was undone before.
+    fn unless_usual(&self, rise: f64, span: f64, forecast: impl FnOnce() -> Option<Arrival>) -> Option<Arrival> {
+        let swings = self.goal.may_swing().then(|| self.history.swings()).into_iter().flatten();
+        let like_this = swings.filter(|swing| swing.explains(rise, span, self.distance));
+        let (shortest, count) =
+            like_this.fold((f64::MAX, 0), |(least, count), of| (of.duration.min(least), count + 1));
+        match count {
+            0 => forecast(),
+            _ if shortest <= float(count.min(2)) * self.warning() => None,
+            // So rare a turn may be the work of a person, who still needs a warning.
+            _ => forecast().filter(|arrival| {
+                !(self.goal.limit.within / 3..=self.goal.limit.clears_beyond()).contains(&arrival.expected)
+            }),
+        }
+    }
+
+    /// The narrowest forecast of all windows.
+    fn by_trend(&self) -> Option<Arrival> {
+        let (distance, tracks) = (self.distance, self.history.tracks(self.at));
+        let windows = tracks
+            .iter()
+            .flat_map(|points| Trend::WINDOWS.map(|length| points.get(points.len().checked_sub(length)?..)));
+        // Most series hardly move, and need no fit.
+        let approaching =
+            windows.flatten().filter(|points| 2.0 * self.goal.reach * (distance - points[0].1) > -distance);
+        let forecast = |trend: Trend| {
+            let (expected, error) = trend.predict(0.0);
+            // One sample is noisier than the hourly means that the error may come from.
+            let jitter = || median(tracks[0].windows(2).map(|pair| (pair[1].1 - pair[0].1).abs()));
+            let beyond = (distance - expected).abs() - 2.0 * error + distance / 20.0;
+            let fits = beyond <= 0.0 || (tracks[0].len() > 10 && beyond <= 4.0 * jitter());
+            (fits && trend.slope > 0.0).then(|| self.arrive_by(&trend))?
+        };
+        narrowest(approaching.filter_map(|points| {
+            self.unless_usual(distance - points[0].1, -points[0].0, || forecast(Trend::fit(points)))
+        }))
+    }
+
+    fn by_season(&self) -> Option<Arrival> {
+        let (seasonal, age) = (self.history.seasonal()?, self.history.age(self.at));
+        if seasonal.highest_until(age + FURTHEST) < 0.0 {
+            return None;
+        }
+        // After a reset the model is outdated until it has seen the new level.
+        let (expected, error) = seasonal.predict(age);
+        let shift = (self.distance - expected + error).min(0.0);
+        let days = 4.0 * 24.0;
+        self.unless_usual(seasonal.drift * days, days, || {
+            self.find_arrival(FURTHEST, 0.0, |ahead| {
                 let (value, error) = seasonal.predict(age + ahead);
                 (value + shift, error)
             })
         })
     }
 
-    fn record(&mut self, step: i64, at: i64, distance: f64) {
-        let hour = at.div_euclid(HOUR);
-        if !(0..=24).contains(&(hour - self.hour)) {
-            *self = Self { hour, ..Self::default() };
+    fn by_bursts(&self) -> Option<Arrival> {
+        // Its range cannot become narrow before the warning is due.
+        let due = hours(self.goal.limit.clears_beyond().cast_signed());
+        let windows = self.history.bursts().iter().filter(|(first, _)| self.distance > *first);
+        narrowest(windows.filter_map(|(first, bursts)| {
+            self.unless_usual(self.distance - first, bursts.span, || {
+                self.find_arrival(self.reach(bursts.span), due, |ahead| {
+                    let (change, error) = bursts.predict(ahead);
+                    (self.distance + change, error)
+                })
+            })
+        }))
+    }
+
+    /// What swings and grows reaches its limit with a peak.
+    fn by_peaks(&self) -> Option<Arrival> {
+        let before = self.history.hourly.iter().rev().skip(24).take(48).copied().reduce(f32::min)?;
+        if !self.goal.may_swing() || self.distance < f64::from(before) || self.history.swings().nth(2).is_none() {
+            return None;
         }
-        if hour > self.hour && self.partial.1 > 0.0 {
-            let (mean, missing) = (self.partial.0 / self.partial.1, hour - self.hour);
-            self.hourly
-                .extend((0..missing).map(|gap| narrow(mean + (distance - mean) * float(gap) / float(missing))));
-            self.hourly.drain(..self.hourly.len().saturating_sub(Seasonal::MOST));
-            (self.partial, self.seasonal) = ((0.0, 0.0), None);
-        }
-        (self.hour, self.partial) = (hour, (self.partial.0 + distance, self.partial.1 + 1.0));
-        if self.seasonal.is_none() && self.hourly.len() >= Seasonal::FEWEST {
-            self.seasonal =
-                Seasonal::fit(&self.hourly.iter().copied().map(f64::from).collect::<Vec<_>>()).map(Box::new);
-        }
-        for (samples, step) in self.recent.iter_mut().zip([step, 10 * step]) {
-            if samples.last().is_none_or(|(last, _)| at / step > last / step) {
-                samples.drain(..samples.len().saturating_sub(Trend::WINDOWS[0] - 1));
-                samples.push((at, narrow(distance)));
+        narrowest([BLOCKS_A_DAY, 2 * BLOCKS_A_DAY].into_iter().filter_map(|blocks| {
+            let trend = Trend::fit(&self.history.peaks(blocks, Trend::PARTS)?);
+            self.unless_usual(trend.slope * trend.span, trend.span, || self.arrive_by(&trend))
+        }))
+    }
+
+    fn arrive_by(&self, trend: &Trend) -> Option<Arrival> {
+        let furthest = self.reach(trend.span);
+        // Most trends end here, before the search.
+        (trend.predict(furthest).0 >= 0.0)
+            .then(|| self.find_arrival(furthest, 0.0, |ahead| trend.predict(ahead)))?
+    }
+
+    /// When a prediction and the two ends of its range first reach 0, if the former does within `furthest` hours. Within
+    /// `due` hours its range may have any width.
+    fn find_arrival(&self, furthest: f64, due: f64, predict: impl Fn(f64) -> Prediction) -> Option<Arrival> {
+        // Close to the limit, noise brings the earliest time near 0. The warning must not end for that.
+        let (imminent, due) = if self.goal.alerts { (self.warning() / 8.0, due) } else { (0.0, 0.0) };
+        let (mut ahead, mut earliest, mut expected) = (0.0_f64, None, None);
+        loop {
+            let before = ahead;
+            // Steps of 4 %, and of at least a second.
+            ahead += (0.04 * before).max(1.0 / 3600.0);
+            let (value, error) = predict(ahead);
+            earliest = earliest.or((value + error >= 0.0).then_some(before));
+            expected = expected.or((value >= 0.0).then_some(ahead));
+            // Within ten minutes no range is too wide to act on.
+            let is_wide = earliest.is_some_and(|earliest| ahead > imminent.max(WIDEST * earliest + 1.0 / 6.0));
+            if (is_wide && expected.unwrap_or(ahead) > due) || (expected.is_none() && ahead > furthest) {
+                return None;
+            }
+            if value - error >= 0.0 || (is_wide && ahead > FURTHEST) {
+                let [earliest, expected, latest] =
+                    [earliest?, expected?, ahead].map(|at| whole(at * float(HOUR)).unsigned_abs());
+                return Some(Arrival { earliest, expected, latest });
             }
         }
     }
-
-    /// The narrowest forecast of all windows.
-    fn by_trend(&self, goal: &Goal, at: i64, age: f64, distance: f64) -> Option<Arrival> {
-        let [fine, coarse] = self.recent.each_ref().map(|samples| {
-            samples.iter().map(|(then, value)| (hours(then - at), f64::from(*value))).collect::<Vec<_>>()
-        });
-        let hourly = self.hourly.iter().rev().take(Trend::WINDOWS[0]).enumerate().rev();
-        let tracks = [fine, coarse, hourly.map(|(back, value)| (-age - float(back), f64::from(*value))).collect()];
-        // A rise that recurs every day also ends every day.
-        let usual = self.seasonal.as_ref().map_or(0.0, |seasonal| 1.5 * seasonal.daily_rise);
-        let windows = tracks
-            .iter()
-            .flat_map(|points| Trend::WINDOWS.map(|length| points.get(points.len().checked_sub(length)?..)));
-        // Most series hardly move, and need no fit.
-        let approaching =
-            windows.flatten().filter(|points| 2.0 * goal.reach * (distance - points[0].1) > -distance);
-        let arrivals = approaching.map(Trend::fit).filter(|trend| trend.slope > usual).filter_map(|trend| {
-            let (expected, error) = trend.predict(0.0);
-            // One sample is noisier than the hourly means that the error may come from.
-            let jitter = || median(tracks[0].windows(2).map(|pair| (pair[1].1 - pair[0].1).abs()));
-            let beyond = (distance - expected).abs() - 2.0 * error + distance / 20.0;
-            let fits = beyond <= 0.0 || (tracks[0].len() > 10 && beyond <= 4.0 * jitter());
-            fits.then(|| arrival(goal, (goal.reach * trend.span).min(FURTHEST), |ahead| trend.predict(ahead)))?
-        });
-        arrivals.min_by_key(|arrival| 1000 * arrival.latest / arrival.earliest.max(1))
-    }
 }
 
-/// When a prediction and the two ends of its range first reach 0, if the former does within `furthest` hours.
-fn arrival(goal: &Goal, furthest: f64, predict: impl Fn(f64) -> Prediction) -> Option<Arrival> {
-    // Close to the limit, noise brings the earliest time near 0. The warning must not end for that.
-    let imminent = if goal.alerts { hours(goal.limit.within.cast_signed()) / 8.0 } else { 0.0 };
-    let (mut ahead, mut earliest, mut expected) = (0.0_f64, None, None);
-    loop {
-        let before = ahead;
-        // Steps of 4 %, and of at least a second.
-        ahead += (0.04 * before).max(1.0 / 3600.0);
-        let (value, error) = predict(ahead);
-        earliest = earliest.or((value + error >= 0.0).then_some(before));
-        expected = expected.or((value >= 0.0).then_some(ahead));
-        // Within ten minutes no range is too wide to act on.
-        if earliest.is_some_and(|earliest| ahead > imminent.max(WIDEST * earliest + 1.0 / 6.0))
-            || (expected.is_none() && ahead > furthest)
-        {
-            return None;
-        }
-        if value - error >= 0.0 {
-            let [earliest, expected, latest] =
-                [earliest?, expected?, ahead].map(|at| whole(at * float(HOUR)).unsigned_abs());
-            return Some(Arrival { earliest, expected, latest });
-        }
-    }
+fn narrowest(arrivals: impl Iterator<Item = Arrival>) -> Option<Arrival> {
+    arrivals.min_by_key(|arrival| 1000 * arrival.latest / arrival.earliest.max(1))
 }

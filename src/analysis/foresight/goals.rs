@@ -64,6 +64,11 @@ impl Goal {
         goals
     }
 
+    /// Whether a rise may be undone as a matter of routine. An earlier run of missed blocks does not excuse the next.
+    pub(super) fn may_swing(&self) -> bool {
+        self.alerts && !matches!(self.signal, Signal::MissedRatio | Signal::MissedBlocks | Signal::HeadLag)
+    }
+
     pub(super) fn step(&self) -> i64 {
         step(self.limit)
     }

@@ -17,6 +17,8 @@ const MINUTE: u64 = 60_000;
 const DAY: f64 = 86_400_000.0;
 /// Thresholds lie beyond the normal range by these multiples of its distance from the median.
 const MARGINS: [f64; 3] = [0.5, 1.5, 4.0];
+/// The operator reads heads at different moments, and sees lags of a few blocks that a recording does not have.
+const LEAST_LAG: f64 = 5.0;
 /// A proposal may have alerted once per target in so many days: a history has incidents, too.
 const DAYS_PER_ALERT: f64 = 14.0;
 
@@ -85,9 +87,13 @@ fn candidates(signal: Signal, [low, middle, high]: Range, spacing: u64) -> Vec<R
     let edge = if falls { low } else { high };
     let counts = matches!(signal.unit(), Unit::Count | Unit::Blocks);
     let width = (edge - middle).abs().max(middle.abs() / 10.0).max(if counts { 2.0 } else { 0.001 });
+    let least = if signal == Signal::HeadLag { LEAST_LAG } else { f64::MIN };
     let mut thresholds = Vec::from(MARGINS.map(|margin| {
-        let threshold =
-            if falls { (edge - margin * width).max(edge / (1.0 + margin)) } else { edge + margin * width };
+        let threshold = if falls {
+            (edge - margin * width).max(edge / (1.0 + margin))
+        } else {
+            (edge + margin * width).max(least)
+        };
         rounded(if counts { threshold.ceil() } else { threshold })
     }));
     thresholds.dedup();
@@ -132,7 +138,7 @@ pub fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
         |points: &[_]| -> Series { points.iter().filter_map(|(at, value)| Some((*at, number(value)?))).collect() };
     let mut heads = BTreeMap::<i64, Vec<f64>>::new();
     for (at, head) in
-        history.series().filter(|(_, signal, _)| *signal == Signal::Head).flat_map(|(.., points)| numbers(points))
+        history.series().filter(|(_, signal, _)| *signal == Signal::Head).flat_map(|(.., points)| numbers(&points))
     {
         heads.entry(at).or_default().push(head);
     }
@@ -142,10 +148,10 @@ pub fn by_signal(history: &Recording) -> BTreeMap<Signal, Vec<Series>> {
     for (_, signal, points) in history.series().filter(|(target, ..)| !target.starts_with('@')) {
         let is_counter = matches!(signal, Signal::Restarts | Signal::MissedBlocks | Signal::ScheduledFork);
         if signal == Signal::Head && !network.is_empty() {
-            let lags = numbers(points).into_iter().filter_map(|(at, head)| Some((at, network.get(&at)? - head)));
+            let lags = numbers(&points).into_iter().filter_map(|(at, head)| Some((at, network.get(&at)? - head)));
             signals.entry(Signal::HeadLag).or_default().push(lags.collect());
         } else if !is_counter && !matches!(signal.unit(), Unit::Flag | Unit::Height | Unit::Text) {
-            signals.entry(signal).or_default().push(numbers(points));
+            signals.entry(signal).or_default().push(numbers(&points));
         }
     }
     signals

@@ -14,11 +14,9 @@ pub struct Seasonal {
     /// The hours of the next week, without the drift.
     profile: [f64; WEEK],
     /// Per hour.
-    drift: f64,
+    pub(super) drift: f64,
     offset: Offset,
     errors: [f64; HORIZONS.len()],
-    /// The fastest rise per hour that occurs on most days.
-    pub(super) daily_rise: f64,
 }
 
 /// How far the last hour and the last day were from the profile.
@@ -51,8 +49,6 @@ impl Seasonal {
         if drift != 0.0 {
             remove_reset(&mut values);
         }
-        let rise = |day: &[f64]| day.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max);
-        let daily_rise = median(values.rchunks_exact(24).map(rise));
         for (hour, value) in values.iter_mut().enumerate() {
             *value += drift * float(last - hour);
         }
@@ -86,8 +82,13 @@ impl Seasonal {
             drift,
             offset: offset(last),
             errors,
-            daily_rise,
         })
+    }
+
+    /// No value that is predicted for so many hours is higher.
+    pub(super) fn highest_until(&self, ahead: f64) -> f64 {
+        let offset = self.offset.hour.abs() + 2.0 * self.offset.day.abs();
+        self.profile.iter().copied().fold(f64::MIN, f64::max) + offset + (self.drift * ahead).max(0.0)
     }
 
     /// The value so many hours after the last one, and half the width of its 95 % range.

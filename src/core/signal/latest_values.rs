@@ -20,6 +20,8 @@ pub struct LatestValues {
     records: Vec<Record>,
     /// See [`super::Reported::subjects`]. Not in the records, because few targets have any.
     subjects: Vec<(Signal, String)>,
+    /// See [`super::Reported::balances`].
+    pub balances: Box<[(String, i64)]>,
     pub lag: LagTrend,
     /// What shows that the newest failed poll is the target's fault, other than a successful probe elsewhere.
     pub fault: Option<Fault>,
@@ -189,6 +191,10 @@ impl LatestValues {
         }
         self.subjects.retain(|(signal, _)| poll.value(*signal).is_none_or(Result::is_err));
         self.subjects.extend_from_slice(&poll.reported.subjects);
+        let is_owner = || self.owner(Signal::WalletBalance).is_some_and(|record| record.rank == rank);
+        if poll.value(Signal::WalletBalance).is_some_and(Result::is_ok) && is_owner() {
+            self.balances = poll.reported.balances.as_slice().into();
+        }
         if self.records.len() > known {
             self.records.shrink_to_fit();
         }

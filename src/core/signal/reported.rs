@@ -14,6 +14,8 @@ pub struct Reported {
     pub positions: Vec<(String, Position)>,
     /// For signals that are the worst of several series: the chain or channel of that one, safe to display.
     pub subjects: Vec<(Signal, String)>,
+    /// If it has several wallets: the name of each, safe to display, and its balance in millionths of its coin.
+    pub balances: Vec<(String, i64)>,
     /// The state of the node's application.
     pub state: Option<AppState>,
     /// The chain's planned upgrade; `Some(None)` if there is none.

@@ -27,7 +27,7 @@ pub(super) fn conditions(findings: Option<&Findings>, known: &[Condition], now: 
         let message = match findings {
             None => before?.to_owned(),
             Some(findings) if kind == ConditionType::Anomalous => {
-                listed(findings.anomalies.iter().rev().map(|of| {
+                listed(findings.anomalies.iter().rev().filter(|of| of.alerts()).map(|of| {
                     format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
                 }))?
             }

@@ -1,3 +1,6 @@
+mod cross_validation;
+mod fleets;
+
 use std::f64::consts::TAU;
 
 use fastrand::Rng;
@@ -16,6 +19,19 @@ use super::{
 };
 
 const MINUTE: i64 = 60_000;
+
+fn between(random: &mut Rng, low: f64, high: f64) -> f64 {
+    low + (high - low) * random.f64()
+}
+
+/// Each order of magnitude is as likely.
+fn spread(random: &mut Rng, low: f64, high: f64) -> f64 {
+    between(random, low.ln(), high.ln()).exp()
+}
+
+fn gaussian(random: &mut Rng) -> f64 {
+    (-2.0 * (1.0 - random.f64()).ln()).sqrt() * (TAU * random.f64()).cos()
+}
 
 /// The replicas with an alert, when some of five are multiplied by ten on the fourth day.
 fn alerted(surging: &[&str]) -> Vec<usize> {
@@ -43,7 +59,8 @@ fn only_a_replica_apart_from_the_others_is_anomalous() {
 fn usual_value_at_an_unusual_hour_is_anomalous() {
     let (mut detector, mut random) = (Detector::default(), Rng::with_seed(1));
     let value = |hour: i64| if hour % 24 >= 12 && hour < 200 { 80.0 } else { 20.0 };
-    let first = (0..240).find(|hour| detector.observe(hour * HOUR, value(*hour) + random.f64()).is_some());
+    let first = (0..240)
+        .find(|hour| detector.observe(&Tuning::CHOSEN, hour * HOUR, value(*hour) + random.f64()).is_some());
     assert_eq!(first, Some(204));
 }
 
@@ -67,6 +84,21 @@ fn forecast_continues_from_the_last_top_up() {
     contains(forecast(Signal::WalletBalance, 190, balance), 30);
     contains(forecast(Signal::WalletBalance, 200, balance), 120);
     contains(forecast(Signal::WalletBalance, 210, balance), 110);
+}
+
+#[test]
+fn one_late_top_up_does_not_silence_the_next_warning() {
+    let balance = |hour: f64| 205.0 - hour + if hour > 199.9 { 100.0 } else { 0.0 };
+    contains(forecast(Signal::WalletBalance, 282, balance), 23);
+}
+
+#[test]
+fn pruning_that_stops_is_announced() {
+    let used = |hour: f64| 0.55 + if hour < 140.0 { hour % 7.0 } else { hour - 140.0 } / 70.0;
+    assert_eq!(forecast(Signal::DiskUsedRatio, 139, used), None);
+    assert!(
+        forecast(Signal::DiskUsedRatio, 151, used).is_some_and(|of| (20..22).contains(&(of.expected / 3_600_000)))
+    );
 }
 
 #[test]
@@ -174,13 +206,29 @@ fn nothing_is_learned_from_an_unhealthy_target() {
 #[test]
 fn state_of_this_and_former_builds_survives_a_restart() {
     let saved = Rig::warm().foresight.save(&key()).unwrap();
-    for saved in [saved, include_bytes!("../../../tests/kept/unreleased/learned-1.bin").to_vec()] {
+    for saved in [saved, include_bytes!("../../../../tests/kept/unreleased/learned-1.bin").to_vec()] {
         let mut rig = Rig { minute: 1_100, ..Rig::new() };
         assert!(!rig.foresight.restore(key(), &saved[..saved.len() / 2]));
         assert!(rig.foresight.restore(key(), &saved));
         rig.poll(0.2, 500);
         assert_eq!(rig.anomalies().len(), 1);
     }
+}
+
+#[test]
+fn migration_keeps_every_history_and_what_the_detector_still_uses() {
+    let learned = stored::read(include_bytes!("../../../../tests/kept/unreleased/learned-1.bin")).unwrap();
+    let now = stored::read(&Rig::warm().foresight.save(&key()).unwrap()).unwrap();
+    let histories = |of: &learned::Learned| {
+        let history = &of.pods["pod"].series[0].forecaster.0;
+        (history.hourly.clone(), history.hour, history.partial, history.recent.clone())
+    };
+    assert_eq!(histories(&learned), histories(&now));
+    let detector = |of: &learned::Learned| Detector {
+        jumps: jumps::Jumps::default(),
+        ..of.signals[&Signal::Mempool].0["pod"].detector.clone()
+    };
+    assert_eq!(detector(&learned), detector(&now));
 }
 
 #[test]
