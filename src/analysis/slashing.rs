@@ -24,6 +24,7 @@ pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Resul
     let (jailings, from, to) = (slashing.replay(&signatures), time(*from), time(*to));
     let gaps: Vec<_> = gaps(&blocks).map(|gap| gap.map(time)).collect();
     let (blocks, validators, allowed) = (blocks.len(), signatures.len(), slashing.allowed());
+    let closest = closest(slashing, &signatures, &jailings);
     if as_json {
         let jailed = jailings.iter().map(|of| {
             json!({"validator": of.validator, "at": time(of.at), "firstMiss": time(of.since),
@@ -31,6 +32,7 @@ pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Resul
         });
         let page = json!({"slashing": slashing.to_string(), "allowedMisses": allowed, "from": from, "to": to,
             "blocks": blocks, "validators": validators,
+            "closest": closest.map(|(missed, validator)| json!({"validator": validator, "missed": missed})),
             "gaps": gaps.iter().map(|[from, to]| json!({"from": from, "to": to})).collect::<Vec<_>>(), "jailed": jailed.collect::<Vec<_>>()});
         return Ok(format!("{page:#}\n"));
     }
@@ -47,6 +49,12 @@ pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Resul
             span(at.abs_diff(*since))
         );
     }
+    if let Some((missed, validator)) = closest {
+        let _ = writeln!(
+            page,
+            "Closest of those not jailed: {validator}, with {missed} of {allowed} misses in a window."
+        );
+    }
     if (blocks as u64) < slashing.window {
         page +=
             "The recording is shorter than the window, and earlier blocks count as signed: more may be jailed.\n";
@@ -60,6 +68,23 @@ pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Resul
         );
     }
     Ok(page)
+}
+
+/// The most misses in one window of a validator that is not jailed.
+fn closest<'a>(
+    slashing: Slashing,
+    signatures: &'a Signatures,
+    jailings: &[Jailing],
+) -> Option<(usize, &'a String)> {
+    let window = usize::try_from(slashing.window).unwrap_or(usize::MAX);
+    let most = |duties: &[(i64, bool)]| {
+        let misses: Vec<_> = (0..duties.len()).filter(|number| !duties[*number].1).collect();
+        (0..misses.len())
+            .map(|last| last + 1 - misses.partition_point(|first| first.saturating_add(window) <= misses[last]))
+            .max()
+    };
+    let free = signatures.iter().filter(|(validator, _)| jailings.iter().all(|of| of.validator != **validator));
+    free.filter_map(|(validator, duties)| Some((most(duties)?, validator))).max()
 }
 
 /// Pauses of more than twenty times the usual time between blocks. A recording has no heights that could show more.
@@ -92,7 +117,15 @@ mod tests {
     use mainstay_core::signal::Signal;
 
     use super::*;
-    use crate::recording::{Repeats, merged, parse};
+    use crate::recording::{Repeats, finish, parse};
+
+    #[test]
+    fn margin_of_the_closest_validator_is_shown() {
+        let text = "time,a,b\n1,0,0\n2,1,1\n3,0,1\n4,1,1\n5,0,1";
+        let samples = parse("s.csv", text, Signal::named(SIGNED), None, Repeats::Refuse, |_| ()).unwrap();
+        let page = replay(Slashing { window: 4, min_signed: 250_000 }, &finish(samples).unwrap(), false).unwrap();
+        assert!(page.contains("Closest of those not jailed: a, with 2 of 3 misses"), "{page}");
+    }
 
     #[test]
     fn gap_in_the_recording_is_named() {
@@ -100,7 +133,7 @@ mod tests {
             let rows = ["00:00", "00:06", "00:12", last].map(|time| format!("2026-01-01T00:{time}Z,0\n"));
             let text = format!("time,v\n{}", rows.concat());
             let points = parse("s.csv", &text, Signal::named(SIGNED), None, Repeats::Refuse, |_| ()).unwrap();
-            replay(Slashing { window: 4, min_signed: 500_000 }, &merged(points).unwrap(), false).unwrap()
+            replay(Slashing { window: 4, min_signed: 500_000 }, &finish(points).unwrap(), false).unwrap()
         };
         assert!(page("30:00").contains("the first from 2026-01-01T00:00:12Z to 2026-01-01T00:30:00Z"));
         assert!(!page("00:40").contains("Gaps"));

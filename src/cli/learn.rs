@@ -15,6 +15,7 @@ use mainstay_core::signal::Signal;
 use mainstay_manifests::PolicyFile;
 
 use super::{
+    progress::Progress,
     recording::{fetch, recording},
     terminal::{self, CliError, block_on, print, warn},
 };
@@ -61,8 +62,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     } else {
         recording(&args.recordings, args.label.as_deref(), Repeats::AllowFew)?
     };
+    let progress = Progress::show("learning".into());
     let signals = by_signal(&history);
-    if history.series().any(|(_, signal, _)| signal == Signal::Head) && !signals.contains_key(&Signal::HeadLag) {
+    if history.samples().iter().any(|(_, signal, _)| signal == Signal::Head)
+        && !signals.contains_key(&Signal::HeadLag)
+    {
         warn(
             "head_lag is not learned: it needs the heads of several nodes at the same times, as a range query returns them",
         );
@@ -77,6 +81,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
             warn(&format!("{name} has less than a day of history"));
         }
     }
+    drop(progress);
     if lessons.is_empty() {
         return Err("nothing was learned: record a day or more of a quantity such as peers or rpc_latency, or of the heads of several nodes".into());
     }
@@ -88,12 +93,15 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if let Some(file) = &args.write {
         terminal::write(file, &policy)?;
     }
-    print(&lessons.iter().map(page::text).collect::<String>())?;
-    print("The rules only warn. Try them with `mainstay simulate` before you raise their severity.\n")?;
-    if args.write.is_none() {
-        print(&format!("---\n{policy}"))?;
-    }
+    let account = lessons.iter().map(page::text).collect::<String>()
+        + "The rules only warn. Try them with `mainstay simulate` before you raise their severity.\n";
+    print(&if args.write.is_some() { account } else { format!("{}---\n{policy}", as_comments(&account)) })?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// So that the whole output is YAML.
+fn as_comments(text: &str) -> String {
+    text.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n").collect()
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ mod notify;
 pub mod order;
 mod prepare;
 mod probe;
+mod progress;
 mod recording;
 mod replay;
 mod report;

@@ -3,20 +3,25 @@
 pub mod fetch;
 
 use mainstay_analysis::{
-    recording::{Repeats, merged, parse, with_signal},
+    recording::{Repeats, Samples, finish, parse, with_signal},
     simulation::Recording,
 };
 
-use super::terminal::{self, CliError};
+use super::{
+    progress::Progress,
+    terminal::{self, CliError},
+};
 
 /// Reads and merges recordings, each given as `[SIGNAL=]FILE`.
 pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Result<Recording, CliError> {
-    let mut points = Vec::new();
+    let mut samples = Samples::default();
     for argument in files {
         let (signal, file) = with_signal(argument);
-        points.push(parse(file, &terminal::read(file)?, signal, label, repeats, terminal::warn)?);
+        let text = terminal::read(file)?;
+        let _progress = Progress::show(format!("reading {file}, {} MB", text.len() / 1_000_000));
+        samples.append(parse(file, &text, signal, label, repeats, terminal::warn)?)?;
     }
-    let recording = merged(points.into_iter().flatten())?;
+    let recording = finish(samples)?;
     if let Some(warning) = explain_disagreement(&recording).filter(|_| files.len() > 1) {
         terminal::warn(&warning);
     }
@@ -24,9 +29,7 @@ pub fn recording(files: &[String], label: Option<&str>, repeats: Repeats) -> Res
 }
 
 fn explain_disagreement(recording: &Recording) -> Option<String> {
-    let (target, signal, _) = recording
-        .series()
-        .find(|(.., points)| points.windows(2).any(|pair| pair[0].0 == pair[1].0 && pair[0].1 != pair[1].1))?;
+    let (target, signal, _) = recording.samples().contradictions().next()?;
     Some(format!(
         "the files have different values of {} for {target} at the same times, and are read as one series: if those are \
          different pods, read each file alone",
@@ -42,7 +45,9 @@ mod tests {
     fn files_may_overlap_but_not_disagree() {
         let read = |text| parse("f", text, None, None, Repeats::Refuse, |_| ()).unwrap();
         for (second, disagrees) in [("1,a,peers,10\n2,a,peers,11", false), ("1,a,peers,40", true)] {
-            let recording = merged(read("1,a,peers,10").into_iter().chain(read(second))).unwrap();
+            let mut samples = read("1,a,peers,10");
+            samples.append(read(second)).unwrap();
+            let recording = finish(samples).unwrap();
             assert_eq!(explain_disagreement(&recording).is_some(), disagrees, "{second}");
         }
     }

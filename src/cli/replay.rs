@@ -41,6 +41,8 @@ pub enum ReplayError {
         "the remediation in {0} has no recorded decision: a user requested it, or the inputs did not fit into 16 KB"
     )]
     Empty(String),
+    #[error("{file} is {why}")]
+    Refused { file: String, why: String },
     #[error("the decision in {file} cannot be read by version {}: {why}", env!("CARGO_PKG_VERSION"))]
     Unreadable { file: String, why: String },
 }
@@ -60,6 +62,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 /// The decision in a text, which is the decision itself or a `NodeRemediation` with it.
 fn decision(text: &str, file: &str) -> Result<Record, ReplayError> {
     let nothing = || ReplayError::Nothing(file.to_owned());
+    mainstay_manifests::check_limits(text).map_err(|why| ReplayError::Refused { file: file.to_owned(), why })?;
     let bare = serde_json::from_str::<Value>(text).ok();
     let value = match bare {
         Some(value) => value,
@@ -173,6 +176,13 @@ mod tests {
     fn file_without_a_decision_is_refused() {
         let why = |text: &str| decision(text, "f.yaml").unwrap_err().to_string();
         assert!(why("{}").contains("f.yaml contains no decision"), "{}", why("{}"));
+        for large in [
+            "[".repeat(65),
+            format!("[{}1]", "1,".repeat(3_000_000)),
+            format!("a: {}{}", "[".repeat(99), "]".repeat(99)),
+        ] {
+            assert!(why(&large).starts_with("f.yaml is too large"), "{}", why(&large));
+        }
         assert!(why("").contains("contains no decision"));
         assert!(why("kind: NodeRemediation\nspec: {attempt: 1}").contains("has no recorded decision"));
         assert!(why("kind: NodeRemediation\nspec: {decision: ''}").contains("has no recorded decision"));

@@ -13,6 +13,7 @@ use mainstay_analysis::{
 };
 
 use super::{
+    progress::Progress,
     recording::fetch,
     terminal::{CliError, print},
 };
@@ -86,7 +87,9 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
     }
     let scope = args.network.as_ref().map_or("all networks".into(), |name| format!("network {name}"));
     let scope = args.namespace.iter().fold(scope, |scope, name| format!("{scope} in namespace {name}"));
-    let report = Report::new(scope, period, journal, sources::telemetry(args, period)?)?;
+    let telemetry = sources::telemetry(args, period)?;
+    let _progress = Progress::show("writing the report".into());
+    let report = Report::new(scope, period, journal, telemetry)?;
     Ok(match args.output {
         Output::Markdown => markdown::report(&report),
         Output::Json => serde_json::to_string_pretty(&report)? + "\n",

@@ -5,11 +5,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::{
-    io::{self, IsTerminal},
-    process::ExitCode,
-    time::Instant,
-};
+use std::process::ExitCode;
 
 use clap::{ValueEnum, builder::PossibleValuesParser};
 use mainstay_analysis::{
@@ -26,6 +22,7 @@ use mainstay_manifests::check;
 use mainstay_resources::{Duration, Family, policy::Mode};
 
 use super::{
+    progress::Progress,
     recording::recording,
     terminal::{CliError, print, warn},
 };
@@ -89,7 +86,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
             return Err("--slashing needs a recording: make one with `mainstay signatures`".into());
         }
         let recording = recording(&files, None, Repeats::Refuse)?;
-        print(&slashing::replay(parameters, &recording, args.output == Output::Json)?)?;
+        let progress = Progress::show("replaying the signatures".into());
+        let page = slashing::replay(parameters, &recording, args.output == Output::Json)?;
+        drop(progress);
+        print(&page)?;
         return Ok(ExitCode::SUCCESS);
     }
     let texts = args.files.iter().map(|file| Ok((file.clone(), super::terminal::read(file)?)));
@@ -114,10 +114,6 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         policy.mode = Mode::DryRun;
         simulation::run_recording(recording, &policy, &mut network, progress())?
     };
-    if io::stderr().is_terminal() {
-        // Clears the line of the progress.
-        eprint!("\r\x1b[K");
-    }
     if let Some(file) = &args.svg {
         let drawn = picture::draw(&policy.id.name, &result);
         super::terminal::write_picture(file, &drawn)?;
@@ -166,12 +162,10 @@ fn run_scenario(
 
 /// Shows on a terminal how far a long simulation is.
 fn progress() -> impl FnMut(u64, u64) {
-    let terminal = io::stderr().is_terminal();
-    let mut shown = Instant::now();
+    let (progress, mut shown) = (Progress::show("simulating".into()), 0);
     move |at, until| {
-        if terminal && shown.elapsed().as_secs() > 0 {
-            shown = Instant::now();
-            eprint!("\rsimulated {} of {} hours", at / 3_600_000, until.div_ceil(3_600_000));
+        if std::mem::replace(&mut shown, at / 3_600_000) != at / 3_600_000 {
+            progress.update(format!("simulated {shown} of {} hours", until.div_ceil(3_600_000)));
         }
     }
 }

@@ -8,6 +8,9 @@ use serde_yaml::Value;
 
 use crate::{check::require_valid, explain::defaults};
 
+/// The fields of a rule as people write them.
+const ORDER: [&str; 6] = ["name", "signal", "above", "below", "for", "clear"];
+
 /// The documents of a file, and which of them is the policy.
 pub struct PolicyFile(Vec<Value>, usize);
 
@@ -34,7 +37,10 @@ impl PolicyFile {
         let mut rules = spec["rules"].as_sequence().cloned().unwrap_or_default();
         for rule in learned {
             rules.retain(|known| known["name"] != rule.name);
-            rules.push(serde_yaml::to_value(defaults::rule(rule))?);
+            let Value::Mapping(fields) = serde_yaml::to_value(defaults::rule(rule))? else { continue };
+            let mut fields = Vec::from_iter(fields);
+            fields.sort_by_key(|(key, _)| ORDER.iter().position(|known| key == known).unwrap_or(ORDER.len()));
+            rules.push(Value::Mapping(fields.into_iter().collect()));
         }
         spec["rules"] = rules.into();
         let text = self.0.iter().map(serde_yaml::to_string).collect::<Result<Vec<_>, _>>()?.join("---\n");
@@ -59,6 +65,6 @@ mod tests {
             .with_rules([&rule, &rule].into_iter())
             .unwrap();
         assert_eq!((crate::policies(&text)[0].spec.rules.len(), crate::networks(&text).len()), (1, 1));
-        assert!(text.contains("below: 38"), "{text}");
+        assert!(text.contains("- name: learned-peers\n    signal: peers\n    below: 38"), "{text}");
     }
 }

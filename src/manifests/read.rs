@@ -32,6 +32,34 @@ pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
     documents_within(text, MOST_NODES)
 }
 
+/// Why a text is beyond the limits of a document, or no YAML, for readers that have none of their own.
+pub fn check_limits(text: &str) -> Result<(), String> {
+    if !text.trim_start().starts_with(['{', '[']) {
+        return documents(text).1.map_or(Ok(()), |error| Err(error.message));
+    }
+    // Reading JSON as YAML would take a hundred times as long.
+    let (mut values, mut depth, mut in_text, mut bytes) = (0, 0_usize, false, text.bytes());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => in_text = !in_text,
+            b'\\' => drop(bytes.next()),
+            _ if in_text => {}
+            b'[' | b'{' => (values, depth) = (if depth == 0 { 1 } else { values + 1 }, depth + 1),
+            b']' | b'}' => depth = depth.saturating_sub(1),
+            b',' => values += 1,
+            _ => {}
+        }
+        if values > MOST_NODES || depth > MOST_DEPTH {
+            return Err(too_large(MOST_NODES));
+        }
+    }
+    Ok(())
+}
+
+fn too_large(most_nodes: usize) -> String {
+    format!("too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep")
+}
+
 /// The readable policies of a YAML text.
 pub fn policies(text: &str) -> Vec<NodeHealthPolicy> {
     objects(text, "NodeHealthPolicy")
@@ -74,7 +102,7 @@ fn documents_within(text: &str, most_nodes: usize) -> (Vec<Document>, Option<Syn
                 let line = error.location().map(|at| at.line());
                 let error = error.without_snippet().to_string();
                 let message = if error.contains("budget") || error.contains("recursion limit") {
-                    format!("too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep")
+                    too_large(most_nodes)
                 } else {
                     format!("not YAML: {error}")
                 };

@@ -1,7 +1,7 @@
 //! Reads recordings from CSV files as people, Grafana and spreadsheets save them: with another separator, order of columns,
 //! spelling of dates or decimal sign, and with a title above the header.
 
-use std::{collections::BTreeMap, rc::Rc};
+use std::{borrow::Cow, collections::BTreeSet};
 
 use mainstay_core::signal::{
     Signal,
@@ -9,25 +9,21 @@ use mainstay_core::signal::{
 };
 
 use super::{
-    MOST_TARGETS, Point, RecordingError,
-    spelling::{decimal_sign, instant, number, slashes},
+    RecordingError, Samples,
+    csv_rows::{Row, rows, separator},
+    samples::{MOST_POINTS, MOST_TARGETS, encode},
+    spelling::{DayOrder, day_order, decimal_sign, instant, number},
 };
 
 /// Rows in which the header is searched.
 const TITLE_ROWS: usize = 10;
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
-
-struct Row {
-    line: u64,
-    fields: csv::StringRecord,
-}
 
 /// What the columns mean.
 enum Columns {
-    /// One row for each value: the positions of time, target, signal and value.
-    Long([usize; 4]),
-    /// One column for each target: the positions of the time and of the targets.
-    Wide(usize, BTreeMap<usize, Rc<str>>),
+    /// One row for each value: the positions of target, signal and value. The user may name the signal instead.
+    Long { target: usize, signal: Option<usize>, value: usize },
+    /// One column for each target: their positions and names.
+    Wide(Vec<(usize, String)>),
 }
 
 /// What to do about different values of one series at one time.
@@ -38,174 +34,206 @@ pub enum Repeats {
     AllowFew,
 }
 
-/// The points of a file. `signal`: what the values of a file with one column for each target are.
+/// A file below its header. It is read row by row, and several times: its rows take far more memory than its samples.
+struct Table<'a> {
+    file: &'a str,
+    text: &'a str,
+    separator: u8,
+    header_rows: usize,
+    time: usize,
+    day_order: DayOrder,
+}
+
+/// The samples of a file. `signal`: what its values are, unless a column says so. `warn` gets what is left out or joined.
 pub fn read(
     file: &str,
     text: &str,
     signal: Option<Signal>,
     repeats: Repeats,
-) -> Result<Vec<Point>, RecordingError> {
-    let refuse = |line, why: String| RecordingError::Line { file: file.to_owned(), line, why };
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    mut warn: impl FnMut(&str),
+) -> Result<Samples, RecordingError> {
+    let has_bare_returns = text.split('\r').skip(1).any(|rest| !rest.starts_with('\n'));
+    let text =
+        if has_bare_returns { Cow::Owned(text.replace("\r\n", "\n").replace('\r', "\n")) } else { text.into() };
     let separator = separator(&text);
-    let rows = rows(&text, separator).map_err(|(line, why)| refuse(line, why))?;
-    let header = rows.iter().take(TITLE_ROWS).rposition(|row| column(row, TIME).is_some() && row.fields.len() > 1);
-    let columns = match header.map(|index| &rows[index]) {
-        None => Columns::Long([0, 1, 2, 3]),
+    let top: Vec<_> = rows(&text, separator).take(TITLE_ROWS).map_while(Result::ok).collect();
+    let header = top.iter().rposition(|row| column(row, TIME).is_some() && row.len() > 1);
+    let (time, columns) = match header.map(|index| &top[index]) {
+        None => (0, Columns::Long { target: 1, signal: Some(2), value: 3 }),
         Some(row) => columns(row),
     };
-    if let Columns::Wide(_, targets) = &columns {
-        let count = targets.values().filter(|name| !name.starts_with('@')).count();
-        if count > MOST_TARGETS {
-            return Err(RecordingError::Targets(count));
-        }
+    let header_rows = header.map_or(0, |index| index + 1);
+    let mut table = Table { file, text: &text, separator, header_rows, time, day_order: DayOrder::Ambiguous };
+    if table.rows().flatten().next().is_some_and(|row| instant(row.field(time), DayOrder::Ambiguous).is_err())
+        || text.contains('/')
+    {
+        let shown = table.rows().flatten().find_map(|row| day_order(row.field(time)));
+        table.day_order = shown.unwrap_or(DayOrder::Ambiguous);
     }
-    let data = &rows[header.map_or(0, |index| index + 1)..];
-    let at = match &columns {
-        Columns::Long([time, ..]) | Columns::Wide(time, _) => *time,
-    };
-    let slashes = slashes(data.iter().filter_map(|row| row.fields.get(at)));
-    let is_value = |index: usize| match &columns {
-        Columns::Long([.., value]) => index == *value,
-        Columns::Wide(time, _) => index != *time,
-    };
-    let values = data.iter().flat_map(|row| {
-        let signal = match &columns {
-            Columns::Long([_, _, name, _]) => row.fields.get(*name).and_then(named),
-            Columns::Wide(..) => signal,
-        };
-        let fields = row.fields.iter().enumerate().filter(move |(index, _)| is_value(*index));
-        fields.filter_map(move |(_, value)| Some((signal?, value)))
-    });
-    let sign = decimal_sign(values, separator);
-    let mut points = Vec::new();
-    // A row below the header may have units instead of values.
-    let is_blank = |row: &&Row| !row.fields.iter().any(|field| field.contains(char::is_alphanumeric));
-    for row in data.iter().filter(|row| !is_blank(row)) {
-        let line = |why: String| refuse(row.line, why);
-        let field = |index: usize| row.fields.get(index).unwrap_or_default();
-        let number = |signal: Signal, text: &str| number(signal, text, sign).map_err(line);
-        let at = instant(field(at), slashes).map_err(line)?;
-        match &columns {
-            Columns::Long(places) => {
-                if row.fields.len() < 4 {
-                    return Err(line(format!("it has {} fields", row.fields.len())));
-                }
-                let [_, target, name, value] = places.map(field);
-                let signal =
-                    named(name).ok_or_else(|| line(format!("{} is not a signal", excerpt(name.as_bytes()))))?;
-                if signal.is_derived() {
-                    return Err(line(format!("{name} is derived from other signals: record those")));
-                }
-                if target.is_empty() || target == "@" {
-                    return Err(line("it names no target".into()));
-                }
-                if !is_missing(value) {
-                    points.push((line_of(target).into(), signal, at, number(signal, value)?));
-                }
-            }
-            Columns::Wide(_, targets) => {
-                let signal = signal.ok_or_else(|| {
-                    line(format!(
-                        "it has a column for each target, and nothing names the signal: write SIGNAL=FILE, such as head={file}"
-                    ))
-                })?;
-                for (index, target) in targets {
-                    if !is_missing(field(*index)) {
-                        points.push((target.clone(), signal, at, number(signal, field(*index))?));
-                    }
-                }
-            }
+    let mut samples = match columns {
+        Columns::Long { target, signal: column, value } => {
+            table.read_long((target, column, value), signal, &mut warn)
         }
+        Columns::Wide(targets) => table.read_wide(targets, signal, &mut warn),
+    }?;
+    samples.sort();
+    let allowed = if repeats == Repeats::AllowFew { samples.count_points() / 10 } else { 0 };
+    // Two values of one signal at one time: a spreadsheet has cut the times.
+    if let Some((target, signal, at)) = samples.contradictions().nth(allowed) {
+        let at = jiff::Timestamp::from_millisecond(at).unwrap_or_default();
+        let why = format!("{target} has two values of {} at {at}", signal.name());
+        return Err(RecordingError::Times { file: file.to_owned(), why });
     }
-    drop(rows);
-    contradiction(&points, if repeats == Repeats::AllowFew { points.len() / 10 } else { 0 })
-        .map_or(Ok(points), |why| Err(RecordingError::Times { file: file.to_owned(), why }))
+    Ok(samples)
 }
 
 #[cfg(test)]
-pub fn points(file: &str, text: &str, signal: Option<Signal>) -> Result<Vec<Point>, RecordingError> {
-    read(file, text, signal, Repeats::Refuse)
+pub fn points(file: &str, text: &str, signal: Option<Signal>) -> Result<Samples, RecordingError> {
+    read(file, text, signal, Repeats::Refuse, |_| ())
 }
 
-/// Two values of one signal at one time: a spreadsheet has cut the times.
-fn contradiction(points: &[Point], allowed: usize) -> Option<String> {
-    let mut sorted: Vec<&Point> = points.iter().collect();
-    sorted.sort_by_key(|(target, signal, at, _)| (target, signal, at));
-    let pairs = sorted.windows(2).map(|pair| (pair[0], pair[1]));
-    let mut of_one_time = pairs.filter(|(first, second)| {
-        (&first.0, first.1, first.2) == (&second.0, second.1, second.2) && first.3 != second.3
-    });
-    of_one_time.nth(allowed).map(|((target, signal, at, _), _)| {
-        let at = jiff::Timestamp::from_millisecond(*at).unwrap_or_default();
-        format!("{target} has two values of {} at {at}", signal.name())
-    })
+impl Table<'_> {
+    fn rows(&self) -> impl Iterator<Item = Result<Row, RecordingError>> {
+        // A row below the header may have units instead of values.
+        let has_content = |row: &Row| row.fields().any(|field| field.contains(char::is_alphanumeric));
+        let all = rows(self.text, self.separator).skip(self.header_rows);
+        all.filter(move |row| row.as_ref().map_or(true, has_content))
+            .map(|row| row.map_err(|(line, why)| self.refuse(line, why)))
+    }
+
+    fn refuse(&self, line: u64, why: String) -> RecordingError {
+        RecordingError::Line { file: self.file.to_owned(), line, why }
+    }
+
+    fn require(&self, signal: Option<Signal>, row: &Row) -> Result<Signal, RecordingError> {
+        let why = || format!("nothing names the signal: write SIGNAL=FILE, such as head={}", self.file);
+        signal.ok_or_else(|| self.refuse(row.line, why()))
+    }
+
+    /// `shown`: the sign before the decimals, if this row shows it.
+    fn find_sign(&self, shown: impl Fn(&Row) -> Option<char>) -> Option<char> {
+        let is_comma = self.separator == b',';
+        // Where commas separate the fields, a decimal comma needs quotation marks.
+        let may_show = if is_comma { self.text.contains(['"', '.']) } else { self.text.contains([',', '.']) };
+        // Such a file comes from a place or a program with a decimal point.
+        may_show.then(|| self.rows().flatten().find_map(|row| shown(&row))).flatten().or(is_comma.then_some('.'))
+    }
+
+    fn read_long(
+        &self,
+        (target, column, value): (usize, Option<usize>, usize),
+        given: Option<Signal>,
+        warn: &mut impl FnMut(&str),
+    ) -> Result<Samples, RecordingError> {
+        let signal_of = |row: &Row| column.map_or(given, |column| named(row.field(column)));
+        let sign = self.find_sign(|row| decimal_sign(signal_of(row)?, row.field(value)));
+        let (mut samples, mut other) = (Samples::default(), None);
+        for row in self.rows() {
+            let row = row?;
+            let refuse = |why: String| self.refuse(row.line, why);
+            let at = instant(row.field(self.time), self.day_order).map_err(refuse)?;
+            if row.len() < 3 + usize::from(column.is_some()) {
+                return Err(refuse(format!("it has {} fields", row.len())));
+            }
+            let signal = match (signal_of(&row), column) {
+                (None, Some(column)) => {
+                    return Err(refuse(format!("{} is not a signal", excerpt(row.field(column).as_bytes()))));
+                }
+                (signal, _) => self.require(signal, &row)?,
+            };
+            if signal.is_derived() {
+                return Err(refuse(format!("{} is derived from other signals: record those", signal.name())));
+            }
+            let (target, value) = (row.field(target), row.field(value));
+            if target.is_empty() || target == "@" {
+                return Err(refuse("it names no target".into()));
+            }
+            if !is_missing(value) {
+                samples.push(&line_of(target), signal, at, &number(signal, value, sign).map_err(refuse)?)?;
+            }
+            other = other.or(given.filter(|given| *given != signal).map(|given| (given, signal)));
+        }
+        if let Some((given, signal)) = other {
+            let (file, given, signal) = (self.file, given.name(), signal.name());
+            warn(&format!("{file}: {given}= is not used for rows that name another signal, such as {signal}"));
+        }
+        Ok(samples)
+    }
+
+    fn read_wide(
+        &self,
+        mut targets: Vec<(usize, String)>,
+        signal: Option<Signal>,
+        warn: &mut impl FnMut(&str),
+    ) -> Result<Samples, RecordingError> {
+        let count = targets.iter().filter(|(_, name)| !name.starts_with('@') && !name.is_empty()).count();
+        if count > MOST_TARGETS {
+            return Err(RecordingError::Targets(count));
+        }
+        let Some(first) = self.rows().next().transpose()? else { return Ok(Samples::default()) };
+        let signal = self.require(signal, &first)?;
+        self.leave_out_texts(&mut targets, warn);
+        let sign = self.find_sign(|row| targets.iter().find_map(|(at, _)| decimal_sign(signal, row.field(*at))));
+        // Growing by doubling could take twice the memory. Each value takes two bytes of the text, or more.
+        let most = self.text.lines().count().min(self.text.len() / 2 / targets.len().max(1));
+        let mut columns: Vec<_> = targets.iter().map(|_| Vec::with_capacity(most)).collect();
+        let mut count = 0;
+        for row in self.rows() {
+            let row = row?;
+            let refuse = |why: String| self.refuse(row.line, why);
+            let at = instant(row.field(self.time), self.day_order).map_err(refuse)?;
+            for ((index, name), points) in
+                targets.iter().zip(&mut columns).take_while(|((at, _), _)| *at < row.len())
+            {
+                let text = row.field(*index);
+                if is_missing(text) {
+                    continue;
+                }
+                if name.is_empty() {
+                    return Err(refuse(format!("column {} has a value, and no name in the header", index + 1)));
+                }
+                points.push((at, encode(signal, &number(signal, text, sign).map_err(refuse)?)));
+                count += 1;
+            }
+            if count > MOST_POINTS {
+                return Err(RecordingError::Points);
+            }
+        }
+        let (mut samples, mut names) = (Samples::default(), BTreeSet::new());
+        let mut repeated = None;
+        for ((_, name), points) in targets.iter().zip(columns).filter(|(_, points)| !points.is_empty()) {
+            repeated = repeated.or((!names.insert(name)).then_some(name));
+            samples.extend(name, signal, points)?;
+        }
+        // Grafana begins a new column when a pod gets a new address.
+        if let Some(name) = repeated {
+            samples.sort();
+            if let Some((target, ..)) = samples.contradictions().next() {
+                return Err(RecordingError::SameColumn { file: self.file.to_owned(), target: target.to_owned() });
+            }
+            warn(&format!("{}: columns of one name, such as {name}, are read as one target", self.file));
+        }
+        Ok(samples)
+    }
+
+    /// A panel may have columns with labels or remarks: the first value of such a one is no number.
+    fn leave_out_texts(&self, targets: &mut Vec<(usize, String)>, warn: &mut impl FnMut(&str)) {
+        let top: Vec<_> = self.rows().flatten().take(100).collect();
+        let is_text = |(index, _): &(usize, String)| {
+            let mut values = top.iter().map(|row| row.field(*index)).filter(|value| !is_missing(value)).peekable();
+            values.peek().is_some() && values.all(|value| value.starts_with(char::is_alphabetic))
+        };
+        if !targets.iter().all(is_text) {
+            for (index, name) in targets.extract_if(.., |target| is_text(target)) {
+                warn(&format!("{}: column {} ({name}) is left out, because it has text", self.file, index + 1));
+            }
+        }
+    }
 }
 
 /// How Grafana, Prometheus and spreadsheets write that there is no value.
 fn is_missing(value: &str) -> bool {
     ["", "null", "undefined", "nan", "n/a", "#n/a"].iter().any(|word| word.eq_ignore_ascii_case(value))
-}
-
-/// The rows that are neither empty nor comments.
-fn rows(text: &str, separator: u8) -> Result<Vec<Row>, (u64, String)> {
-    let mut reader = csv::ReaderBuilder::new()
-        .has_headers(false)
-        .delimiter(separator)
-        .comment(Some(b'#'))
-        .trim(csv::Trim::All)
-        .flexible(true)
-        .from_reader(text.as_bytes());
-    let mut rows = Vec::new();
-    let (mut line, mut counted) = (1, 0);
-    for record in reader.records() {
-        let fields = record.map_err(|error| (line, format!("it is not CSV: {error}")))?;
-        // The position of a record is before the empty lines and comments that precede it.
-        let position = fields.position().map_or(0, csv::Position::byte);
-        let begin = begin(text, usize::try_from(position).unwrap_or(usize::MAX));
-        line += text[counted..begin].matches('\n').count() as u64;
-        counted = begin;
-        // Excel writes its separator into the first line.
-        let names_separator = line == 1 && fields.get(0).is_some_and(|first| first.starts_with("sep="));
-        if fields.iter().any(|field| !field.is_empty()) && !names_separator {
-            rows.push(Row { line, fields });
-        }
-    }
-    let goes_on = |row: &&Row| row.fields.iter().any(|field| field.contains('\n'));
-    match rows.last().filter(goes_on) {
-        Some(row) if text.matches('"').count() % 2 == 1 => {
-            Err((row.line, "a quotation mark is not closed".into()))
-        }
-        _ => Ok(rows),
-    }
-}
-
-/// Where the record begins that is read from `at`.
-fn begin(text: &str, mut at: usize) -> usize {
-    loop {
-        let rest = text.get(at..).unwrap_or_default();
-        match rest.bytes().next() {
-            Some(b'\n') => at += 1,
-            Some(b'#') => at += rest.find('\n').unwrap_or(rest.len()),
-            _ => return at.min(text.len()),
-        }
-    }
-}
-
-/// The separator that divides most of the first lines into most fields.
-fn separator(text: &str) -> u8 {
-    let lines = || text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#')).take(20);
-    if let Some([separator, ..]) = lines().next().and_then(|line| line.strip_prefix("sep=")).map(str::as_bytes) {
-        return *separator;
-    }
-    let fields = |separator: u8| {
-        let counts = lines().map(|line| line.bytes().filter(|byte| *byte == separator).count());
-        let mut counts: Vec<_> = counts.collect();
-        counts.sort_unstable();
-        counts.get(counts.len() / 2).copied().unwrap_or(0)
-    };
-    // Of equal ones the last wins; a comma is the usual one.
-    SEPARATORS.into_iter().rev().max_by_key(|separator| fields(*separator)).unwrap_or(b',')
 }
 
 const TIME: &[&str] = &["time", "timestamp", "date", "datetime"];
@@ -214,18 +242,19 @@ const SIGNAL: &[&str] = &["signal", "metric"];
 const VALUE: &[&str] = &["value"];
 
 fn column(row: &Row, names: &[&str]) -> Option<usize> {
-    row.fields.iter().position(|field| names.contains(&field.to_ascii_lowercase().as_str()))
+    row.fields().position(|field| names.iter().any(|name| name.eq_ignore_ascii_case(field)))
 }
 
-fn columns(header: &Row) -> Columns {
+/// The position of the time, and the other columns.
+fn columns(header: &Row) -> (usize, Columns) {
     let time = column(header, TIME).unwrap_or_default();
-    if let (Some(target), Some(signal), Some(value)) =
-        (column(header, TARGET), column(header, SIGNAL), column(header, VALUE))
-    {
-        return Columns::Long([time, target, signal, value]);
+    if let (Some(target), Some(value)) = (column(header, TARGET), column(header, VALUE)) {
+        return (time, Columns::Long { target, signal: column(header, SIGNAL), value });
     }
-    let others = header.fields.iter().enumerate().filter(|(index, name)| *index != time && !name.is_empty());
-    Columns::Wide(time, others.map(|(index, name)| (index, line_of(name).into())).collect())
+    let others = header.fields().enumerate().filter(|(index, _)| *index != time);
+    // More than any file within the limits has, references and empty names included.
+    let others = others.take(16 * MOST_TARGETS).map(|(index, name)| (index, line_of(name)));
+    (time, Columns::Wide(others.collect()))
 }
 
 /// A signal as people write it: `Head`, `missed blocks`.
@@ -242,8 +271,7 @@ mod tests {
     const HOUR: i64 = 1_767_607_200_000;
 
     fn read(text: &str) -> Vec<(String, i64, Value)> {
-        let points = points("r.csv", text, Some(Signal::Head)).unwrap();
-        points.into_iter().map(|(target, _, at, value)| (target.to_string(), at, value)).collect()
+        points("r.csv", text, Some(Signal::Head)).unwrap().flatten()
     }
 
     fn refusal(text: &str) -> String {
@@ -263,6 +291,7 @@ mod tests {
             "\"Time\",\"full-0\"\n2026-01-05 10:00:00,81204\n2026-01-05 10:00:15,\n",
             "time,full-0\n2026/1/5 10:00,81204\n",
             "time;full-0\n05.01.2026 10:00;81.204\n",
+            "time,pod,value\r1767607200,full-0,81204\r",
         ] {
             assert_eq!(read(text), expected, "{text}");
         }
@@ -275,6 +304,8 @@ mod tests {
         let long = "time,target,signal,value\n";
         for (text, why) in [
             (format!("{long}1/2/2026 10:00,a,head,1\n"), "line 2: 1/2/2026 10:00 can be two dates"),
+            (format!("{long}01-05-2026 10:00,a,head,1\n"), "line 2: 01-05-2026 10:00 can be two dates"),
+            (format!("{long}1767607200,a,peers,5%\n"), "peers is not a share"),
             (format!("# a comment\n\n{long}yesterday,a,head,1\n"), "line 4: yesterday is neither a time"),
             (
                 format!("{long}\"1767607200\",\"a\nb\",head,1\n1767607200,a,speed,1\n"),
@@ -299,10 +330,44 @@ mod tests {
     }
 
     #[test]
+    fn no_column_is_joined_or_left_out_without_a_word() {
+        let say = |text: &str| {
+            let mut warnings = String::new();
+            let read = super::read("r.csv", text, Some(Signal::Peers), Repeats::AllowFew, |text| warnings += text);
+            read.map_or_else(
+                |error| error.to_string(),
+                |samples| format!("{}: {warnings}", samples.count_points()),
+            )
+        };
+        for (text, said) in [
+            ("time,a,a\n1,5,\n2,,6", "2: r.csv: columns of one name, such as a, are read as one target"),
+            ("time,a,a\n1,5,9", "several columns are named a"),
+            ("time,a,\n1,5,\n2,5,9", "line 3: column 3 has a value, and no name"),
+            ("time,a,zone\n1,5,eu-1", "1: r.csv: column 3 (zone) is left out"),
+            ("1,a,head,5", "1: r.csv: peers= is not used for rows that name another signal, such as head"),
+        ] {
+            assert!(say(text).contains(said), "{text}: {}", say(text));
+        }
+    }
+
+    #[test]
+    fn order_of_day_and_month_is_that_of_the_file() {
+        let first = |later: &str| read(&format!("time,a\n01-05-2026 10:00,1\n{later},2"))[0].1;
+        assert_eq!((first("01-31-2026 10:00"), first("31-05-2026 10:00")), (HOUR, HOUR + 116 * 86_400_000));
+    }
+
+    #[test]
+    fn percentage_is_a_share() {
+        let samples = points("r.csv", "time;a\n1;41,5 %", Some(Signal::DiskUsedRatio)).unwrap();
+        assert_eq!(samples.flatten()[0].2, Value::Micros(415_000));
+    }
+
+    #[test]
     fn decimal_comma_is_read_where_it_separates_no_fields() {
         let text =
             "time;target;signal;value\n1767607200;a;wallet_balance;1,5\n1767607201;a;wallet_balance;1.234,5\n";
-        let values: Vec<_> = points("r.csv", text, None).unwrap().into_iter().map(|point| point.3).collect();
+        let values: Vec<_> =
+            points("r.csv", text, None).unwrap().flatten().into_iter().map(|point| point.2).collect();
         assert_eq!(values, [Value::Micros(1_500_000), Value::Micros(1_234_500_000)]);
     }
 }

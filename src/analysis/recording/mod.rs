@@ -1,16 +1,19 @@
 //! Parses recordings: CSV, and responses of Prometheus to range queries.
 
 mod csv_file;
+mod csv_rows;
+pub mod pace;
 pub mod prometheus;
+mod samples;
 mod spelling;
 
-use std::rc::Rc;
-
-use mainstay_core::signal::{Signal, Value};
+use mainstay_core::signal::Signal;
 
 use crate::simulation::Recording;
 
 pub use csv_file::Repeats;
+use samples::{MOST_POINTS, MOST_TARGETS};
+pub use samples::{Point, Samples, decode};
 
 #[derive(Debug, thiserror::Error)]
 pub enum RecordingError {
@@ -20,8 +23,14 @@ pub enum RecordingError {
     Line { file: String, line: u64, why: String },
     #[error("{file}: {why}: save the times with their seconds")]
     Times { file: String, why: String },
-    #[error("the recording has {0} targets, and the limit is {MOST_TARGETS}: select fewer in the query")]
+    #[error("the recording has at least {0} targets, and the limit is {MOST_TARGETS}: select fewer in the query")]
     Targets(usize),
+    #[error("the recording has more than {} million values, the limit: select fewer days or targets", MOST_POINTS / 1_000_000)]
+    Points,
+    #[error(
+        "{file}: several columns are named {target}, and have different values: give each target its own name"
+    )]
+    SameColumn { file: String, target: String },
     #[error("{file}: {why}; use a response of /api/v1/query_range")]
     Answer { file: String, why: String },
     #[error("{file}: no series is a known signal{named}; name the signal with SIGNAL={file}")]
@@ -36,19 +45,15 @@ pub enum RecordingError {
     Heights { file: String, target: String, one: f64, other: f64 },
     #[error("{file}: several pods are named {target}: select one value of the label {label} in the query")]
     SameName { file: String, target: String, label: &'static str },
+    #[error("{file}: {metric} counts events, and {} is a time: record seconds, such as those since it last rose", signal.name())]
+    Counter { file: String, metric: String, signal: Signal },
     #[error("the recording has no data of any target")]
     Empty,
     #[error("{0}: the query found no series")]
     NoSeries(String),
 }
 
-/// The most targets of a recording.
-const MOST_TARGETS: usize = 1_000;
-
-/// One point: target, signal, time (Unix milliseconds), value.
-pub type Point = (Rc<str>, Signal, i64, Value);
-
-/// The points of a file in either format. `signal`: what its values are; `label`: the label that names the target.
+/// The samples of a file in either format. `signal`: what its values are; `label`: the label that names the target.
 pub fn parse(
     file: &str,
     text: &str,
@@ -56,14 +61,14 @@ pub fn parse(
     label: Option<&str>,
     repeats: Repeats,
     warn: impl FnMut(&str),
-) -> Result<Vec<Point>, RecordingError> {
+) -> Result<Samples, RecordingError> {
     // The title of a CSV file may begin with a bracket too.
     let start = text.trim_start();
     let is_list = start.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['{', ']']));
     if is_list || start.starts_with(['{', '<']) {
         prometheus::read(file, text, signal, label, warn)
     } else {
-        csv_file::read(file, text, signal, repeats)
+        csv_file::read(file, text, signal, repeats, warn)
     }
 }
 
@@ -76,13 +81,8 @@ pub fn with_signal(argument: &str) -> (Option<Signal>, &str) {
     named.map_or((None, argument), |(signal, rest)| (Some(signal), rest))
 }
 
-pub fn merged(points: impl IntoIterator<Item = Point>) -> Result<Recording, RecordingError> {
-    let points = points.into_iter().map(|(target, signal, at, value)| (String::from(&*target), signal, at, value));
-    let recording = Recording::of(points).ok_or(RecordingError::Empty)?;
-    match recording.targets().count() {
-        targets if targets > MOST_TARGETS => Err(RecordingError::Targets(targets)),
-        _ => Ok(recording),
-    }
+pub fn finish(samples: Samples) -> Result<Recording, RecordingError> {
+    Recording::new(samples).ok_or(RecordingError::Empty)
 }
 
 /// Milliseconds since 1970.
@@ -105,7 +105,7 @@ mod tests {
         assert!(say("noon,full-0,head,7").contains("noon is neither"));
         assert!(say("1,full-0,head_lag,7").contains("is derived from other signals"));
         assert!(
-            merged(csv_file::points("x.csv", "1,@hub,head,7", None).unwrap()).is_err(),
+            finish(csv_file::points("x.csv", "1,@hub,head,7", None).unwrap()).is_err(),
             "it has only references and no target"
         );
         let vector = r#"{"data": {"resultType": "vector", "result": []}}"#;

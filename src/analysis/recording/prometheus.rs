@@ -8,13 +8,13 @@ use std::{
 
 use mainstay_core::signal::{
     Signal, Unit, float,
-    metrics::{EXPORTERS, How, Metric, known},
+    metrics::{EXPORTERS, How, Metric, is_counter_as_time, known, name_wallet},
     text::line,
 };
 use mainstay_resources::policy::Combine;
 use serde::Deserialize;
 
-use super::{Point, RecordingError, milliseconds};
+use super::{MOST_TARGETS, RecordingError, Samples, milliseconds, samples::encode};
 
 /// Series of one height that differ by more blocks are not of the same chain or stage.
 const HEIGHTS_APART: f64 = 1_000.0;
@@ -77,6 +77,8 @@ struct Found<'a> {
     counted: BTreeMap<Vec<(&'a String, &'a String)>, BTreeSet<i64>>,
     /// The times at which one container answers and another does not.
     disputed: BTreeSet<i64>,
+    /// The balances of each wallet.
+    wallets: BTreeMap<String, BTreeMap<i64, f64>>,
 }
 
 /// The series of a response, or of the output of `promtool query range -o json`.
@@ -109,7 +111,7 @@ pub fn read(
     signal: Option<Signal>,
     label: Option<&str>,
     mut warn: impl FnMut(&str),
-) -> Result<Vec<Point>, RecordingError> {
+) -> Result<Samples, RecordingError> {
     let wrong = |why: String| RecordingError::Answer { file: file.to_owned(), why: line(&why) };
     let all = read_series(file, text, &mut warn).map_err(wrong)?;
     if all.is_empty() {
@@ -117,16 +119,22 @@ pub fn read(
     }
     let labels: Vec<&str> = label.map_or_else(|| vec!["pod", "instance"], |label| vec![label]);
     let mut found = BTreeMap::<(Rc<str>, Signal), Found<'_>>::new();
-    let mut strange = BTreeSet::new();
+    let (mut strange, mut targets) = (BTreeSet::new(), BTreeSet::new());
     for Series { metric, values } in &all {
         let Some((reported, how, combine)) = meaning(metric, signal) else {
             let name = metric.get("__name__").filter(|name| !name.is_empty());
             strange.insert(name.map_or_else(|| "a series without a name".into(), |name| line(name)));
             continue;
         };
+        if let Some(name) = metric.get("__name__").filter(|name| is_counter_as_time(reported, name)) {
+            return Err(RecordingError::Counter { file: file.to_owned(), metric: line(name), signal: reported });
+        }
         let target = labels.iter().find_map(|label| metric.get(*label)).map(|target| line(target));
         let target =
             target.ok_or_else(|| RecordingError::NoTarget { file: file.to_owned(), labels: labels.join(", ") })?;
+        if !target.starts_with('@') && targets.insert(target.clone()) && targets.len() > MOST_TARGETS {
+            return Err(RecordingError::Targets(targets.len()));
+        }
         let own = found.entry((target.as_str().into(), reported)).or_default();
         let first = *own.first.get_or_insert(metric);
         let differs = |label: &&str| first.get(*label).zip(metric.get(*label)).is_some_and(|(one, of)| one != of);
@@ -135,11 +143,16 @@ pub fn read(
         }
         let measurement = metric.iter().filter(|(label, _)| !SCRAPE_LABELS.contains(&label.as_str()));
         let counted = own.counted.entry(measurement.collect()).or_default();
+        let wallet = (reported == Signal::WalletBalance).then(|| name_wallet(|label| metric.get(label)));
+        let mut balances = wallet.map(|wallet| own.wallets.entry(wallet).or_default());
         for &(seconds, Number(value)) in values {
             let at = milliseconds(seconds).ok_or_else(|| wrong(format!("{seconds} is not a time")))?;
             let Some(number) = float::of_series(how, value, metric.get("denom").map(String::as_str)) else {
                 continue;
             };
+            if let Some(balances) = &mut balances {
+                balances.entry(at).and_modify(|lowest| *lowest = lowest.min(number)).or_insert(number);
+            }
             let is_repeated = combine == Combine::Sum && !counted.insert(at);
             let Some((before, earlier)) = own.values.get_mut(&at) else {
                 own.values.insert(at, (number, metric));
@@ -177,13 +190,21 @@ pub fn read(
         let advice = "those samples are left out. Select the node's container in the query";
         warn(&format!("{file}: at times only some containers of {} answer: {advice}", join(&disputed)));
     }
-    let points = found.into_iter().flat_map(|((target, signal), Found { values, disputed, .. })| {
+    collect(found)
+}
+
+fn collect(found: BTreeMap<(Rc<str>, Signal), Found<'_>>) -> Result<Samples, RecordingError> {
+    let mut samples = Samples::default();
+    for ((target, signal), Found { values, disputed, wallets, .. }) in found {
         // An invalid value, such as NaN, means unknown.
-        let valid = move |number| float::value(number, signal.unit()).ok();
-        let values = values.into_iter().filter(move |(at, _)| !disputed.contains(at));
-        values.filter_map(move |(at, (number, _))| Some((target.clone(), signal, at, valid(number)?)))
-    });
-    Ok(points.collect())
+        let point = |(at, number)| Some((at, encode(signal, &float::value(number, signal.unit()).ok()?)));
+        let values = values.into_iter().filter(|(at, _)| !disputed.contains(at));
+        samples.extend(&target, signal, values.filter_map(|(at, (number, _))| point((at, number))).collect())?;
+        for (wallet, balances) in wallets {
+            samples.extend_wallet(&target, wallet, balances.into_iter().filter_map(point).collect())?;
+        }
+    }
+    Ok(samples)
 }
 
 fn join(names: &BTreeSet<String>) -> String {
@@ -217,6 +238,8 @@ fn meaning(labels: &Labels, signal: Option<Signal>) -> Option<(Signal, How, Comb
     let tellable = |metric: &&Metric| {
         matches!(metric.how, How::AsIs | How::Denominated | How::Is(_) | How::Was(_) | How::IsNot(_))
     };
+    // Any other prefix of Hermes cannot be known from the name of another program's metric.
+    let name = name.strip_prefix("hermes_").unwrap_or(name);
     let found = all.filter(tellable).filter(|metric| metric.name == name).find(carries)?;
     Some((found.signal, found.how, found.combine))
 }
@@ -241,7 +264,7 @@ mod tests {
             let series =
                 heights.map(|height| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, height]]}));
             let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
-            read("f", &text, Some(Signal::Head), None, |_| ()).map(|points| points[0].3.clone())
+            read("f", &text, Some(Signal::Head), None, |_| ()).map(|points| points.flatten().remove(0).2)
         };
         assert_eq!(head(["700", "699"]).unwrap(), Value::Whole(700));
         assert!(matches!(head(["700", "90000"]), Err(RecordingError::Heights { .. })));
@@ -251,7 +274,10 @@ mod tests {
     fn target_is_unreachable_if_one_of_its_series_is() {
         let series = ["0", "1"].map(|up| serde_json::json!({"metric": {"pod": "a"}, "values": [[1, up]]}));
         let text = serde_json::json!({"data": {"resultType": "matrix", "result": series}}).to_string();
-        assert_eq!(read("f", &text, Some(Signal::Reachable), None, |_| ()).unwrap()[0].3, Value::Whole(0));
+        assert_eq!(
+            read("f", &text, Some(Signal::Reachable), None, |_| ()).unwrap().flatten()[0].2,
+            Value::Whole(0)
+        );
     }
 
     /// The values of one sample each with these labels beside `pod: a`, as promtool writes them, and the warnings.
@@ -265,7 +291,7 @@ mod tests {
             crate::recording::parse("f", &text, None, None, crate::recording::Repeats::Refuse, |warning| {
                 warnings += warning;
             })?;
-        Ok((points.into_iter().map(|(.., value)| value).collect(), warnings))
+        Ok((points.flatten().into_iter().map(|(.., value)| value).collect(), warnings))
     }
 
     #[test]
@@ -282,6 +308,25 @@ mod tests {
         for label in ["namespace", "kubernetes_namespace", "cluster"] {
             assert!(peers(label).unwrap_err().to_string().contains(label));
         }
+    }
+
+    #[test]
+    fn each_wallet_keeps_its_series() {
+        let wallet = |chain: &str, balance: &str| {
+            let labels = serde_json::json!({"__name__": "hyperlane_wallet_balance", "pod": "a", "chain": chain});
+            serde_json::json!({"metric": labels, "values": [[1, balance]]})
+        };
+        let text = serde_json::json!([wallet("dear", "0.03"), wallet("cheap", "3000")]).to_string();
+        let samples = read("f", &text, None, None, |_| ()).unwrap();
+        assert_eq!(samples.flatten()[0].2, Value::Micros(30_000));
+        assert_eq!(samples.balances["a"]["cheap"], [(1_000, 3_000_000_000)]);
+    }
+
+    #[test]
+    fn counter_is_not_read_as_an_age() {
+        let text = r#"[{"metric": {"__name__": "hermes_ws_events_total", "pod": "a"}, "values": [[1, "9000"]]}]"#;
+        let read = read("f", text, Some(Signal::RelayEventsAge), None, |_| ());
+        assert!(matches!(read, Err(RecordingError::Counter { .. })));
     }
 
     #[test]
@@ -302,8 +347,8 @@ mod tests {
         ]}})
         .to_string();
         let points = read("x.json", &body, None, None, |_| ()).unwrap();
-        assert_eq!(points.len(), 60);
-        assert!(points.iter().all(|(target, signal, ..)| target.as_ref() == "full-0" && signal.name() == "head"));
+        assert_eq!(points.count_points(), 60);
+        assert!(points.iter().all(|(target, signal, ..)| target == "full-0" && signal.name() == "head"));
         let named = read("x.json", &body, Signal::named("peers"), None, |_| ()).unwrap();
         assert!(named.iter().all(|(_, signal, ..)| signal.name() == "peers"));
         let wrong = read("x.json", &body, None, Some("node"), |_| ()).unwrap_err().to_string();

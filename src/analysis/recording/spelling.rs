@@ -1,10 +1,10 @@
 //! Times and numbers as spreadsheets, Grafana and people write them.
 
-use mainstay_core::signal::{Signal, Value, float, text::excerpt};
+use mainstay_core::signal::{Signal, Unit, Value, float, text::excerpt};
 
 /// How `1/2/2026` is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Slashes {
+pub enum DayOrder {
     MonthFirst,
     DayFirst,
     Ambiguous,
@@ -13,21 +13,18 @@ pub enum Slashes {
 /// The date numbers of a spreadsheet between 1970 and 2118: days since 1900.
 const DATE_NUMBERS: std::ops::Range<f64> = 25_569.0..80_000.0;
 
-/// The order of day and month in dates such as `13/1/2026`.
-pub fn slashes<'a>(times: impl Iterator<Item = &'a str>) -> Slashes {
-    for time in times {
-        let mut parts = time.split('/').map_while(|part| part.parse::<u32>().ok());
-        match (parts.next(), parts.next()) {
-            (Some(13..=31), Some(_)) => return Slashes::DayFirst,
-            (Some(1..=12), Some(13..=31)) => return Slashes::MonthFirst,
-            _ => {}
-        }
+/// The order of day and month, if this date shows it as `13/1/2026` and `01-13-2026` do.
+pub fn day_order(time: &str) -> Option<DayOrder> {
+    let mut parts = time.split(['/', '-']).map_while(|part| part.parse::<u32>().ok());
+    match (parts.next(), parts.next()) {
+        (Some(13..=31), Some(_)) => Some(DayOrder::DayFirst),
+        (Some(1..=12), Some(13..=31)) => Some(DayOrder::MonthFirst),
+        _ => None,
     }
-    Slashes::Ambiguous
 }
 
 /// Milliseconds since 1970. A time without an offset is in UTC.
-pub fn instant(text: &str, slashes: Slashes) -> Result<i64, String> {
+pub fn instant(text: &str, order: DayOrder) -> Result<i64, String> {
     if let Ok(time) = text.parse::<jiff::Timestamp>() {
         return Ok(time.as_millisecond());
     }
@@ -47,11 +44,11 @@ pub fn instant(text: &str, slashes: Slashes) -> Result<i64, String> {
     let (date, clock) = text.split_once([' ', 'T']).unwrap_or((text, "00:00"));
     let parts: Vec<&str> = date.trim_end_matches(',').split(['-', '/', '.']).collect();
     let [first, second, third] = parts[..] else { return Err(refuse()) };
-    let (year, month, day) = match (first.len() == 4, date.contains('/'), slashes) {
+    let (year, month, day) = match (first.len() == 4, !date.contains('.'), order) {
         (true, ..) => (first, second, third),
-        (false, false, _) | (false, true, Slashes::DayFirst) => (third, second, first),
-        (false, true, Slashes::MonthFirst) => (third, first, second),
-        (false, true, Slashes::Ambiguous) => {
+        (false, false, _) | (false, true, DayOrder::DayFirst) => (third, second, first),
+        (false, true, DayOrder::MonthFirst) => (third, first, second),
+        (false, true, DayOrder::Ambiguous) => {
             return Err(format!("{cited} can be two dates: write 2026-01-31 or 31.01.2026"));
         }
     };
@@ -90,11 +87,10 @@ fn without_spaces(text: &str) -> String {
     text.replace(['\u{a0}', '\u{202f}', ' ', '\''], "")
 }
 
-/// The sign before the decimals, as far as the values of a file show it: `1,500` can be two numbers.
-pub fn decimal_sign<'a>(mut values: impl Iterator<Item = (Signal, &'a str)>, separator: u8) -> Option<char> {
-    // A file with commas between its fields comes from a place or a program with a decimal point.
-    let shown = values.find_map(|(signal, value)| shown_sign(&without_spaces(value), signal.unit().is_whole()));
-    shown.or((separator == b',').then_some('.'))
+/// The sign before the decimals, if this value shows it: `1,500` can be two numbers.
+pub fn decimal_sign(signal: Signal, value: &str) -> Option<char> {
+    let number = value.contains([',', '.']).then(|| without_spaces(value))?;
+    shown_sign(number.trim_end_matches('%'), signal.unit().is_whole())
 }
 
 fn shown_sign(number: &str, is_whole: bool) -> Option<char> {
@@ -121,7 +117,19 @@ fn shown_sign(number: &str, is_whole: bool) -> Option<char> {
 
 /// A value of a signal. `sign`: the one before decimals, if the file shows it.
 pub fn number(signal: Signal, text: &str, sign: Option<char>) -> Result<Value, String> {
+    let convert = |number: f64| float::value(number, signal.unit()).map_err(|unknown| unknown.to_string());
+    // Most values are such, and a large file has millions.
+    if let Ok(whole) = text.parse::<u32>() {
+        return convert(whole.into());
+    }
     let (plain, cited) = (without_spaces(text), excerpt(text.as_bytes()));
+    let (plain, divisor) = match plain.strip_suffix('%') {
+        Some(_) if !matches!(signal.unit(), Unit::Ratio | Unit::Number) => {
+            return Err(format!("{cited} is a percentage, and {} is not a share", signal.name()));
+        }
+        Some(percent) => (percent, 100.0),
+        None => (plain.as_str(), 1.0),
+    };
     if sign.is_none() && plain.contains([',', '.']) {
         return Err(format!("{cited} can be two numbers: write it without a separator of thousands"));
     }
@@ -131,7 +139,7 @@ pub fn number(signal: Signal, text: &str, sign: Option<char>) -> Result<Value, S
     let is_grouped = whole.split(thousands).skip(1).all(|group| group.len() == 3) && !whole.starts_with(thousands);
     let number = plain.replace(thousands, "").replace(sign, ".").parse().ok().filter(|_| is_grouped);
     let number: f64 = number.ok_or_else(|| format!("{cited} is not a number"))?;
-    float::value(number, signal.unit()).map_err(|unknown| unknown.to_string())
+    convert(number / divisor)
 }
 
 #[cfg(test)]
@@ -150,20 +158,23 @@ mod tests {
             "2026-01-31 09:00:00 UTC",
             "2026-01-31 10:00:00+01:00",
         ] {
-            assert_eq!(instant(text, Slashes::MonthFirst), Ok(nine), "{text}");
+            assert_eq!(instant(text, DayOrder::MonthFirst), Ok(nine), "{text}");
         }
-        assert_eq!(instant("1/31/2026 12:00 AM", Slashes::MonthFirst), Ok(nine - 9 * 3_600_000));
-        assert_eq!(instant("1/31/2026 9:00 PM", Slashes::MonthFirst), Ok(nine + 12 * 3_600_000));
+        assert_eq!(instant("1/31/2026 12:00 AM", DayOrder::MonthFirst), Ok(nine - 9 * 3_600_000));
+        assert_eq!(instant("1/31/2026 9:00 PM", DayOrder::MonthFirst), Ok(nine + 12 * 3_600_000));
         for text in ["1.76985E+12", "46053.41666667", "26-01-31", "31.1.026", "2026-01-31 13:00 PM"] {
-            assert!(instant(text, Slashes::MonthFirst).is_err(), "{text}");
+            assert!(instant(text, DayOrder::MonthFirst).is_err(), "{text}");
         }
     }
 
     #[test]
     fn decimal_sign_is_that_of_the_file() {
-        let read = |values: &[&str], separator| {
-            let sign = decimal_sign(values.iter().map(|value| (Signal::WalletBalance, *value)), separator);
-            number(Signal::WalletBalance, values[0], sign)
+        let read = |values: &[&str], separator: u8| {
+            let rows =
+                values.iter().zip(1..).map(|(value, at)| format!("{at}{}\"{value}\"\n", char::from(separator)));
+            let text = format!("time{}a\n{}", char::from(separator), rows.collect::<Vec<_>>().concat());
+            let samples = crate::recording::csv_file::points("r.csv", &text, Some(Signal::WalletBalance));
+            samples.map(|samples| samples.flatten().remove(0).2).map_err(drop)
         };
         for (values, separator, expected) in [
             (&["1,5"][..], b',', 1_500_000),
@@ -176,10 +187,7 @@ mod tests {
         ] {
             assert_eq!(read(values, separator), Ok(Value::Micros(expected)), "{values:?}");
         }
-        assert_eq!(
-            decimal_sign([(Signal::Head, "81.000"), (Signal::Head, "81.001")].into_iter(), b';'),
-            Some(',')
-        );
+        assert_eq!(["81.000", "81.001"].map(|value| decimal_sign(Signal::Head, value)), [None, Some(',')]);
         for (values, separator) in [(&["1,500"][..], b'\t'), (&["81.000"], b';'), (&["1,50,000", "0.5"], b',')] {
             assert!(read(values, separator).is_err(), "{values:?}");
         }

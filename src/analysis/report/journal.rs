@@ -13,20 +13,24 @@ use crate::incidents::{created, replicas};
 
 /// The remediations in the output of `kubectl get nrem`, as JSON or YAML.
 pub fn parse(text: &str) -> Result<Vec<NodeRemediation>, Box<dyn Error>> {
-    let documents: Vec<Value> = if text.trim_start().starts_with(['{', '[']) {
-        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<_, _>>()?
+    type Documents<'a> = Box<dyn Iterator<Item = Result<Value, Box<dyn Error>>> + 'a>;
+    let documents: Documents<'_> = if text.trim_start().starts_with(['{', '[']) {
+        Box::new(serde_json::Deserializer::from_str(text).into_iter().map(|read| Ok(read?)))
     } else {
-        serde_yaml::Deserializer::from_str(text).map(Value::deserialize).collect::<Result<_, _>>()?
+        Box::new(serde_yaml::Deserializer::from_str(text).map(|document| Ok(Value::deserialize(document)?)))
     };
-    if documents.iter().all(Value::is_null) {
-        return Err("it is empty".into());
+    let (mut entries, mut is_empty) = (Vec::new(), true);
+    for document in documents {
+        let of = document?;
+        is_empty &= of.is_null();
+        let objects = of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(&of), Vec::as_slice);
+        for object in objects.iter().filter(|object| !object.is_null()) {
+            entries.push(
+                NodeRemediation::deserialize(object).map_err(|error| excerpt(error.to_string().as_bytes()))?,
+            );
+        }
     }
-    let objects = documents
-        .iter()
-        .flat_map(|of| of["items"].as_array().or(of.as_array()).map_or(std::slice::from_ref(of), Vec::as_slice));
-    let read =
-        objects.filter(|object| !object.is_null()).map(NodeRemediation::deserialize).collect::<Result<_, _>>();
-    read.map_err(|error| excerpt(error.to_string().as_bytes()).into())
+    if is_empty { Err("it is empty".into()) } else { Ok(entries) }
 }
 
 /// Of the copies in several exports, the most advanced one stays.

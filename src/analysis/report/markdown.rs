@@ -51,7 +51,8 @@ pub fn report(report: &Report) -> String {
         ..
     } in &report.availability
     {
-        let percent = percent.map_or("unknown".into(), |percent| format!("{percent} %"));
+        let lowest = row.lowest_percent.map(|lowest| format!("{lowest} to ")).unwrap_or_default();
+        let percent = percent.map_or("unknown".into(), |percent| format!("{lowest}{percent} %"));
         let _ = writeln!(
             page,
             "| {} | {measure} | {percent} | {good_samples} of {samples} | {} | {} | {observed_percent} % | {source} |",

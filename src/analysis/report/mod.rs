@@ -84,6 +84,12 @@ impl Report {
         }
         let mut gaps = journal::gaps(&journal.entries, period);
         gaps.extend(journal.unmatched);
+        if availability.iter().any(|row| row.lowest_percent.is_some()) {
+            gaps.push(
+                "A range of uptime is that of a pod that did not return: it failed, or was removed on purpose."
+                    .into(),
+            );
+        }
         if availability.is_empty() {
             gaps.push("No telemetry was given, so uptime and the times without observation are unknown.".into());
         }

@@ -8,68 +8,89 @@ use mainstay_core::{
 };
 
 use super::{Pod, Stage};
+use crate::recording::{
+    Point, Samples, decode,
+    pace::{LONGEST, Pace},
+};
 
 /// Series of signals by target. Names that begin with `@` are references.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recording {
-    series: BTreeMap<String, BTreeMap<Signal, Vec<(i64, Value)>>>,
+    samples: Samples,
     begins_at: i64,
     ends_at: i64,
     /// The interval between two points (milliseconds): the median of all series.
-    spacing: u64,
+    spacing: i64,
+    paces: BTreeMap<String, BTreeMap<Signal, Pace>>,
     now: u64,
 }
 
 impl Recording {
-    /// Builds a recording from points of target, signal, time (milliseconds since the Unix epoch) and value. `None` without
-    /// targets.
-    pub fn of(points: impl IntoIterator<Item = (String, Signal, i64, Value)>) -> Option<Self> {
-        let mut recording = Self { begins_at: i64::MAX, ends_at: i64::MIN, ..Self::default() };
-        for (target, signal, at, value) in points {
-            recording.begins_at = recording.begins_at.min(at);
-            recording.ends_at = recording.ends_at.max(at);
-            recording.series.entry(target).or_default().entry(signal).or_default().push((at, value));
+    /// `None` without targets.
+    pub fn new(mut samples: Samples) -> Option<Self> {
+        samples.sort();
+        let ends = || samples.iter().flat_map(|(.., points)| [points.first(), points.last()]).flatten();
+        let (begins_at, ends_at) = (ends().min()?.0, ends().max()?.0);
+        let (mut paces, mut spacings) = (BTreeMap::<_, BTreeMap<_, _>>::new(), Vec::new());
+        for (target, signal, points) in samples.iter() {
+            let pace = Pace::of(points.iter().map(|(at, _)| *at));
+            paces.entry(target.to_owned()).or_default().insert(signal, pace);
+            spacings.push((pace.spacing, points.len() - 1));
         }
-        let all = recording.series.values_mut().flat_map(BTreeMap::values_mut);
-        all.for_each(|points| points.sort_by_key(|(at, _)| *at));
-        recording.spacing = recording.usual_gap();
-        (recording.begins_at <= recording.ends_at && recording.targets().next().is_some()).then_some(recording)
+        spacings.sort_unstable();
+        let mut before = spacings.iter().map(|(_, gaps)| gaps).sum::<usize>() / 2;
+        let middle =
+            spacings.iter().find(|(_, gaps)| before.checked_sub(*gaps).inspect(|rest| before = *rest).is_none());
+        let spacing = middle.map_or(0, |(spacing, _)| *spacing);
+        Some(Self { samples, begins_at, ends_at, spacing, paces, now: 0 })
+            .filter(|of| of.targets().next().is_some())
+    }
+
+    /// From points of target, signal, time (Unix milliseconds) and value. `None` without targets, or beyond the limits.
+    pub fn of(points: impl IntoIterator<Item = (String, Signal, i64, Value)>) -> Option<Self> {
+        let mut samples = Samples::default();
+        points
+            .into_iter()
+            .try_for_each(|(target, signal, at, value)| samples.push(&target, signal, at, &value))
+            .ok()?;
+        Self::new(samples)
     }
 
     pub fn targets(&self) -> impl Iterator<Item = &str> {
-        self.series.keys().map(String::as_str).filter(|name| !name.starts_with('@'))
+        self.samples.series.keys().map(String::as_str).filter(|name| !name.starts_with('@'))
     }
 
     pub fn references(&self) -> impl Iterator<Item = &str> {
-        self.series.keys().filter_map(|name| name.strip_prefix('@'))
+        self.samples.series.keys().filter_map(|name| name.strip_prefix('@'))
+    }
+
+    pub const fn samples(&self) -> &Samples {
+        &self.samples
     }
 
     /// Each series with its target or reference, oldest point first.
-    pub fn series(&self) -> impl Iterator<Item = (&str, Signal, &[(i64, Value)])> {
-        self.series.iter().flat_map(|(target, signals)| {
-            signals.iter().map(|(signal, points)| (target.as_str(), *signal, points.as_slice()))
+    pub fn series(&self) -> impl Iterator<Item = (&str, Signal, Vec<(i64, Value)>)> {
+        self.samples.iter().map(|(target, signal, points)| {
+            (target, signal, points.iter().map(|(at, number)| (*at, decode(signal, *number))).collect())
         })
     }
 
-    fn usual_gap(&self) -> u64 {
-        let series = self.series.values().flat_map(BTreeMap::values);
-        let gaps = series.flat_map(|points| points.windows(2).map(|pair| pair[1].0 - pair[0].0));
-        let mut gaps: Vec<i64> = gaps.filter(|gap| *gap > 0).collect();
-        gaps.sort_unstable();
-        gaps.get(gaps.len() / 2).and_then(|gap| u64::try_from(*gap).ok()).unwrap_or(0)
-    }
-
-    /// The last known values. A point is valid for twice the usual interval.
+    /// The last known values. A point is valid for twice the usual interval of its series, or of all.
     fn poll(&self, name: &str) -> Poll {
         let now = self.begins_at.saturating_add_unsigned(self.now);
-        let remediations = i64::try_from(self.spacing.saturating_mul(2)).unwrap_or(i64::MAX);
-        let mut values = Vec::new();
-        for (signal, points) in self.series.get(name).into_iter().flatten() {
-            let next = points.partition_point(|(at, _)| *at <= now);
-            let last = next.checked_sub(1).and_then(|index| points.get(index));
-            let fresh = last.filter(|(at, _)| now - at <= remediations);
-            values.push((*signal, fresh.map_or(Err(Unknown::NoAnswer), |(_, value)| Ok(value.clone()))));
-        }
+        let read = |signal: Signal, points: &[Point]| {
+            let pace = self.paces[name][&signal];
+            let valid = (2 * pace.spacing.min(LONGEST).max(self.spacing)).max(pace.pause * 5 / 4);
+            let (at, number) = points[..points.partition_point(|(at, _)| *at <= now)].last()?;
+            (now - at <= valid).then_some(*number)
+        };
+        let series = self.samples.series.get(name).into_iter().flatten();
+        let value = |signal: Signal, points| read(signal, points).map(|number| decode(signal, number));
+        let mut values: Vec<_> =
+            series.map(|(signal, points)| (*signal, value(*signal, points).ok_or(Unknown::NoAnswer))).collect();
+        let wallets = self.samples.balances.get(name).filter(|wallets| wallets.len() > 1).into_iter().flatten();
+        let balances =
+            wallets.filter_map(|(wallet, points)| Some((wallet.clone(), read(Signal::WalletBalance, points)?)));
         // A target with values was reachable. Without any it may have hung, or not have been recorded: that is unknown.
         let reported = values.iter().any(|(_, value)| value.is_ok());
         if values.iter().all(|(signal, _)| *signal != Signal::Reachable) {
@@ -77,7 +98,9 @@ impl Recording {
             values.push((Signal::Reachable, reachable));
         }
         let at = Mono(super::run::EPOCH + self.now);
-        Poll { asked_at: at, observed_at: at, values, ..Poll::default() }
+        let mut poll = Poll { asked_at: at, observed_at: at, values, ..Poll::default() };
+        poll.reported.balances = balances.collect();
+        poll
     }
 }
 
@@ -91,7 +114,7 @@ impl Stage for Recording {
     }
 
     fn spacing(&self) -> u64 {
-        self.spacing
+        self.spacing.unsigned_abs()
     }
 
     fn tick(&mut self, now: u64) {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use mainstay_core::{
-    fleet::{DecisionContext, Fleet, Key, PodView, PolicySnapshot, TargetKey, Touched},
+    fleet::{DecisionContext, Fleet, Key, PodView, PolicySnapshot, TargetKey, TargetSnapshot, Touched},
     health::HealthState,
     outage::{Handling, Outages, Urgency},
     plan::{
@@ -172,7 +172,8 @@ impl Play {
             if running.is_over() {
                 continue;
             }
-            let live = live(snapshot, &stage.pods(), &running.slot);
+            let target = snapshot.targets.iter().find(|target| target.facts.slot == running.slot);
+            let live = live(target, &list_serving(stage), &running.slot);
             let (fleet, key) = (&self.fleet, &self.key);
             let mut around = Surroundings {
                 policy: &self.policy,
@@ -207,7 +208,7 @@ impl Play {
         let pending = self.remediations.iter().filter(|running| running.phase == Phase::Pending);
         record.seats.extend(pending.filter_map(|running| self.expected_lock(running)));
         let mut round = DecisionContext::new(snapshot, US, record, hours, OWN, now);
-        let pods = stage.pods();
+        let serving = list_serving(stage);
         let (mut begun, mut refusals) = (false, BTreeMap::new());
         for target in &snapshot.targets {
             let slot = &target.facts.slot;
@@ -226,7 +227,7 @@ impl Play {
                 }
                 _ => continue,
             };
-            let live = live(snapshot, &pods, slot);
+            let live = live(Some(target), &serving, slot);
             let facts =
                 Facts { target: replacement.as_ref().unwrap_or(&target.facts), ..round.facts(target, &live) };
             match propose(&facts) {
@@ -296,16 +297,22 @@ impl Play {
     }
 }
 
+/// The pods that serve, and how many of them are not terminating.
+fn list_serving(stage: &impl Stage) -> (BTreeMap<String, bool>, usize) {
+    let pods = stage.pods().into_iter().filter(|pod| pod.serves);
+    let stays: BTreeMap<_, _> = pods.map(|pod| (pod.name, !pod.terminating)).collect();
+    let count = stays.values().filter(|stays| **stays).count();
+    (stays, count)
+}
+
 /// The result of a live read: the data of the cache, and one Service that selects all pods of the stage.
-fn live(snapshot: &PolicySnapshot, pods: &[Pod], slot: &str) -> Live {
-    let serving = |pod: &&Pod| pod.serves && !pod.terminating;
-    let others = pods.iter().filter(|pod| pod.name != slot).filter(serving).count();
+fn live(known: Option<&TargetSnapshot>, (stays, count): &(BTreeMap<String, bool>, usize), slot: &str) -> Live {
+    let others = count - usize::from(stays.get(slot) == Some(&true));
     let service = ServiceFacts {
         name: "simulated".into(),
-        serves: pods.iter().any(|pod| pod.name == slot && pod.serves),
+        serves: stays.contains_key(slot),
         others: u32::try_from(others).unwrap_or(u32::MAX),
     };
-    let known = snapshot.targets.iter().find(|target| target.facts.slot == slot);
     let mut live = known.map_or_else(
         || Live {
             stop: Stop::Go,

@@ -1,19 +1,21 @@
 //! Reads history from Prometheus, a day per request: it refuses more than 11,000 points of a series at once.
 
-use std::{collections::BTreeSet, io::IsTerminal, path::PathBuf};
+use std::{collections::BTreeSet, path::PathBuf};
 
 use mainstay_analysis::{
-    recording::{self, RecordingError},
+    recording::{self, RecordingError, Samples},
     simulation::Recording,
 };
 use mainstay_net::{Client, address::Reach};
 use mainstay_operator::config::Config;
 use mainstay_telemetry::Prometheus;
 
-use crate::cli::terminal::{CliError, warn};
+use crate::cli::{
+    progress::Progress,
+    terminal::{CliError, warn},
+};
 
 const DAY: i64 = 86_400;
-const MOST_POINTS: usize = 10_000_000;
 
 #[derive(Debug, clap::Args)]
 pub struct Server {
@@ -32,7 +34,7 @@ impl Server {
     /// So many days up to a Unix time.
     pub async fn fetch(&self, days: i64, until: i64, label: Option<&str>) -> Result<Recording, CliError> {
         let server = self.connect()?;
-        let (now, mut points) = (until / 60 * 60, Vec::new());
+        let (now, mut samples, progress) = (until / 60 * 60, Samples::default(), Progress::show(String::new()));
         let mut warned = BTreeSet::new();
         let mut warn_once = |text: &str| {
             if warned.insert(text.to_owned()) {
@@ -40,11 +42,9 @@ impl Server {
             }
         };
         for (signal, query) in self.queries.iter().map(|query| recording::with_signal(query)) {
-            let before = points.len();
+            let before = samples.count_points();
             for day in 0..days {
-                if std::io::stderr().is_terminal() {
-                    eprint!("reading day {} of {days}\r", day + 1);
-                }
+                progress.update(format!("reading day {} of {days}", day + 1));
                 let end = now - day * DAY;
                 let answer = server.range(query, (end - DAY + 60, end), 60).await;
                 let answer =
@@ -58,22 +58,20 @@ impl Server {
                         )
                         .into());
                     }
-                    read => points.extend(read?),
-                }
-                if points.len() > MOST_POINTS {
-                    return Err("the history has more than 10 million points: read fewer days or targets".into());
+                    read => samples.append(read?)?,
                 }
             }
-            if points.len() == before {
+            if samples.count_points() == before {
                 return Err(format!("{query}: the query found no series with valid values of its signal").into());
             }
         }
-        Ok(recording::merged(points)?)
+        Ok(recording::finish(samples)?)
     }
 
     fn connect(&self) -> Result<Prometheus, CliError> {
         if let Some(url) = &self.prometheus {
-            return Ok(Prometheus::new(Client::new(Reach::Anywhere, &[])?, url, http::HeaderMap::new()));
+            let url = if url.contains("://") { url.clone() } else { format!("http://{url}") };
+            return Ok(Prometheus::new(Client::new(Reach::Anywhere, &[])?, &url, http::HeaderMap::new()));
         }
         let configured = Config::load(self.config.as_deref())?.prometheus;
         let server =

@@ -1,6 +1,6 @@
 //! Reads what a report is made of, and describes it so that a reader can check it.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs::File, io};
 
 use jiff::Timestamp;
 use kube::{Api, ResourceExt, api::ListParams};
@@ -25,10 +25,8 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let (mut entries, mut origins) = (Vec::new(), Vec::new());
     for file in &args.journals {
         let text = terminal::read(file)?;
-        // Unlike its reader of JSON, the journal's reader of YAML has no limit on the depth.
-        let is_yaml = !text.trim_start().starts_with(['{', '[']);
-        let refusal = is_yaml.then(|| mainstay_manifests::documents(&text).1).flatten();
-        let read = refusal.map_or_else(|| journal::parse(&text), |error| Err(error.message.into()));
+        mainstay_manifests::check_limits(&text).map_err(|why| format!("{file} is {why}"))?;
+        let read = journal::parse(&text);
         entries
             .extend(read.map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?);
         origins.push(described(file));
@@ -69,11 +67,9 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
 pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>, CliError> {
     let mut all = Vec::new();
     if !args.recordings.is_empty() {
+        let recording = recording(&args.recordings, None, Repeats::Refuse)?;
         let files: Vec<_> = args.recordings.iter().map(|file| described(with_signal(file).1)).collect();
-        all.push((
-            recording(&args.recordings, None, Repeats::Refuse)?,
-            Source { id: "recording".into(), description: files.join(", ") },
-        ));
+        all.push((recording, Source { id: "recording".into(), description: files.join(", ") }));
     }
     if !args.server.queries.is_empty() {
         let days = (period.to.as_second() - period.from.as_second()) / 86_400 + 1;
@@ -88,6 +84,7 @@ pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>
 
 fn described(file: &str) -> String {
     // A pipe cannot be read twice.
-    let bytes = std::path::Path::new(file).is_file().then(|| std::fs::read(file).ok()).flatten();
-    bytes.map_or_else(|| "a pipe".into(), |bytes| format!("{file} (SHA-256 {:x})", Sha256::digest(bytes)))
+    let (mut digest, opened) = (Sha256::new(), std::path::Path::new(file).is_file().then(|| File::open(file)));
+    let read = opened.and_then(|opened| io::copy(&mut opened.ok()?, &mut digest).ok());
+    read.map_or_else(|| "a pipe".into(), |_| format!("{file} (SHA-256 {:x})", digest.finalize()))
 }

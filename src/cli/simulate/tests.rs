@@ -1,6 +1,6 @@
 use std::{fmt::Write, fs};
 
-use mainstay_analysis::recording::{merged, parse};
+use mainstay_analysis::recording::{finish, parse};
 use mainstay_core::{health::HealthState, plan::Step};
 
 use super::*;
@@ -130,7 +130,7 @@ fn csv(interval: usize) -> String {
 
 #[test]
 fn recording_shows_the_steps_of_a_dry_run() {
-    let recording = merged(parse("x.csv", &csv(10), None, None, Repeats::Refuse, warn).unwrap()).unwrap();
+    let recording = finish(parse("x.csv", &csv(10), None, None, Repeats::Refuse, warn).unwrap()).unwrap();
     let (mut policy, mut network) = subject(&args(), POLICY).unwrap();
     policy.mode = Mode::DryRun;
     let result = simulation::run_recording(recording, &policy, &mut network, progress()).unwrap();
@@ -151,7 +151,7 @@ fn dead_node_is_found_at_every_interval_of_the_recording() {
     for interval in [1, 5, 8, 12, 15, 20, 30, 45, 60, 120] {
         let points = parse("x.csv", &csv(interval), None, None, Repeats::Refuse, warn).unwrap();
         let result =
-            simulation::run_recording(merged(points).unwrap(), &policy, &mut network, progress()).unwrap();
+            simulation::run_recording(finish(points).unwrap(), &policy, &mut network, progress()).unwrap();
         assert!(result.tracks["full-1"].count(Step::Restart) >= 1, "{interval} s: {:?}", result.events);
         assert!(result.tracks["full-0"].steps.is_empty(), "{interval} s: {:?}", result.events);
     }

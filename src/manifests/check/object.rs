@@ -71,7 +71,12 @@ impl Object {
         };
         let mut findings: Vec<_> = self.name_problem().into_iter().collect();
         let problems = kind.definition.problems(value, None).into_iter();
-        findings.extend(problems.map(|(path, message)| self.error(&path, message)));
+        findings.extend(problems.map(|(path, mut message)| {
+            if message.ends_with("integer or string: \"number\"") {
+                message += "; Kubernetes takes a decimal here only in quotes, such as \"0.9\", or a share as 90%";
+            }
+            self.error(&path, message)
+        }));
         if findings.is_empty() {
             findings.extend(self.compile(families));
         }
