@@ -1,5 +1,7 @@
 //! `mainstay witness`: observes a network from outside, publishes signed statements, and alerts its own party.
 
+mod vitals;
+
 use std::{
     fs,
     io::Write,
@@ -14,7 +16,7 @@ use mainstay_core::{
     encoding::{hex, to_hex},
     policy::validate_network,
 };
-use mainstay_net::{Client, Environment, address::Reach};
+use mainstay_net::{Client, Environment, address::Reach, listen, serve};
 use mainstay_operator::{
     config::Config,
     notify::{Alert, Notice, Notifier, Severity},
@@ -26,10 +28,14 @@ use ring::{
     signature::{Ed25519KeyPair, KeyPair},
 };
 
+use self::vitals::Round;
+pub use self::vitals::Vitals;
 use super::terminal::{self, CliError, block_on, log, print};
 
 /// Parties that start together have not read each other before this time.
 const START_UP: Duration = Duration::from_secs(60);
+/// A witness that has not seen the chain for so long is blind.
+const BLIND_AFTER: Duration = Duration::from_secs(120);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -48,6 +54,9 @@ pub struct Args {
     /// A configuration as for the operator; all its sinks get the alerts. Without it they are only logged
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Serve /healthz and /metrics on this address, such as 127.0.0.1:8080
+    #[arg(long, value_name = "ADDRESS")]
+    listen: Option<String>,
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
@@ -61,7 +70,13 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     match args.network.as_ref().zip(args.publish.as_ref()) {
         Some((network, file)) => {
             log(false);
-            block_on(witness(network, &key, file, args.config.as_deref(), &Environment::system()))??;
+            block_on(async {
+                let vitals = Vitals::default();
+                if let Some(address) = &args.listen {
+                    tokio::spawn(serve(listen(address).await?, vitals.router(), std::future::pending()));
+                }
+                witness(network, &key, file, args.config.as_deref(), &vitals, &Environment::system()).await
+            })??;
         }
         None => print(&(to_hex(key.public_key().as_ref()) + "\n"))?,
     }
@@ -80,6 +95,7 @@ pub async fn witness(
     key: &Ed25519KeyPair,
     file: &str,
     config: Option<&Path>,
+    vitals: &Vitals,
     environment: &Environment,
 ) -> Result<(), CliError> {
     let text = terminal::read(manifest)?;
@@ -100,8 +116,14 @@ pub async fn witness(
         .name
         .clone();
     let config = config.map_or_else(|| Ok(Config::default()), |file| Config::load(Some(file)))?;
-    let (client, clock) =
-        (Client::over(environment.transport.clone(), Reach::Anywhere, &[], &[])?, &*environment.clock);
+    let client = Client::through(
+        config.reference_proxy.as_ref(),
+        environment.transport.clone(),
+        Reach::Anywhere,
+        &[],
+        &[],
+    )?;
+    let clock = &*environment.clock;
     let notifier = Notifier::new(&config, Metrics::default(), environment)?;
     let mut observer = Observer::new(network.clone(), listed, &client, clock);
     let before = if Path::new(file).exists() { terminal::read(file)? } else { String::new() };
@@ -114,28 +136,59 @@ pub async fn witness(
     let (mut logged, mut rounds) = (Vec::new(), tokio::time::interval(witness::EVERY));
     rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let started = environment.timestamp();
+    let mut saw_at = started;
     loop {
         rounds.tick().await;
         // Two statements with one time would be a contradiction, also those of a predecessor.
         tokio::time::sleep(Duration::from_secs(1)).await;
         let begun = environment.timestamp().as_second();
-        witness::collect(&mut board, &client, begun).await;
+        let failures = witness::collect(&mut board, &client, begun).await;
         let missing = board.absent(begun).into_iter().filter(|absent| *absent != party).count();
         let own = observer.observe(clock, missing + 1 < listed.parties.len()).await;
         let now = environment.timestamp();
         board.read(&own.iter().map(|statement| statement.sign(key).line()).collect::<String>(), now.as_second());
-        if let Err(error) = publish(file, &board.file(now.as_second())) {
-            tracing::warn!("{error}");
-        }
-        let view: Vec<_> =
-            board.tallies(now.as_second()).iter().map(ToString::to_string).chain(board.contradictions()).collect();
-        view.iter().filter(|line| !logged.contains(*line)).for_each(|line| tracing::info!("{line}"));
-        logged = view;
+        let publish_error = publish(file, &board.file(now.as_second())).err();
+        let blindness = observer.explain_blindness(&own);
+        saw_at = if blindness.is_none() { now } else { saw_at };
+        let absent = board.absent(now.as_second());
+        let mut round = Round {
+            ended_at: now.as_second(),
+            tallies: board.tallies(now.as_second()),
+            parties: listed
+                .parties
+                .iter()
+                .map(|of| (of.name.clone(), !absent.contains(&of.name.as_str())))
+                .collect(),
+            blindness: blindness.filter(|_| now >= saw_at + BLIND_AFTER),
+            publish_error,
+            alerts: 0,
+        };
+        let unread = failures.iter().map(|(party, why)| format!("failed to read the file of {party}: {why}"));
+        let problems = unread
+            .chain(round.publish_error.clone())
+            .chain(round.blindness.iter().map(|why| format!("blind: {why}")));
+        let facts = round.tallies.iter().map(ToString::to_string).chain(board.contradictions());
+        log_new(&mut logged, facts.map(|line| (false, line)).chain(problems.map(|line| (true, line))).collect());
         let absent = board.missing_for_quorum(now.as_second()).filter(|_| now > started + START_UP);
-        let alerts = notices(&board, (&own, &observer), absent, &network.name, now)
-            .map(|notice| Alert { sinks: config.sinks.keys().cloned().collect(), notice });
-        notifier.sync("witness", alerts.collect(), Vec::new(), |_, _| false, now);
+        let alerts: Vec<_> = notices(&board, (&own, &observer, &round), absent, &network.name, now)
+            .map(|notice| Alert { sinks: config.sinks.keys().cloned().collect(), notice })
+            .collect();
+        round.alerts = alerts.len();
+        vitals.note(round);
+        notifier.sync("witness", alerts, Vec::new(), |_, _| false, now);
     }
+}
+
+/// Logs the lines that the last round did not have. Each says whether it is a problem.
+fn log_new(logged: &mut Vec<(bool, String)>, lines: Vec<(bool, String)>) {
+    for (is_problem, line) in lines.iter().filter(|line| !logged.contains(line)) {
+        if *is_problem {
+            tracing::warn!("{line}");
+        } else {
+            tracing::info!("{line}");
+        }
+    }
+    *logged = lines;
 }
 
 /// By a rename, so that a reader never gets half of it.
@@ -148,7 +201,7 @@ fn publish(file: &str, text: &str) -> Result<(), String> {
 
 fn notices(
     board: &Board,
-    (own, observer): (&[Statement], &Observer),
+    (own, observer, round): (&[Statement], &Observer, &Round),
     absent: Option<Vec<&str>>,
     network: &str,
     now: Timestamp,
@@ -172,9 +225,23 @@ fn notices(
     });
     let pages = down.map(move |tally| {
         let cause = observer.cause(&tally.subject).map(|why| format!("; from this witness: {why}"));
-        notice(Severity::Page, tally.outage(), format!("{tally}{}", cause.unwrap_or_default()))
+        notice(Severity::Page, tally.outage(), format!("{}{}", tally.describe_outage(), cause.unwrap_or_default()))
+    });
+    let blind = round.blindness.as_ref().map(|why| {
+        let text =
+            format!("It would not notice a halt: {why}. Check its connection, and `references` in its Network.");
+        notice(Severity::Notify, "this witness is blind".into(), text)
+    });
+    let unpublished = round.publish_error.as_ref().map(|why| {
+        notice(
+            Severity::Notify,
+            "this witness cannot publish".into(),
+            format!("The other parties lack its votes: {why}"),
+        )
     });
     pages
+        .chain(blind)
+        .chain(unpublished)
         .chain(no_quorum)
         .chain(board.contradictions().into_iter().map(move |what| notice(Severity::Notify, what, proof.into())))
 }

@@ -174,6 +174,14 @@ impl Tally {
         format!("{subject} {down}")
     }
 
+    /// The text of that alert. Without a quorum for the outage, it is this witness's own observation.
+    pub fn describe_outage(&self) -> String {
+        if self.down.len() > self.up.len() {
+            return self.to_string();
+        }
+        format!("{} according to this witness, and no quorum says otherwise; {self}", self.outage())
+    }
+
     fn words(&self) -> (&str, &'static str, &'static str) {
         match self.subject.as_str() {
             CHAIN => ("the chain", "makes blocks", "has halted"),

@@ -21,12 +21,19 @@ use mainstay_net::{BODY_CAP, Client, Deadline};
 pub const EVERY: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Reads the file of every party. `now`: Unix seconds.
-pub async fn collect(board: &mut Board, client: &Client, now: i64) {
+/// Reads the file of every party. `now`: Unix seconds. Returns the parties whose file cannot be read, and why.
+pub async fn collect(board: &mut Board, client: &Client, now: i64) -> Vec<(String, String)> {
     let files =
         board.listed().parties.iter().map(|party| client.get(&party.url, Deadline::within(TIMEOUT), BODY_CAP));
-    for file in join_all(files).await.into_iter().flatten() {
-        board.read(&String::from_utf8_lossy(&file.body), now);
+    let (files, mut failures) = (join_all(files).await, Vec::new());
+    for (index, file) in files.into_iter().enumerate() {
+        let party = board.listed().parties[index].name.clone();
+        match file {
+            Ok(file) if file.status == 200 => board.read(&String::from_utf8_lossy(&file.body), now),
+            Ok(file) => failures.push((party, format!("HTTP {}", file.status))),
+            Err(why) => failures.push((party, why.to_string())),
+        }
         tokio::task::yield_now().await;
     }
+    failures
 }

@@ -1,6 +1,6 @@
 //! What one witness observes itself.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use futures::{future::join_all, join};
 use mainstay_core::{
@@ -27,8 +27,8 @@ pub struct Observer {
     fleet: Fleet,
     client: Client,
     references: Vec<AnySource>,
-    /// References whose failure is logged.
-    unusable: BTreeSet<String>,
+    /// The references that have failed in the last round, and why.
+    unusable: BTreeMap<String, String>,
     addresses: Vec<Address>,
 }
 
@@ -68,12 +68,24 @@ impl Observer {
         network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
         let mut fleet = Fleet::default();
         fleet.sync(vec![network.clone()], Vec::new(), &[], clock.mono(), clock.mono());
-        Self { network, fleet, client: client.clone(), references, unusable: BTreeSet::new(), addresses }
+        Self { network, fleet, client: client.clone(), references, unusable: BTreeMap::new(), addresses }
     }
 
     /// Why this address failed in the last round, if it did.
     pub fn cause(&self, url: &str) -> Option<&str> {
         self.addresses.iter().find(|address| address.url == url)?.cause.as_deref()
+    }
+
+    /// Why these statements of a round leave the witness blind, if they do.
+    pub fn explain_blindness(&self, statements: &[Statement]) -> Option<String> {
+        if self.references.is_empty() {
+            return (statements.is_empty() && !self.addresses.is_empty()).then(|| "no address answers".into());
+        }
+        let failures: Vec<_> =
+            self.unusable.iter().map(|(name, why)| format!("reference {name}: {why}")).collect();
+        let why =
+            if failures.is_empty() { "its references show no current head".into() } else { failures.join("; ") };
+        statements.iter().all(|statement| statement.subject != CHAIN).then_some(why)
     }
 
     /// One round. `connected`: whether statements of another party arrive. Without that or any answer nothing is claimed,
@@ -98,8 +110,8 @@ impl Observer {
         for (reference, poll) in self.network.references.iter().zip(&polls) {
             self.fleet.file_reference(&self.network.name, &reference.name, poll, now);
             match poll.reference_head() {
-                Ok(_) => self.unusable.retain(|name| *name != reference.name),
-                Err(why) if self.unusable.insert(reference.name.clone()) => {
+                Ok(_) => drop(self.unusable.remove(&reference.name)),
+                Err(why) if self.unusable.insert(reference.name.clone(), why.to_string()).is_none() => {
                     tracing::warn!(reference = reference.name, %why, "no usable answer");
                 }
                 Err(_) => {}

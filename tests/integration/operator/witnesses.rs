@@ -17,7 +17,7 @@ use axum::{
     routing::{get, post},
 };
 use futures::future::select_all;
-use mainstay::cli::witness::witness;
+use mainstay::cli::witness::{Vitals, witness};
 use mainstay_core::encoding::to_hex;
 use mainstay_demo::virtual_time::Replica;
 use mainstay_net::Environment;
@@ -100,7 +100,7 @@ async fn start_fleet() -> (Fleet, Replica) {
 async fn serve_web(fleet: &Fleet, operator: &Replica, parties: [Party; 7], folder: &Path) -> Arc<Mutex<Web>> {
     let web = Web { parties, cut: false, environment: fleet.cluster.environment(), pages: BTreeSet::new() };
     let (web, folder, operator) = (Arc::new(Mutex::new(web)), folder.to_owned(), operator.routes.clone());
-    let [files, ingress, pager] = [(); 3].map(|()| Arc::clone(&web));
+    let [files, ingress, pager, chat] = [(); 4].map(|()| Arc::clone(&web));
     let serve_file = async move |extract::Path(party)| {
         files.lock().unwrap().published_file(party, &folder).ok_or(StatusCode::NOT_FOUND)
     };
@@ -115,7 +115,12 @@ async fn serve_web(fleet: &Fleet, operator: &Replica, parties: [Party; 7], folde
         pager.lock().unwrap().pages.insert((party, notice["title"].as_str().unwrap().to_owned()));
     };
     let routes = Router::new().route("/file/{party}", get(serve_file)).route("/heartbeat", get(forward));
-    fleet.cluster.serve("web.test", routes.route("/page/{party}", post(page)));
+    let notify = async move |extract::Path(party), Json(notice): Json<Value>| {
+        chat.lock().unwrap().pages.insert((party, format!("{} {}", notice["title"], notice["text"])));
+    };
+    fleet
+        .cluster
+        .serve("web.test", routes.route("/page/{party}", post(page)).route("/notify/{party}", post(notify)));
     let party = |of: u8| json!({"name": format!("p{of}"), "url": format!("{WEB}/file/{of}"), "keys": [to_hex(key(of).public_key().as_ref())]});
     let witnesses = json!({"parties": (0..7).map(party).collect::<Vec<_>>(), "heartbeats": [HEARTBEAT],
         "endpoints": [rpc_url(fleet, "full-nodes-0")]});
@@ -126,13 +131,21 @@ async fn serve_web(fleet: &Fleet, operator: &Replica, parties: [Party; 7], folde
 
 /// `mainstay witness` of one party. Returns why it has ended.
 async fn run_witness(fleet: &Fleet, party: u8, folder: &Path) -> String {
+    run_witness_with(fleet, party, folder, ("page", &Vitals::default())).await
+}
+
+/// Its alerts from `severity` on go to the route of that name.
+async fn run_witness_with(fleet: &Fleet, party: u8, folder: &Path, (severity, vitals): (&str, &Vitals)) -> String {
     let file = |ending: &str| format!("{}/{party}.{ending}", folder.display());
-    let config =
-        json!({"sinks": {"pager": {"webhook": {"url": format!("{WEB}/page/{party}")}, "minSeverity": "page"}}});
+    let pager = json!({"webhook": {"url": format!("{WEB}/{severity}/{party}")}, "minSeverity": severity});
+    let config = json!({"config": {"sinks": {"pager": pager}}});
     fs::write(file("yaml"), config.to_string()).unwrap();
     fs::write(file("json"), fleet.list("networks")[0].to_string()).unwrap();
     let (config, environment) = (file("yaml"), fleet.cluster.environment());
-    format!("{:?}", witness(&file("json"), &key(party), &file("jsonl"), Some(config.as_ref()), &environment).await)
+    format!(
+        "{:?}",
+        witness(&file("json"), &key(party), &file("jsonl"), Some(config.as_ref()), vitals, &environment).await
+    )
 }
 
 #[tokio::test(start_paused = true)]
@@ -165,6 +178,33 @@ async fn every_party_is_alerted_of_a_cut_although_four_of_seven_are_faulty() {
     tokio::select! {
         biased;
         (why, party, _) = witnesses => panic!("witness {party} has ended: {why}"),
+        () = scenario => {}
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn witness_without_a_reference_says_that_it_is_blind() {
+    let ((fleet, operator), folder, vitals) =
+        (start_fleet().await, tempfile::tempdir().unwrap(), Vitals::default());
+    let web = serve_web(&fleet, &operator, [Honest; 7], folder.path()).await;
+    let health = async || {
+        let request = extract::Request::get("/healthz").body(axum::body::Body::empty()).unwrap();
+        vitals.router().oneshot(request).await.unwrap().status()
+    };
+    let is_alerted =
+        || web.lock().unwrap().pages.iter().any(|(_, of)| of.contains("is blind") && of.contains("reference a: "));
+    let scenario = async {
+        sleep(Duration::from_secs(180)).await;
+        assert_eq!((health().await, is_alerted()), (StatusCode::OK, false));
+        assert!(vitals.encode_metrics().contains("mainstay_witness_votes{subject=\"chain\",claim=\"up\"} 1"));
+        assert!(fleet.cluster.machines.hang("full-nodes-2"));
+        sleep(Duration::from_secs(175)).await;
+        until("the party is alerted", is_alerted).await;
+        assert_eq!(health().await, StatusCode::SERVICE_UNAVAILABLE);
+        assert!(vitals.encode_metrics().contains("mainstay_witness_blind 1"), "{}", vitals.encode_metrics());
+    };
+    tokio::select! {
+        why = run_witness_with(&fleet, 0, folder.path(), ("notify", &vitals)) => panic!("the witness has ended: {why}"),
         () = scenario => {}
     }
 }
