@@ -107,15 +107,30 @@ impl Client {
         denied: &[IpAddr],
         authorities: &[Certificate],
     ) -> Result<Self, BuildError> {
+        Self::through(None, transport, reach, denied, authorities)
+    }
+
+    /// The same with a proxy for `https://` addresses, which no pod has.
+    pub fn through(
+        proxy: Option<&reqwest::Url>,
+        transport: Transport,
+        reach: Reach,
+        denied: &[IpAddr],
+        authorities: &[Certificate],
+    ) -> Result<Self, BuildError> {
         tls::install();
+        let proxy = proxy.cloned().map(reqwest::Proxy::https).transpose().map_err(BuildError)?;
         let denied: Arc<[IpAddr]> = denied.into();
         let settings = |idle| {
-            reqwest::Client::builder()
+            let builder = reqwest::Client::builder().no_proxy();
+            proxy
+                .iter()
+                .cloned()
+                .fold(builder, reqwest::ClientBuilder::proxy)
                 .user_agent(concat!("mainstay/", env!("CARGO_PKG_VERSION")))
                 .redirect(redirect::Policy::none())
                 .referer(false)
                 .retry(retry::never())
-                .no_proxy()
                 .http1_only()
                 .connector_layer(tower::util::MapResponseLayer::new(connection::noting))
                 .pool_max_idle_per_host(1)

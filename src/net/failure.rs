@@ -10,7 +10,7 @@ use super::{address::Forbidden, client::Deadline, transport::SendError};
 /// Why a request failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Failure {
-    /// The port refused the connection, or reset it before an answer began.
+    /// The port refused the connection.
     #[error("connection refused")]
     Refused,
     /// Nothing came in time: no connection, or a connection and no answer.
@@ -69,6 +69,10 @@ pub(super) fn no_answer(error: &SendError) -> Failure {
     }
     let io = causes(error).find_map(|cause| cause.downcast_ref::<io::Error>());
     match io.map(io::Error::kind) {
+        // The node behind such a proxy may be well, also if other pods have none and answer.
+        Some(ConnectionReset) if !error.is_connect() => Failure::OurSide(
+            "the connection was accepted and reset, as a service mesh with strict mTLS does".into(),
+        ),
         Some(ConnectionRefused | ConnectionReset | ConnectionAborted | BrokenPipe) => Failure::Refused,
         Some(TimedOut) => Failure::Silent { connected: false },
         // The kernel did not connect: no route, no file descriptor, no local port.

@@ -1,12 +1,12 @@
 //! Converts metrics into signals.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use mainstay_core::{
     policy::{Conversion, Pick},
     signal::{
         Mono, Position, Reported, Signal, Unit, Unknown, Value, Wall, float,
-        metrics::{Exclusions, How, Own, known},
+        metrics::{Exclusions, How, MOST_WALLETS, OF_THE_MACHINE, Own, known, name_wallet, strip_prefixes},
         text::excerpt,
     },
 };
@@ -101,6 +101,13 @@ struct Found {
     about: Vec<u64>,
     /// For each series of a relayer, its chain and its channel.
     paths: Vec<[Option<String>; 2]>,
+    /// The lowest balance of each wallet.
+    wallets: BTreeMap<String, f64>,
+    /// For each file system, a hash of its device; and that of the machine's own disk.
+    devices: Vec<Option<u64>>,
+    device_of_machine: Option<u64>,
+    /// The chain that a series names, if that is not the expected one.
+    other_chain: Option<String>,
     error: Option<String>,
 }
 
@@ -128,7 +135,8 @@ impl Extract {
             combine: Some(metric.combine),
             without: metric.without,
             of_one_chain: metric.signal.unit() == Unit::Height
-                || matches!(reads, Some(Exporter::Substrate | Exporter::CometBFT)),
+                || matches!(reads, Some(Exporter::Substrate | Exporter::CometBFT))
+                || (reads, metric.signal) == (Some(Exporter::Chainlink), Signal::Mempool),
             how: metric.how,
             own: metric.own,
         });
@@ -176,11 +184,17 @@ impl Sink for Page<'_> {
     #[inline]
     fn series(&mut self, series: &Series<'_>) {
         let name = series.plain_name();
-        if self.extract.reads == Some(Exporter::Hermes) {
-            self.backlog.note(series);
-        }
         if name.is_empty() || self.extract.may_want(name) {
-            self.wanted(series);
+            self.wanted(&series.name(), series);
+        }
+        if self.extract.reads == Some(Exporter::Hermes) {
+            self.backlog.note(name, series);
+            for name in strip_prefixes(name) {
+                self.backlog.note(name, series);
+                if self.extract.may_want(name) {
+                    self.wanted(name, series);
+                }
+            }
         }
     }
 
@@ -195,9 +209,9 @@ impl Sink for Page<'_> {
 }
 
 impl Page<'_> {
-    fn wanted(&mut self, series: &Series<'_>) {
+    fn wanted(&mut self, name: &str, series: &Series<'_>) {
         let extract = self.extract;
-        let Some(wanted_by) = extract.by_name.get(&*series.name()) else { return };
+        let Some(wanted_by) = extract.by_name.get(name) else { return };
         for (index, part) in wanted_by {
             let want = &extract.wants[*index];
             let named = |label: &str| series.labels.get(label).map(|name| hash(&name));
@@ -209,10 +223,13 @@ impl Page<'_> {
                 |(label, value): &(String, String)| series.labels.get(label).is_some_and(|is| is == *value);
             let excluded =
                 |(label, values): (_, &[&str])| series.labels.get(label).is_some_and(|is| values.contains(&&*is));
+            let found = &mut self.found[*index];
+            if want.signal == Signal::DiskUsedRatio && excluded(("mountpoint", OF_THE_MACHINE)) {
+                found.device_of_machine = named("device");
+            }
             if !want.labels.iter().all(carries) || want.without.iter().copied().any(excluded) {
                 continue;
             }
-            let found = &mut self.found[*index];
             let denomination = (want.how == How::Denominated).then(|| series.labels.get("denom")).flatten();
             let Some(value) = float::of_series(want.how, series.value(), denomination.as_deref()) else {
                 continue;
@@ -242,16 +259,8 @@ impl Page<'_> {
                 None if known.len() >= MOST_SERIES => found.error = Some("too many series".into()),
                 None => {
                     known.push((key, value));
-                    if matches!(extract.reads, Some(Exporter::Hermes | Exporter::Rly | Exporter::Hyperlane)) {
-                        let read = |labels: &[&str]| labels.iter().find_map(|label| series.labels.get(label));
-                        found.paths.push(PATH_LABELS.map(|labels| Some(excerpt(read(labels)?.as_bytes()))));
-                    }
-                    found.about.extend(want.own.map(|own| named(own.label).unwrap_or(0)));
-                    if want.of_one_chain && want.own.is_none() {
-                        let chain =
-                            CHAIN_LABELS.iter().find_map(|label| series.labels.get(label)).unwrap_or_default();
-                        found.about.push(hash(&chain));
-                        found.identities.extend(extract.chain.is_named(&chain).then(|| hash(&chain)));
+                    if *part == Part::Itself {
+                        found.note_subject(extract, want, series, value);
                     }
                 }
             }
@@ -267,6 +276,7 @@ impl Page<'_> {
             } else if found.about.windows(2).any(|pair| pair[0] != pair[1]) {
                 found.error = Some("series of several chains: select one by labels".into());
             }
+            found.leave_volumes();
             if found.series.is_empty() && found.error.is_none() {
                 continue;
             }
@@ -283,6 +293,10 @@ impl Page<'_> {
                 .value(want, kept.series.entry(index).or_default(), waits_since, now, wall)
                 .map_err(|why| Unknown::Invalid(excerpt(format!("{}: {why}", want.name).as_bytes())));
             let value = value.and_then(|(value, worst)| {
+                if let Some(chain) = found.other_chain.take().filter(|_| found.identities.is_empty()) {
+                    return Err(Unknown::WrongChain(chain));
+                }
+                reported.balances.extend(found.read_balances());
                 let value = convert(want, value, wall)?;
                 reported
                     .subjects
@@ -305,6 +319,52 @@ impl Page<'_> {
 }
 
 impl Found {
+    /// Notes what a series is about: series of different things must not be combined.
+    fn note_subject(&mut self, extract: &Extract, want: &Want, series: &Series<'_>, value: f64) {
+        let read = |labels: &[&str]| labels.iter().find_map(|label| series.labels.get(label));
+        let named = |label: &str| read(&[label]).map_or(0, |name| hash(&name));
+        if matches!(extract.reads, Some(Exporter::Hermes | Exporter::Rly | Exporter::Hyperlane)) {
+            self.paths.push(PATH_LABELS.map(|labels| Some(excerpt(read(labels)?.as_bytes()))));
+        }
+        if let Some(own) = want.own {
+            self.about.push(named(own.label));
+        } else if want.of_one_chain {
+            let chain = read(&CHAIN_LABELS).unwrap_or_default();
+            self.about.push(hash(&chain));
+            self.identities.extend(extract.chain.is_named(&chain).then(|| hash(&chain)));
+            // Other software has names in its labels that are not the chain's id.
+            if extract.reads == Some(Exporter::CometBFT)
+                && !chain.is_empty()
+                && extract.chain.check(&[&chain]).is_err()
+            {
+                self.other_chain = Some(excerpt(chain.as_bytes()));
+            }
+        } else if want.signal == Signal::WalletBalance && want.combine == Some(Combine::Min) {
+            let lowest = self.wallets.entry(name_wallet(|label| series.labels.get(label))).or_insert(value);
+            *lowest = lowest.min(value);
+        } else if want.signal == Signal::DiskUsedRatio {
+            // A Secret or the token of a service account is no disk of the chain either.
+            self.devices
+                .push(read(&["device"]).filter(|device| device != "tmpfs" && device != "shm").map(|of| hash(&of)));
+        }
+    }
+
+    fn read_balances(&self) -> impl Iterator<Item = (String, i64)> {
+        let wallets = self.wallets.iter().filter(|_| (2..=MOST_WALLETS).contains(&self.wallets.len()));
+        wallets.filter_map(|(name, balance)| {
+            Some((name.clone(), float::value(*balance, Unit::Coins).ok()?.micros()?.try_into().ok()?))
+        })
+    }
+
+    /// An `emptyDir` or a `ConfigMap` is on the machine's disk. That counts only if the pod has no other.
+    fn leave_volumes(&mut self) {
+        let Some(machine) = self.device_of_machine else { return };
+        if self.devices.iter().flatten().any(|device| *device != machine) {
+            let mut devices = self.devices.iter();
+            self.series.retain(|_| devices.next() != Some(&Some(machine)));
+        }
+    }
+
     /// Keeps only the series of the polled node.
     fn leave_own(&mut self) {
         let about = std::mem::take(&mut self.about);

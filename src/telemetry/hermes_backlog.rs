@@ -41,13 +41,13 @@ struct Backlog {
 }
 
 impl BacklogPage {
-    pub fn note(&mut self, series: &Series<'_>) {
+    pub fn note(&mut self, name: &str, series: &Series<'_>) {
         if self.sizes.len().max(self.delivered.len()) >= MOST_SERIES {
             return;
         }
         let direction =
             |labels: [&str; 2]| labels.map(|label| hash(&series.labels.get(label).unwrap_or_default()));
-        match series.plain_name() {
+        match name {
             "backlog_size" => {
                 self.sizes
                     .insert(hash(series.labels.as_str()), (direction(["chain", "counterparty"]), series.value()));

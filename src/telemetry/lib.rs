@@ -10,6 +10,7 @@ mod any_source;
 mod ask;
 mod attestations;
 mod beacon_duties;
+mod block_age;
 pub mod cometbft;
 mod compared_heights;
 mod consensus;

@@ -16,6 +16,7 @@ use serde_json::json;
 
 use super::{
     ask::{AskError, Endpoint, Session, encoded},
+    block_age::read_block_time,
     cometbft::rest_chain,
     execution::{Header, contract, ratio},
     number::{self, Hex},
@@ -129,7 +130,10 @@ impl OnChain {
                 let smallest = self.balance(session, address, denom).await?;
                 let coins = number::coins(smallest, *decimals);
                 let coins = coins.ok_or_else(|| AskError::invalid("the balance is out of range"))?;
-                Ok(Answer { values: vec![(Signal::WalletBalance, coins)], block_time: None })
+                let made_at =
+                    if self.references.len() > 1 { read_block_time(session, self.family).await } else { None };
+                let block_time = made_at.and_then(|time| time.try_into().ok());
+                Ok(Answer { values: vec![(Signal::WalletBalance, coins)], block_time })
             }
         }
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::{
-    fleet::{LastVote, LastVotes, Proposals, SOLANA_SLOT, VOTE_LANDS_WITHIN},
+    fleet::{LastVote, LastVotes, Proposals, VOTE_LANDS_WITHIN},
     signal::Mono,
 };
 use serde::Deserialize;
@@ -121,12 +121,17 @@ impl VoteReader {
     }
 }
 
-/// The leader slots of these identities within `horizon` milliseconds.
-pub async fn leader_slots(node: &Endpoint, identities: &[String], horizon: u64) -> Option<Proposals> {
+/// The leader slots of these identities within `horizon`. Times are milliseconds.
+pub async fn leader_slots(
+    node: &Endpoint,
+    identities: &[String],
+    horizon: u64,
+    slot_time: u64,
+) -> Option<Proposals> {
     let session = node.session().ok()?;
     let epoch: EpochInfo = session.call("getEpochInfo", json!([{"commitment": "confirmed"}])).await.ok()?;
     let (now, began) = (epoch.absolute_slot, epoch.absolute_slot.checked_sub(epoch.slot_index)?);
-    let (last, next) = (now.checked_add(horizon / SOLANA_SLOT)?, began.checked_add(epoch.slots_in_epoch)?);
+    let (last, next) = (now.checked_add(horizon / slot_time.max(1))?, began.checked_add(epoch.slots_in_epoch)?);
     let mut proposals = Proposals::new();
     for identity in identities {
         for first in [began, next] {
@@ -136,7 +141,7 @@ pub async fn leader_slots(node: &Endpoint, identities: &[String], horizon: u64) 
             let question = json!([first, {"identity": identity}]);
             let schedule: BTreeMap<String, Vec<u64>> = session.call("getLeaderSchedule", question).await.ok()?;
             let slots = schedule.get(identity).into_iter().flatten().map(|index| first.saturating_add(*index));
-            let ahead = slots.filter(|slot| (now..=last).contains(slot)).map(|slot| (slot - now) * SOLANA_SLOT);
+            let ahead = slots.filter(|slot| (now..=last).contains(slot)).map(|slot| (slot - now) * slot_time);
             proposals.entry(identity.clone()).or_default().extend(ahead);
         }
     }

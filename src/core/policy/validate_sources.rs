@@ -171,6 +171,13 @@ fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {
                 Problem::new(format!("{place}.signals[{}]", of.signal.0), help)
             })?;
             let signal = offered(of, place)?;
+            if of.metric.is_some() && crate::signal::metrics::is_counter_as_time(signal, at) {
+                let help = format!(
+                    "{at} counts events, and {} is a time: name a metric in seconds, or let `reads` derive it",
+                    signal.name()
+                );
+                return Err(Problem::new(format!("{place}.signals[{}]", of.signal.0), help));
+            }
             Ok(Pick {
                 signal,
                 conversion: Conversion::of(of, signal, place)?,

@@ -7,9 +7,10 @@ use futures::future::join_all;
 use mainstay_core::{
     governance::{ChainGovernance, Proposal, Slashing},
     policy::NetworkPlan,
-    signal::{Unknown, text::excerpt},
+    signal::{Unknown, Wall, text::excerpt},
 };
 use mainstay_net::Client;
+use mainstay_resources::Family;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -17,13 +18,12 @@ use super::rest::{self, SlashingParams};
 use crate::{
     Expected,
     ask::{AskError, Endpoint, Session, document, encoded},
+    block_age::{OLD_AFTER, read_block_time},
     number::{Decimal, decimal},
 };
 
 /// Since SDK 0.46, in the fork of `AtomOne`, and before SDK 0.46.
 const MODULES: [&str; 3] = ["/cosmos/gov/v1", "/atomone/gov/v1", "/cosmos/gov/v1beta1"];
-/// A reference whose last block is older than another's by more than this (seconds) may lack proposals and votes.
-const STALE_AFTER: i64 = 600;
 const MOST: usize = 20;
 const WITHIN: Duration = Duration::from_secs(20);
 
@@ -81,7 +81,7 @@ impl Open {
 
 /// Proposals come from the first current reference that has them with all votes. Parameters need most of the references, because
 /// policies may adapt to them.
-pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String]) -> ChainGovernance {
+pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String], now: Wall) -> ChainGovernance {
     let urls = network.references.iter().filter_map(|reference| reference.rest.clone());
     let endpoints: Vec<_> = urls.map(|url| Endpoint::new(client.clone(), Ok(url), WITHIN)).collect();
     let params =
@@ -90,7 +90,8 @@ pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String
     let agreeing = |with| params.iter().flatten().filter(|other| **other == with).count();
     let slashing = params.iter().flatten().copied().find(|one| 2 * agreeing(*one) > endpoints.len());
     let mut open = Err(AskError::unsupported());
-    for endpoint in choose_current(&endpoints, network).await {
+    let (current, newest) = choose_current(&endpoints, network).await;
+    for endpoint in current {
         let read = async { proposals(&verified(endpoint, network).await?, voters, slashing).await }.await;
         if read.is_ok() || open.is_err() {
             open = read;
@@ -106,26 +107,26 @@ pub async fn governance(client: &Client, network: &NetworkPlan, voters: &[String
     if slashing.is_none() {
         errors.insert(0, "no majority of the references reports the same slashing parameters".to_owned());
     }
+    if let Some(newest) = newest.filter(|at| now.0 / 1000 - at > OLD_AFTER) {
+        let newest = jiff::Timestamp::from_second(newest).unwrap_or_default();
+        errors.push(format!("no reference has a block after {newest}: later proposals and votes are unknown"));
+    }
     ChainGovernance { proposals, slashing, errors }
 }
 
-/// Without those that are known to be stale, and with those last whose newest block is unknown.
-async fn choose_current<'a>(endpoints: &'a [Endpoint], network: &NetworkPlan) -> Vec<&'a Endpoint> {
-    if endpoints.len() < 2 {
-        return endpoints.iter().collect();
-    }
-    let read_block_time = async |endpoint: &Endpoint| {
-        let session = verified(endpoint, network).await.ok()?;
-        let answer = session.fetch_before("/cosmos/base/tendermint/v1beta1/blocks/latest", "txs").await.ok()?;
-        let latest: Value = document(&answer.body).ok()?;
-        Some(latest["block"]["header"]["time"].as_str()?.parse::<jiff::Timestamp>().ok()?.as_second())
-    };
-    let times = join_all(endpoints.iter().map(read_block_time)).await;
-    let oldest = times.iter().flatten().max().map(|newest| newest - STALE_AFTER);
-    let mut current: Vec<_> =
-        endpoints.iter().zip(times).filter(|(_, at)| at.is_none() || *at >= oldest).collect();
+/// Without those that are known to be stale, and with those last whose newest block is unknown. Also the time of the
+/// newest block of any.
+async fn choose_current<'a>(endpoints: &'a [Endpoint], network: &NetworkPlan) -> (Vec<&'a Endpoint>, Option<i64>) {
+    let read = async |endpoint| read_block_time(&verified(endpoint, network).await.ok()?, Family::CometBFT).await;
+    let times = join_all(endpoints.iter().map(read)).await;
+    let newest = times.iter().flatten().max().copied();
+    let mut current: Vec<_> = endpoints
+        .iter()
+        .zip(times)
+        .filter(|(_, at)| at.is_none() || *at >= newest.map(|at| at - OLD_AFTER))
+        .collect();
     current.sort_by_key(|(_, at)| at.is_none());
-    current.into_iter().map(|(endpoint, _)| endpoint).collect()
+    (current.into_iter().map(|(endpoint, _)| endpoint).collect(), newest)
 }
 
 /// The open proposals, and the path of the module that has them.

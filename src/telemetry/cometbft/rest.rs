@@ -1,16 +1,20 @@
 //! The Cosmos REST API (gRPC gateway): the slashing state of a node's key and the planned upgrade. Written after cosmos-sdk
 //! v0.50 (`x/slashing`, `x/auth`).
 
+use std::collections::VecDeque;
+
 use bech32::{Bech32, Hrp};
 use mainstay_core::{
     governance::Slashing,
     signal::{Mono, Signal, Unknown, Value, text::excerpt},
 };
+use mainstay_resources::Family;
 use serde::Deserialize;
 
 use super::{plan::PlanReader, staking::Staking};
 use crate::{
     ask::{AskError, Endpoint, Session},
+    block_age::{OLD_AFTER, read_block_time},
     execution::ratio,
     number::{Decimal, decimal},
     report::{Report, flag},
@@ -19,6 +23,8 @@ use crate::{
 
 /// The interval for reading the chain's parameters (milliseconds): governance may change them.
 const PARAMS_EVERY: u64 = 600_000;
+/// The interval for asking whether the state of an endpoint is old (milliseconds).
+const AGE_EVERY: u64 = 120_000;
 /// The interval for looking up a key that the chain does not know (milliseconds).
 const STRANGER_EVERY: u64 = 300_000;
 
@@ -27,7 +33,8 @@ const STRANGER_EVERY: u64 = 300_000;
 pub struct Rest {
     endpoints: Vec<Endpoint>,
     chain: Expected,
-    verified_at: Option<Mono>,
+    /// For each endpoint.
+    checks: Vec<Checks>,
     /// The chain's parameters, and when they were read.
     params: Option<(Params, Mono)>,
     /// Whether the first endpoint is the node's own. Each reference has one vote on the plan, and no second through a node.
@@ -36,6 +43,14 @@ pub struct Rest {
     /// The next look-up of a key that the chain does not know.
     stranger_until: Mono,
     staking: Staking,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Checks {
+    verified_at: Option<Mono>,
+    /// When its newest block was asked for, and the Unix time of that block if it was old.
+    dated_at: Option<Mono>,
+    old_since: Option<i64>,
 }
 
 /// The key of a node.
@@ -95,28 +110,40 @@ struct Info {
 }
 
 impl Rest {
-    /// The first endpoint that answers is used.
+    /// The first endpoint that answers from current state is used.
     pub fn new(endpoints: Vec<Endpoint>, has_own: bool, chain: Expected) -> Self {
-        let (staking, plan) = (Staking::default(), PlanReader::default());
-        Self { endpoints, chain, verified_at: None, params: None, has_own, plan, stranger_until: Mono(0), staking }
+        let (staking, plan, checks) =
+            (Staking::default(), PlanReader::default(), vec![Checks::default(); endpoints.len()]);
+        Self { endpoints, chain, checks, params: None, has_own, plan, stranger_until: Mono(0), staking }
     }
 
     /// Reads the slashing state of a key and the planned upgrade.
     pub(super) async fn poll(&mut self, key: &Key, now: Mono, wall: i64, report: &mut Report<'_>) {
         let mut asked = Err(AskError::unsupported());
-        let mut endpoints: Vec<_> = self.endpoints.iter().cloned().enumerate().collect();
-        if key.signs.is_none() && !endpoints.is_empty() {
+        let mut order: VecDeque<_> = (0..self.endpoints.len()).map(|position| (position, false)).collect();
+        if key.signs.is_none() && !order.is_empty() {
             // The node's own API is first in the list. While the node catches up it has the state of an old height, so it
             // goes last.
-            endpoints.rotate_left(1);
+            order.rotate_left(1);
         }
-        for (position, endpoint) in endpoints {
+        while let Some((position, is_last_resort)) = order.pop_front() {
+            let endpoint = self.endpoints[position].clone();
             asked = match endpoint.session() {
-                Ok(session) => self.ask(&session, self.has_own && position == 0, key, now, wall, report).await,
+                Ok(session) => match self.check(&session, position, key, now, wall).await {
+                    // On a chain that has halted all are old, and the newest is right.
+                    Ok(Some(made_at)) if !is_last_resort => {
+                        let is_before =
+                            |(of, last): &(usize, bool)| !last || self.checks[*of].old_since >= Some(made_at);
+                        order.insert(order.iter().take_while(|of| is_before(of)).count(), (position, true));
+                        continue;
+                    }
+                    Ok(_) => self.ask(&session, key, now, wall, report).await,
+                    Err(error) => Err(error),
+                },
                 Err(why) => Err(AskError::Unusable(why)),
             };
-            // Only an unreachable endpoint leads to the next: an error may be the correct answer.
-            if !asked.as_ref().is_err_and(AskError::is_silence) {
+            // That the chain lacks the module or the key is an answer. A rate limit is none.
+            if matches!(asked, Ok(()) | Err(AskError::Unusable(Unknown::Unsupported))) {
                 break;
             }
         }
@@ -128,26 +155,49 @@ impl Rest {
         report.reported.upgrade = self.plan.latest(now);
     }
 
-    async fn ask(
+    /// Verifies the chain of an endpoint, and reads the plan from the node's own. Returns the time of its newest block if
+    /// that is old.
+    async fn check(
         &mut self,
         session: &Session<'_>,
-        is_own: bool,
+        position: usize,
         key: &Key,
         now: Mono,
         wall: i64,
-        report: &mut Report<'_>,
-    ) -> Result<(), AskError> {
-        if self.verified_at.is_none_or(|at| now.since(at) >= PARAMS_EVERY) {
+    ) -> Result<Option<i64>, AskError> {
+        let is_due = |at: Option<Mono>, every| at.is_none_or(|at| now.since(at) >= every);
+        let (has_choice, checks) = (self.checks.len() > 1, &mut self.checks[position]);
+        if is_due(checks.verified_at, PARAMS_EVERY) {
             self.chain.check(&[&excerpt(chain(session).await?.as_bytes())])?;
-            self.verified_at = Some(now);
+            checks.verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
-        if is_own
+        if self.has_own
+            && position == 0
             && let Err(error) = self.plan.read(session, now).await
             && error.is_silence()
         {
             return Err(error);
         }
+        // A block is large, and most nodes have no key that the chain knows.
+        if has_choice
+            && (key.signs == Some(true) || now >= self.stranger_until)
+            && is_due(checks.dated_at, AGE_EVERY)
+        {
+            let made_at = read_block_time(session, Family::CometBFT).await;
+            (checks.dated_at, checks.old_since) = (Some(now), made_at.filter(|at| wall / 1000 - at > OLD_AFTER));
+        }
+        Ok(checks.old_since)
+    }
+
+    async fn ask(
+        &mut self,
+        session: &Session<'_>,
+        key: &Key,
+        now: Mono,
+        wall: i64,
+        report: &mut Report<'_>,
+    ) -> Result<(), AskError> {
         let params = self.params(session, now).await?;
         let signs = key.signs == Some(true);
         if !signs && now < self.stranger_until {

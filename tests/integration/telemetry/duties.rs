@@ -87,7 +87,7 @@ async fn leader_slots_continue_into_the_next_epoch() {
         Some(1_000) => json!({"own": [4, 995]}),
         Some(_) => json!({"own": [10, 900]}),
     });
-    let slots = leader_slots(&node, &["own".into(), "idle".into()], 60_000).await.unwrap();
+    let slots = leader_slots(&node, &["own".into(), "idle".into()], 60_000, 400).await.unwrap();
     assert_eq!(slots, [("own".into(), vec![2_000, 8_000]), ("idle".into(), vec![])].into());
 }
 

@@ -18,7 +18,7 @@ pub fn table() -> Vec<(&'static str, Reaction, bool)> {
     let body = |text: &str| Reaction::Send(ok(text));
     let head = |text: &str| text.as_bytes().to_vec();
     vec![
-        ("reset", Reaction::SendAndReset(Vec::new()), true),
+        ("reset", Reaction::SendAndReset(Vec::new()), false),
         ("hang", Reaction::Hang, true),
         ("drip", Reaction::Drip(head("HTTP/1.1 200 OK\r\nContent-Length: 999\r\n\r\n{")), false),
         ("negative height", body(&STATUS.replace("\"1262196\"", "\"-1\"")), false),
@@ -98,6 +98,8 @@ async fn poll_all_kinds(
                 Err(Unknown::NoAnswer) if unreachable && signal != Signal::Reachable => {}
                 Err(Unknown::Invalid(why)) if !unreachable => {
                     assert!(why.chars().count() <= 230 && !why.contains(char::is_control), "{kind}: {why}");
+                }
+                Err(Unknown::OurSide(_)) if matches!(reaction, Reaction::SendAndReset(sent) if sent.is_empty()) => {
                 }
                 other => return Err(format!("{kind}: {signal:?} is {other:?}")),
             }

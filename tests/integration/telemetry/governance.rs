@@ -41,7 +41,7 @@ async fn read_proposals(servers: &[&Server]) -> Vec<Proposal> {
     let network =
         json!({"metadata": {}, "spec": {"family": "CometBFT", "chainId": "hub", "references": references}});
     let network = validate_network(&serde_json::from_value(network).unwrap()).unwrap();
-    let read = governance(&client(), &network, &["me".into()]).await;
+    let read = governance(&client(), &network, &["me".into()], mainstay_core::signal::Wall(0)).await;
     assert_eq!(read.errors, [""; 0]);
     read.proposals.unwrap()
 }

@@ -44,9 +44,9 @@ async fn closed_port_is_refused() {
 }
 
 #[tokio::test]
-async fn reset_before_an_answer_is_refused() {
+async fn reset_of_an_accepted_connection_is_no_silence() {
     let (failed, _) = get(Reaction::SendAndReset(Vec::new())).await;
-    assert!(matches!(failed, Err(Failure::Refused)), "{failed:?}");
+    assert!(matches!(&failed, Err(Failure::OurSide(why)) if why.contains("strict mTLS")), "{failed:?}");
 }
 
 #[tokio::test]
@@ -251,4 +251,18 @@ fn pods_are_polled_without_certificate_authorities() {
             assert_eq!(answer.unwrap().status, 200);
         },
     );
+}
+
+#[tokio::test]
+async fn proxy_is_asked_for_https_and_never_for_a_pod() {
+    let [proxy, pod] = [
+        Server::start(|_| Reaction::Send(answer(403, ""))).await,
+        Server::start(|_| Reaction::Send(ok(""))).await,
+    ];
+    let url = proxy.url("").parse().unwrap();
+    let client = Client::through(Some(&url), mainstay_net::Transport::Sockets, Reach::Anywhere, &[], &[]).unwrap();
+    assert_eq!(client.get(&pod.url("/"), Deadline::within(PATIENCE), BODY_CAP).await.unwrap().status, 200);
+    assert!(client.get("https://127.0.0.1:1/", Deadline::within(PATIENCE), BODY_CAP).await.is_err());
+    let requests = proxy.requests.lock().unwrap();
+    assert!(matches!(&requests[..], [only] if only.starts_with("CONNECT 127.0.0.1:1 ")), "{requests:?}");
 }

@@ -296,3 +296,54 @@ fn delivered_packet_in_the_backlog_of_hermes_does_not_wait() {
     assert_eq!(age(page(9, 1, 9), page(9, 2, 9), 10), "600", "the next one waits");
     assert_eq!(age(page(9, 1, 9), page(9, 1, 9), 25), "300", "a clearing would have removed it");
 }
+
+#[test]
+fn series_of_something_else_does_not_count() {
+    let disk = |device: &str, at: &str, free: u8| {
+        let labels = format!(r#"{{device="{device}",mountpoint="{at}"}}"#);
+        format!("node_filesystem_avail_bytes{labels} {free}\nnode_filesystem_size_bytes{labels} 100\n")
+    };
+    let machine = disk("sda", "/etc/hosts", 10) + &disk("sda", "/tmp", 10) + &disk("tmpfs", "/token", 99);
+    let liveness = |task: &str, age: u64| {
+        format!("hyperlane_contract_sync_liveness{{task=\"{task}\"}} {}\n", 1_766_000_000 - age)
+    };
+    let delinquent = |account: &str, is: u8| {
+        format!("solana_validator_delinquent{{nodekey=\"A\",votekey=\"{account}\"}} {is}\n")
+    };
+    let identity = "solana_node_identity{identity=\"A\"} 1\n";
+    let missed =
+        |of: &str| format!("validator_monitor_prev_epoch_on_chain_attester_miss{{validator=\"{of}\"}} 3\n");
+    let pending = |chain: u8| format!("unconfirmed_transactions{{evmChainID=\"{chain}\"}} 5\n");
+    for (reads, page, signal, expected) in [
+        (Exporter::Machine, machine.clone() + &disk("sdb", "/data", 80), Signal::DiskUsedRatio, Some("0.2")),
+        (Exporter::Machine, machine, Signal::DiskUsedRatio, Some("0.9")),
+        (
+            Exporter::Hyperlane,
+            liveness("cursor_task", 2) + &liveness("tx_id_task", 1_800),
+            Signal::RelayEventsAge,
+            Some("2"),
+        ),
+        (Exporter::Solana, delinquent("new", 0) + &delinquent("old", 1) + identity, Signal::Jailed, Some("0")),
+        (Exporter::EthereumConsensus, missed("7") + &missed("total"), Signal::MissedBlocks, Some("3")),
+        (Exporter::Chainlink, pending(1) + &pending(10), Signal::Mempool, None),
+    ] {
+        assert_eq!(read(reads, &page, signal).as_deref(), expected, "{page}");
+    }
+}
+
+#[test]
+fn each_wallet_is_reported_also_under_a_prefix() {
+    for prefix in ["", "hermes_", "my_relayer_"] {
+        let wallet = |chain: &str, balance: u64| {
+            format!("{prefix}wallet_balance{{chain=\"{chain}\",denom=\"ucoin\"}} {balance}\n")
+        };
+        let poll =
+            last(Exporter::Hermes, &[wallet("a", 30_000) + &wallet("b", 9_000_000) + prefix + "backlog_size 4\n"]);
+        assert_eq!(
+            poll.reported.balances,
+            [("a, ucoin".into(), 30_000), ("b, ucoin".into(), 9_000_000)],
+            "{prefix}"
+        );
+        assert_eq!(known(&poll, Signal::RelayBacklog), Some(Value::Whole(4)), "{prefix}");
+    }
+}

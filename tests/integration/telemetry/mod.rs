@@ -16,6 +16,7 @@ mod jail;
 mod memory;
 mod metrics_pages;
 mod metrics_series;
+mod old_state;
 mod prometheus;
 mod prometheus_parity;
 mod recorded_answers;

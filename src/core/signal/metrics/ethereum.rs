@@ -55,6 +55,9 @@ pub(super) const CONSENSUS: &[Metric] = &[
     // Lodestar: 0 stalled, 1 syncing finalized, 2 syncing head, 3 synced.
     Metric::new(Signal::Syncing, "lodestar_sync_status").by(Combine::Max).how(How::IsNot(3)),
     // The validator monitors of Lighthouse and Lodestar. Their `head_attester_miss` also counts votes that were only late.
+    // Lighthouse has a total beside the single validators.
+    Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_attester_miss")
+        .with(&[("validator", "total")]),
     Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_attester_miss"),
     Metric::new(Signal::MissedBlocks, "validator_monitor_prev_epoch_on_chain_source_attester_miss_total"),
 ];

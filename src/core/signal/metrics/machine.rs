@@ -3,7 +3,7 @@
 use super::{Combine, How, Metric, Signal};
 
 /// Files that the kubelet mounts into every container from the machine's own disk.
-const OF_THE_MACHINE: &[&str] = &["/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/dev/termination-log"];
+pub const OF_THE_MACHINE: &[&str] = &["/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/dev/termination-log"];
 /// Images, which are always full. Whether a mount is read-only does not show that: a sidecar mounts the chain's disk so.
 const IMMUTABLE: &[&str] = &["erofs", "squashfs", "iso9660"];
 

@@ -11,12 +11,15 @@ mod oracles;
 mod relayers;
 mod solana;
 mod substrate;
+mod wallets;
 
 use mainstay_resources::policy::{Combine, Exporter};
 
 use super::Signal;
 
 pub use denomination::decimals;
+pub use machine::OF_THE_MACHINE;
+pub use wallets::{MOST_WALLETS, name_wallet};
 
 /// The number of failing checks of a Chainlink node.
 pub const FAILING_CHECKS: Signal = custom("custom/failing_checks");
@@ -147,6 +150,16 @@ pub const fn known(exporter: Exporter) -> &'static [Metric] {
         Exporter::Pyth => oracles::PYTH,
         Exporter::Machine => machine::METRICS,
     }
+}
+
+/// The names that a metric may have in the tables, if `[telemetry] prefix` of Hermes (1.13.2) stands before it.
+pub fn strip_prefixes(name: &str) -> impl Iterator<Item = &str> {
+    name.match_indices('_').map(|(at, _)| &name[at + 1..])
+}
+
+/// Whether a metric counts events, and the signal is a time: the count would be read as seconds.
+pub fn is_counter_as_time(signal: Signal, metric: &str) -> bool {
+    signal.unit() == super::Unit::Seconds && metric.ends_with("_total") && !metric.contains("_seconds")
 }
 
 pub const EXPORTERS: [Exporter; 12] = [

@@ -42,7 +42,11 @@ pub(super) const HYPERLANE: &[Metric] = &[
         .by(Combine::Max)
         .how(How::NotZero),
     // The oldest of the loops that read the chains counts.
-    Metric::new(Signal::RelayEventsAge, "hyperlane_contract_sync_liveness").by(Combine::Min).how(How::SinceUnix),
+    // In agents 1.6 to 2.3 `tx_id_task` waits for the next message, however long that takes (`contract_sync/mod.rs`).
+    Metric::new(Signal::RelayEventsAge, "hyperlane_contract_sync_liveness")
+        .without(&[("task", &["tx_id_task"])])
+        .by(Combine::Min)
+        .how(How::SinceUnix),
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "hyperlane_block_height").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::RelayLag, "hyperlane_block_height").by(Combine::Max).how(How::HeightOfChain),

@@ -12,7 +12,8 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::new(Signal::Finalized, "solana_validator_root_slot").own(OWN).by(Combine::Max),
     Metric::new(Signal::Finalized, "solana_node_slot_height").by(Combine::Max),
     Metric::new(Signal::Syncing, "solana_node_is_healthy").by(Combine::Max).how(How::Is(0)),
-    Metric::new(Signal::Jailed, "solana_validator_delinquent").own(OWN).by(Combine::Max).how(How::IsNot(0)),
+    // An identity may have several vote accounts, and votes with one.
+    Metric::new(Signal::Jailed, "solana_validator_delinquent").own(OWN).by(Combine::Min).how(How::IsNot(0)),
     Metric::new(Signal::MissedBlocks, "solana_validator_leader_slots_total")
         .with(&[("status", "skipped")])
         .own(OWN),

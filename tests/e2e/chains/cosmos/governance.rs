@@ -37,7 +37,13 @@ async fn votes_are_read_and_the_replay_jails_when_the_chain_does() {
         validate_network(&serde_json::from_value(json!({"metadata": {}, "spec": chain.network(0)})).unwrap())
             .unwrap();
     let voters = [0, 1].map(|node| chain.address(node));
-    let read = governance(&Client::new(Reach::Anywhere, &[]).unwrap(), &network, &voters).await;
+    let read = governance(
+        &Client::new(Reach::Anywhere, &[]).unwrap(),
+        &network,
+        &voters,
+        mainstay_core::signal::Wall(jiff::Timestamp::now().as_millisecond()),
+    )
+    .await;
     assert_eq!(read.errors, [""; 0]);
     let open = &read.proposals.unwrap()[0];
     assert_eq!((open.title.as_str(), open.slashing.unwrap().window), ("longer", 500));
