@@ -4,7 +4,7 @@
 #
 # Each platform is built natively or under emulation: slower than a cross compiler, but without additional configuration.
 
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.95-slim-trixie AS build
 WORKDIR /src
 COPY . .
 ARG TARGETARCH
@@ -14,7 +14,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     cargo build --locked --release --bin mainstay && cp target/release/mainstay /mainstay
 
 # glibc of the same Debian release as the builder, CA certificates, no shell.
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian13:nonroot
 COPY LICENSE /LICENSE
 COPY --from=build /mainstay /usr/local/bin/mainstay
 # By number: with a name, the kubelet cannot check that it is not root.

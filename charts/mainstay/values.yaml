@@ -44,6 +44,8 @@ config:
   #   chat: {slack: {urlFile: /etc/mainstay-credentials/slack}, minSeverity: page, reminders: 4h}
   # The address under which people open the dashboard, for links in notices:
   # dashboardUrl: https://mainstay.example.org
+  # A proxy for the https:// references and witnesses of networks; allow its port in networkPolicy.egressPorts:
+  # referenceProxyUrl: http://proxy:3128
   # The targets that /metrics has series of: all, unhealthy or none:
   # metrics: {targets: all}
   # For the usage of volumes, and for queries that policies may use by name; $namespace is replaced by the policy's namespace:

@@ -75,6 +75,8 @@ words! {
         MemoryExhausted,
         ReplicasReset,
         Backlog,
+        SignalsMissing,
+        Optimistic,
         DiskWatched,
         RepairBlocked,
         AheadOfTemplate,
@@ -319,6 +321,7 @@ words! {
         DuplicateKey,
         KeyMissing,
         NotRestarted,
+        NoStandby,
     }
 
     /// The name of a label of alerts and messages.

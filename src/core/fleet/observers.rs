@@ -10,11 +10,11 @@ use mainstay_resources::{
 
 use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry};
 use crate::{
-    policy::{Policy, SourceKind},
+    policy::{NetworkPlan, Policy, SourceKind},
     signal::{Mono, Signal},
 };
 
-/// A slot of Solana (milliseconds).
+/// The longest slot of Solana (milliseconds).
 pub const SOLANA_SLOT: u64 = 400;
 /// A node that is further behind (milliseconds) says nothing about the present.
 const RECENT: u64 = 30_000;
@@ -50,10 +50,25 @@ impl Policy {
 }
 
 impl Fleet {
+    /// The plan with the measured block time, if the chain is much faster than declared. A slower one needs no correction:
+    /// a number of blocks then only takes longer. The time changes rarely, because rules that change lose their history.
+    pub fn pace(&self, mut plan: NetworkPlan) -> NetworkPlan {
+        let Some(known) = self.networks.get(&plan.name).filter(|known| known.plan.uid == plan.uid) else {
+            return plan;
+        };
+        let used = known.plan.block_time;
+        if let Some(measured) =
+            known.chain.measured_block_time().filter(|measured| 3 * measured < 2 * plan.block_time)
+        {
+            plan.block_time = if 4 * measured.abs_diff(used) < used { used } else { measured };
+        }
+        plan
+    }
+
     /// A Network of Solana may leave its `blockTime` at the default, which is 15 slots.
     pub(super) fn block_time(&self, policy: &Policy) -> u64 {
         let declared = || self.networks.get(&policy.network).map_or(0, |network| network.plan.block_time);
-        if policy.family == Family::Solana { SOLANA_SLOT } else { declared() }
+        if policy.family == Family::Solana { declared().clamp(1, SOLANA_SLOT) } else { declared() }
     }
 
     /// The highest head, and the nodes with theirs: own nodes before references, and validators last of the own.
@@ -106,5 +121,39 @@ impl Fleet {
         entry: &'a PolicyEntry,
     ) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
         self.in_namespace(&entry.policy.id.namespace).filter(|(_, of)| of.policy.network == entry.policy.network)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        fleet::testing,
+        policy::Reference,
+        signal::{Poll, Value},
+    };
+
+    #[test]
+    fn measured_block_time_replaces_only_a_far_longer_one() {
+        for (real, used) in [(1_000, 1_000), (5_000, 6_000), (12_000, 6_000)] {
+            let reference = Reference { name: "a".into(), url: String::new(), rest: None };
+            let plan = NetworkPlan { references: vec![reference], ..testing::network("net", "CometBFT", &[]) };
+            let mut fleet = Fleet::default();
+            for at in (0..300_000).step_by(1_000).map(Mono) {
+                fleet.sync(vec![fleet.pace(plan.clone())], Vec::new(), &[], at, at);
+                let values = vec![
+                    (Signal::Head, Ok(Value::Whole(100 + at.0 / real))),
+                    (Signal::BlockTimeSkew, Ok(Value::Micros(0))),
+                ];
+                fleet.file_reference(
+                    "net",
+                    "a",
+                    &Poll { asked_at: at, observed_at: at, values, ..Poll::default() },
+                    at,
+                );
+                fleet.tick(at);
+            }
+            assert_eq!(fleet.pace(plan).block_time, used, "{real}");
+        }
     }
 }

@@ -45,7 +45,11 @@ impl Fleet {
                 return Err("it does not answer".into());
             }
             // Without the current numbers, so that the message changes only when the outcome does.
-            if value(Signal::HeadLag).is_some_and(|lag| lag > i128::from(least.max_lag)) {
+            let every = entry.policy.sources.first().map_or(0, |source| source.every);
+            let between_polls = every / self.block_time(&entry.policy).max(1);
+            if value(Signal::HeadLag)
+                .is_some_and(|lag| lag > i128::from(least.max_lag) + i128::from(between_polls))
+            {
                 return Err(format!("it is more than {} blocks behind", least.max_lag));
             }
             if value(Signal::Peers).is_some_and(|peers| peers < i128::from(least.min_peers)) {

@@ -9,7 +9,7 @@ use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, TargetKey, slot_of, 
 use crate::{
     chain::{NetworkView, Voter},
     health::{HealthState, TargetHealth, TargetState},
-    policy::{Limit, NetworkPlan, Policy},
+    policy::{Limit, NetworkPlan, Policy, Rule},
     signal::{Arrival, Mono, Reading, Signal, Value},
 };
 
@@ -80,6 +80,16 @@ impl Watched<'_> {
             },
             Reading::Unknown(_) => None,
         }
+    }
+
+    /// See [`TargetState::list_unevaluated_rules`].
+    pub fn list_unevaluated_rules(&self) -> impl Iterator<Item = &Rule> {
+        self.state.list_unevaluated_rules()
+    }
+
+    /// See [`crate::signal::Reported::balances`].
+    pub fn balances(&self) -> &[(String, i64)] {
+        &self.state.latest_values.balances
     }
 
     /// After how long (milliseconds) the chain jails the validator if it signs no block from now on. Unknown as long as it

@@ -118,6 +118,12 @@ impl RuleState {
             || (self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset()))
     }
 
+    /// Whether it is blind for lack of a value. A wallet that spends nothing has no runway, which is no fault.
+    pub fn lacks_value(&self, has_fresh_head: bool) -> bool {
+        let is_idle = (self.rule.signal, &self.course.shows) == (Signal::WalletRunway, &Err(Unknown::NotYet));
+        self.course.shows.is_err() && self.blind(has_fresh_head) && !is_idle
+    }
+
     /// Whether this node or another is on a fork, and nothing shows which.
     pub fn may_be_forked(&self) -> bool {
         self.course.shows == Err(Unknown::Split)

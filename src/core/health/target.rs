@@ -169,6 +169,17 @@ impl TargetState {
         }
     }
 
+    /// The rules that cannot be evaluated although the health is known: those that quarantine, and the user's warnings.
+    pub fn list_unevaluated_rules(&self) -> impl Iterator<Item = &Rule> {
+        let matters = |rule: &Rule| {
+            matches!(rule.condition, Condition::Above(_) | Condition::Below(_))
+                && (rule.severity == Severity::Quarantine || !rule.is_of_the_preset())
+        };
+        let blind =
+            self.rules.iter().filter(move |state| matters(state.rule()) && state.lacks_value(self.has_fresh_head));
+        blind.filter(|_| self.health.kind == HealthState::Healthy).map(RuleState::rule)
+    }
+
     /// Quarantine rules count only if there is a fork: having no block to compare is no reason to doubt the rest.
     fn find_blind_rule(&self) -> Option<&RuleState> {
         self.rules.iter().find(|state| match state.rule().severity {
@@ -183,7 +194,13 @@ impl TargetState {
         let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
         let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(ready_since)).collect();
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
-        for finding in findings.iter_mut().filter(|finding| !finding.clearing) {
+        // What is lowest now need not be what runs out first.
+        let is_forecast = |name: &str| {
+            self.rules
+                .iter()
+                .any(|of| of.rule().name == name && matches!(of.rule().condition, Condition::Forecast(_)))
+        };
+        for finding in findings.iter_mut().filter(|finding| !finding.clearing && !is_forecast(&finding.rule)) {
             if let Some(subject) = finding.signal.and_then(|signal| self.latest_values.subject(signal)) {
                 finding.evidence.extend([" on ", subject]);
             }

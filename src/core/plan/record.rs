@@ -237,7 +237,9 @@ impl Record {
             before.push(format!("taken before in this incident: {taken}"));
         }
         if self.step == Step::Page {
-            for step in self.policy.escalation.repairs() {
+            // That a failover cannot be repeated would read as if it had failed.
+            let is_done = |step: &Step| *step == Step::Failover && super::ledger::attempts(&slot, *step) > 0;
+            for step in self.policy.escalation.repairs().filter(|step| !is_done(step)) {
                 let held = super::all(&facts, step).into_iter().find_map(|result| result.held);
                 before.extend(held.map(|held| format!("{} blocked: {}", step.name(), held.why)));
             }

@@ -122,6 +122,7 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
     {
         return Err(NetworkProblem::Governance);
     }
+    let is_slow = spec.block_time.as_millis() > 12_000;
     let budget = spec.budget.iter().map(|budget| {
         let actions = u32::try_from(budget.actions).map_err(|_| NetworkProblem::Budget)?;
         Ok(BudgetLimit { actions, per: budget.per.as_millis() })
@@ -135,7 +136,12 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         allowed_namespaces: spec.allowed_namespaces.clone(),
         host_network_namespaces: spec.host_network_namespaces.clone(),
         references,
-        stalled_after: spec.stalled_after.as_millis(),
+        // Whatever is declared, one ordinary block is no halt.
+        stalled_after: spec.stalled_after.as_millis().max(if is_slow {
+            5 * spec.block_time.as_millis()
+        } else {
+            0
+        }),
         budget: budget.collect::<Result<_, _>>()?,
         upgrades: spec.upgrades == Upgrades::FromChain,
         declared: Declared::all_of(spec),

@@ -37,6 +37,7 @@ struct RawConfig {
     prometheus: Option<Value>,
     dashboard_url: Option<String>,
     metrics: Option<Value>,
+    reference_proxy_url: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -93,6 +94,12 @@ impl Config {
         let yaml: serde_yaml::Value = serde_yaml::from_str(text).map_err(not_yaml)?;
         let understood = match yaml {
             serde_yaml::Value::Null => Ok(Self::default()),
+            // The manual shows it as values of the chart.
+            serde_yaml::Value::Mapping(values) if values.len() == 1 && values.contains_key("config") => {
+                serde_json::to_value(&values["config"])
+                    .map_err(|error| problem("config", error.to_string()))
+                    .and_then(config)
+            }
             yaml => serde_json::to_value(yaml)
                 .map_err(|error| problem("top level", error.to_string()))
                 .and_then(config),
@@ -113,7 +120,7 @@ fn read(path: &Path) -> io::Result<String> {
 }
 
 fn config(value: Value) -> Result<Config, Problem> {
-    let RawConfig { concurrency, sinks, heartbeat, prometheus, dashboard_url, metrics } =
+    let RawConfig { concurrency, sinks, heartbeat, prometheus, dashboard_url, metrics, reference_proxy_url } =
         typed("top level", value)?;
     let defaults = Config::default();
     let sinks = sinks.map_or(Ok(defaults.sinks), sinks::sinks)?;
@@ -127,6 +134,9 @@ fn config(value: Value) -> Result<Config, Problem> {
             .map_or(defaults.target_metrics, |metrics| metrics.targets),
         dashboard_url: dashboard_url
             .map(|url| address(&url).map_err(|why| problem("dashboardUrl", why)))
+            .transpose()?,
+        reference_proxy: reference_proxy_url
+            .map(|url| address(&url).map_err(|why| problem("referenceProxyUrl", why)))
             .transpose()?,
         sinks,
     })

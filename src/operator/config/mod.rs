@@ -20,6 +20,7 @@
 //!     missed-blocks: 'sum by (pod) (missed_blocks{namespace="$namespace"})'
 //! metrics: {targets: unhealthy} # which targets /metrics has series of: all (default), unhealthy or none
 //! dashboardUrl: https://mainstay.example.org   # for links in notices
+//! referenceProxyUrl: http://proxy:3128          # for the https:// references of networks
 //! heartbeat:                    # for a dead man's switch: stops when Mainstay does not work
 //!   every: 60s
 //!   sinks: [oncall]
@@ -56,6 +57,8 @@ pub struct Config {
     pub target_metrics: TargetMetrics,
     /// The address under which people open the dashboard, for links in notices.
     pub dashboard_url: Option<Url>,
+    /// The HTTP proxy for the `https://` addresses of networks: references and witnesses.
+    pub reference_proxy: Option<Url>,
 }
 
 /// A Prometheus server and the queries that policies may use.
@@ -193,6 +196,7 @@ impl Default for Config {
             prometheus: None,
             target_metrics: TargetMetrics::All,
             dashboard_url: None,
+            reference_proxy: None,
         }
     }
 }

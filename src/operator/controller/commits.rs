@@ -132,7 +132,9 @@ async fn watch_proposals(ctx: &Context, policy: &Key) {
         let Some(((keys, bases), schedule)) = request else { continue };
         for base in bases {
             let proposals = match schedule.family {
-                Family::Solana => leader_slots(&endpoint(ctx, base), &keys, schedule.horizon).await,
+                Family::Solana => {
+                    leader_slots(&endpoint(ctx, base), &keys, schedule.horizon, schedule.block_time).await
+                }
                 Family::EthereumConsensus => reader.proposals(&endpoint(ctx, base), &keys).await,
                 _ => cometbft::proposals(&ctx.probes, &base, &keys, schedule).await,
             };

@@ -128,6 +128,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .iter()
         .filter_map(|network| validate_network(network).ok())
         .filter(|plan| !ctx.is_of_another_shard(&plan.name))
+        .map(|plan| ctx.fleet().pace(plan))
         .collect();
     let stored = ctx.stores.policies.list();
     let policies: Vec<Policy> = stored
@@ -197,7 +198,7 @@ fn list_standbys(ctx: &Context) -> BTreeSet<Key> {
     standbys.flatten().collect()
 }
 
-fn pod_of(group: &FailoverGroup, member: &FailoverMember) -> Option<Key> {
+pub(super) fn pod_of(group: &FailoverGroup, member: &FailoverMember) -> Option<Key> {
     let name = member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))?;
     Some(Key { namespace: group.namespace().unwrap_or_default(), name })
 }

@@ -89,7 +89,7 @@ async fn read_witnesses(ctx: &Context, network: &NetworkPlan, listed: Option<Wit
 async fn read_governance(ctx: &Context, network: &NetworkPlan, wanted: Option<Governance>) {
     let Some(wanted) = wanted else { return };
     loop {
-        let read = governance(&ctx.probes, network, &wanted.voters).await;
+        let read = governance(&ctx.probes, network, &wanted.voters, ctx.clock.wall()).await;
         update(ctx, network, |known| known.governance = Some(read.or(known.governance.take())));
         tokio::time::sleep(GOVERNANCE_EVERY).await;
     }

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use mainstay_core::signal::text::line;
 
-use super::facts::{Action, Filter, Look, Overview, State, Subject, format};
+use kube::ResourceExt;
+
+use super::facts::{Action, Filter, Look, Overview, State, Subject, describe_signer, format};
 
 pub fn text(state: &State, filter: &Filter) -> String {
     let overview = Overview::of(state, filter);
@@ -44,6 +46,10 @@ pub fn text(state: &State, filter: &Filter) -> String {
         say(&format!("and {}", format::count(overview.more, "more target", "more targets")));
     }
     say("");
+    for group in state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network) {
+        let name = format!("{}/{}", group.namespace().unwrap_or_default(), group.name_any());
+        say(&format!("failover group {name}: {}", describe_signer(group)));
+    }
     let rows: Vec<[String; 5]> = overview
         .networks
         .iter()

@@ -89,6 +89,7 @@ struct Target {
     key_file: Option<PathBuf>,
     /// The number that a group of Telegram got when it was converted; 0: none.
     chat: AtomicI64,
+    is_webhook: bool,
 }
 
 #[derive(Clone)]
@@ -127,6 +128,7 @@ impl HttpSinkClient {
             ahead: AtomicI64::new(0),
             key_file: None,
             chat: AtomicI64::new(0),
+            is_webhook: matches!(sink, Sink::Webhook(_) | Sink::SecretWebhook(..)),
         };
         let one = |address, access: &Access, plain| {
             let access = Access { proxy: proxy.clone(), ..access.clone() };
@@ -295,9 +297,6 @@ impl Target {
     /// `hidden`: what an error page may repeat, and must not be logged.
     async fn evaluate(&self, answer: Response, hidden: &[String], now: Timestamp) -> Outcome {
         let status = answer.status();
-        if status.is_success() {
-            return Outcome::Delivered;
-        }
         if status.is_redirection() {
             let why = format!("it answered {status}: redirects are not followed, configure the final address");
             return Outcome::Refused { why };
@@ -305,6 +304,12 @@ impl Target {
         let named = quiet(answer.headers(), now);
         let text = words(answer).await;
         let detail: Detail = serde_json::from_str(&text).unwrap_or_default();
+        // Slack's Web API refuses with 200, and so does a login page before any receiver. A webhook may answer with a page.
+        let is_page =
+            ["<!doctype", "<html"].iter().any(|tag| text.trim_start().to_ascii_lowercase().starts_with(tag));
+        if status.is_success() && detail.ok != Some(false) && (self.is_webhook || !is_page) {
+            return Outcome::Delivered;
+        }
         let not_before = named.or_else(|| detail.pause());
         let shown = hidden.iter().fold(text, |text, secret| text.replace(secret, "…"));
         let why = format!("it answered {status}: {shown}");
@@ -323,10 +328,11 @@ impl Target {
     }
 }
 
-/// What Discord (`retry_after`) and Telegram (`parameters`) say in the body of an error.
+/// What Discord (`retry_after`), Telegram (`parameters`) and Slack (`ok`) say in the body of an error.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Detail {
+    ok: Option<bool>,
     retry_after: Option<f64>,
     parameters: Parameters,
 }

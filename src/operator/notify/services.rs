@@ -50,11 +50,21 @@ pub(super) fn link(dashboard: Option<&Url>, notice: &Notice) -> Option<String> {
     Some(url.into())
 }
 
+/// At most so many UTF-16 units. The middle is left out, because the end says what to do, and where.
+fn shorten(text: &str, most: usize) -> String {
+    if text.encode_utf16().count() <= most {
+        return text.to_owned();
+    }
+    let backwards: String = text.chars().rev().collect();
+    let end: String = first_utf16_units(&backwards, most * 2 / 5).chars().rev().collect();
+    format!("{}…{end}", first_utf16_units(text, (most - most * 2 / 5).saturating_sub(1)))
+}
+
 pub(super) fn slack(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
     let mut blocks = Vec::new();
     for post in posts {
         let text = [heading(post), post.notice.text.clone(), place(post)].join("\n");
-        let text = first_utf16_units(&text, SLACK_SECTION);
+        let text = shorten(&text, SLACK_SECTION);
         blocks.push(json!({"type": "section", "text": {"type": "plain_text", "text": text, "emoji": false}}));
         if let Some(url) = link(moment.dashboard, &post.notice) {
             let text = format!("<{}|Open in Mainstay>", slack_escaped(&url));
@@ -71,10 +81,17 @@ pub(super) fn discord(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
     let dashboard = moment.dashboard.filter(|url| url.host_str().is_some_and(|host| host.contains('.')));
     let mut links = BTreeSet::new();
     let embed = |post: &PendingNotice| {
-        let text = [post.notice.text.clone(), place(post)].join("\n");
+        let (text, room) = ([post.notice.text.clone(), place(post)].join("\n"), each.min(4096));
+        // An escape doubles a character.
+        let fits = |text: &String| discord_escaped(text, usize::MAX).encode_utf16().count() <= room;
+        let text = [room, room * 9 / 10, room / 2]
+            .into_iter()
+            .map(|most| shorten(&text, most))
+            .find(fits)
+            .unwrap_or_default();
         without_nulls(json!({
             "title": discord_escaped(&heading(post), DISCORD_TITLE),
-            "description": discord_escaped(&text, each.min(4096)),
+            "description": discord_escaped(&text, room),
             "url": link(dashboard, &post.notice).filter(|link| links.insert(link.clone())),
             "color": colour(post),
         }))
@@ -89,7 +106,7 @@ pub(super) fn telegram(posts: &[PendingNotice], moment: &Moment<'_>, chat: &Valu
         let mut lines = vec![heading(post), post.notice.text.clone(), place(post)];
         lines.retain(|line| !line.is_empty());
         // Without markup, Telegram still finds mentions.
-        let text = first_utf16_units(&lines.join("\n").replace('@', "@\u{2060}"), each).to_owned();
+        let text = shorten(&lines.join("\n").replace('@', "@\u{2060}"), each);
         let link = link(moment.dashboard, &post.notice);
         [Some(text), link.filter(|link| link.len() < PLACE / 2)]
             .into_iter()

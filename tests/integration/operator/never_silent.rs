@@ -90,3 +90,49 @@ async fn outage_pages_although_the_ledger_cannot_be_read() {
     assert!(text(&page["text"]).contains("ledger"), "{page}");
     scenario.assert_removed(&[]);
 }
+
+async fn wait_for_notice(scenario: &Scenario, state: &str) -> serde_json::Value {
+    let bodies = || scenario.fleet.cluster.notices().into_iter().map(|notice| notice.body);
+    scenario.wait_for("a notice", || bodies().find(|of| of["severity"] == "notify" && of["state"] == state)).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn rule_without_a_value_has_a_notice_after_an_hour() {
+    let rule = json!({"name": "low", "signal": "custom/credit", "below": 5, "severity": "Quarantine"});
+    let credit = json!({"name": "credit", "httpJson": {"port": "rpc", "path": "/status"},
+        "signals": [{"signal": "custom/credit", "pointer": "/credit"}]});
+    let fields = json!({"rules": [rule], "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}, credit]});
+    let scenario = Scenario::of_full_nodes(3, &fields).await;
+    sleep(59 * MINUTE).await;
+    assert!(scenario.fleet.cluster.notices().is_empty());
+    let notice = wait_for_notice(&scenario, "firing").await;
+    assert!(text(&notice["text"]).contains("full-nodes-0 has no value of custom/credit for rule low"), "{notice}");
+    scenario.edit_policy(FULL_NODES, &json!({"rules": []})).await;
+    wait_for_notice(&scenario, "resolved").await;
+    scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn policy_that_becomes_invalid_has_a_notice() {
+    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    let counter = json!({"name": "events", "scrape": {"port": "rpc"},
+        "signals": [{"signal": "relay_events_age", "metric": "hermes_ws_events_total"}]});
+    scenario.edit_policy(FULL_NODES, &json!({"telemetry": [counter]})).await;
+    let notice = wait_for_notice(&scenario, "firing").await;
+    assert!(text(&notice["text"]).contains("hermes_ws_events_total counts events"), "{notice}");
+    scenario.edit_policy(FULL_NODES, &json!({"telemetry": null})).await;
+    wait_for_notice(&scenario, "resolved").await;
+    scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn stuck_node_of_a_chain_that_is_far_faster_than_declared_is_restarted() {
+    let mut scenario = Scenario::empty();
+    scenario.patch("/apis/mainstay.dev/v1alpha1/networks/cosmos", &json!({"spec": {"blockTime": "10m"}})).await;
+    scenario.add_full_nodes(3, &json!({}));
+    scenario.start_operator();
+    scenario.wait_until_healthy(3).await;
+    sleep(5 * MINUTE).await;
+    scenario.stall(POD);
+    scenario.wait_until_restarted(POD).await;
+}

@@ -38,6 +38,10 @@ impl Chain {
         (self.time_for(1000) / 1000).max(1)
     }
 
+    pub fn measured_block_time(&self) -> Option<u64> {
+        self.measured.measured.map(|_| self.block_time())
+    }
+
     /// The time for so many blocks (milliseconds).
     pub fn time_for(&self, blocks: u64) -> u64 {
         let declared = || blocks.saturating_mul(self.block_time);

@@ -68,6 +68,7 @@ impl Fleet {
     /// Stores the votes, and evaluates the health of the policy's validators. `None` if they are no newer than the last.
     pub fn file_votes(&mut self, key: &Key, read: &LastVotes, now: Mono) -> Option<Touched> {
         let shared = self.shared_keys(self.policies.get(key)?);
+        let slot_time = self.block_time(&self.policies.get(key)?.policy);
         let signatures = &mut self.policies.get_mut(key)?.signatures;
         // A cluster may start again from an earlier slot.
         if signatures.newest.is_some_and(|newest| newest.height == read.slot)
@@ -76,13 +77,13 @@ impl Fleet {
             return None;
         }
         let new_slots = signatures.fresh(SOLANA_SLOT, now).map_or(0, |newest| read.slot - newest.height);
-        let elapsed = new_slots.saturating_mul(SOLANA_SLOT).min(LONGEST_BLOCK);
+        let elapsed = new_slots.saturating_mul(slot_time).min(LONGEST_BLOCK);
         signatures.newest = Some(NewestCommit { height: read.slot, time: 0, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
         for key in signatures.keys.values_mut() {
             let vote = read.votes.get(&key.address);
             let slots = vote.map_or(0, |vote| read.slot.saturating_sub(vote.slot));
-            let (age, misses) = (slots.saturating_mul(SOLANA_SLOT), slots > VOTE_LANDS_WITHIN);
+            let (age, misses) = (slots.saturating_mul(slot_time), slots > VOTE_LANDS_WITHIN);
             (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
             key.misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
             key.unsigned_for = if misses && !key.misses_with_many { age } else { 0 };

@@ -21,6 +21,8 @@ use crate::{
 
 /// An alert fires after so long without a member that signs (milliseconds): a whole failover takes less.
 const SILENT: u64 = 60_000;
+/// An alert fires after so long without a standby (milliseconds): a restart takes less.
+const ALONE: u64 = 3_600_000;
 /// What it means that the finalizer of the active signer's pod is missing.
 pub const NO_FINALIZER: &str = "the finalizer mainstay.dev/signer was removed from the pod of the active signer: when that \
      pod is deleted, nothing will prove that its signer has stopped. Add it again while the pod is not being deleted";
@@ -161,9 +163,30 @@ fn firing(
         title: "its former signer was not restarted",
         text,
     });
-    let matters =
-        [matter(group, record, status, silent, memory.finalizer_removed), key, missing_key, not_restarted];
+    let unfit = explain_missing_standby(group).filter(|_| is_calm);
+    memory.alone_since = unfit.as_ref().and(memory.alone_since.or(Some(now.mono)));
+    let is_lasting = memory.alone_since.is_some_and(|since| now.mono.since(since) >= ALONE);
+    let no_standby = unfit.filter(|_| is_lasting).map(|text| FailoverAlert {
+        kind: FailoverAlertKind::NoStandby,
+        title: "no member has been able to take over for an hour",
+        text,
+    });
+    let matters = [
+        matter(group, record, status, silent, memory.finalizer_removed),
+        key,
+        missing_key,
+        not_restarted,
+        no_standby,
+    ];
     Some(matters.into_iter().flatten().map(|matter| notice(group, epoch, &matter, at)).collect())
+}
+
+/// Why each standby cannot take over, if none can.
+fn explain_missing_standby(group: &FailoverGroup) -> Option<String> {
+    let status = group.status.as_ref()?;
+    let standbys: Vec<_> = status.members.iter().filter(|of| Some(&of.name) != status.holder.as_ref()).collect();
+    let reasons: Vec<_> = standbys.iter().map(|member| format!("{}: {}", member.name, member.message)).collect();
+    (!standbys.is_empty() && standbys.iter().all(|member| !member.fit)).then(|| reasons.join("; "))
 }
 
 fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at: jiff::Timestamp) -> Notice {
@@ -176,8 +199,12 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
     Notice {
         dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind.name()),
-        // Another member signs meanwhile.
-        severity: if matter.kind == FailoverAlertKind::NotRestarted { Severity::Notify } else { Severity::Page },
+        // A member signs meanwhile.
+        severity: if matches!(matter.kind, FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby) {
+            Severity::Notify
+        } else {
+            Severity::Page
+        },
         title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
         text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
         labels,
@@ -228,6 +255,20 @@ mod tests {
         assert_eq!(found(State::NoneFit, SILENT - 1, false), None);
         assert_eq!(found(State::NoneFit, SILENT, true), Some(("Silent", "NobodyFit: ".into())));
         assert_eq!(found(State::Held, 0, true), Some(("Unlatched", NO_FINALIZER.into())));
+    }
+
+    #[test]
+    fn group_without_a_standby_has_a_notice_after_an_hour() {
+        let (mut group, (active, _), mut memory) = (group(), blocked(), Watched::default());
+        let members = json!([{"name": "a", "fit": true}, {"name": "b", "fit": false, "message": "it has no pod"}]);
+        group.status = serde_json::from_value(json!({"holder": "a", "members": members})).unwrap();
+        let texts = [0, ALONE - 1, ALONE].map(|at| {
+            let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
+            let notices =
+                firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now).unwrap();
+            notices.iter().any(|of| of.severity == Severity::Notify && of.text.starts_with("b: it has no pod"))
+        });
+        assert_eq!(texts, [false, false, true]);
     }
 
     fn keys(notices: Option<Vec<Notice>>) -> Option<Vec<String>> {

@@ -12,7 +12,7 @@ use super::{
 use crate::notify::{Alert, Notice, Severity};
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 9] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 12] = [
     // A pod is gone for a moment when it is replaced.
     ConditionAlert {
         after: 60_000,
@@ -31,6 +31,15 @@ pub(super) const POLICY: [ConditionAlert<'static>; 9] = [
         ..warning(ConditionType::RollingOut, "has not finished its rollout in a day")
     },
     warning(ConditionType::Backlog, "has a relayer whose backlog does not clear"),
+    ConditionAlert {
+        after: 3_600_000,
+        ..warning(ConditionType::SignalsMissing, "has had rules without a value for an hour")
+    },
+    ConditionAlert {
+        after: 900_000,
+        ..warning(ConditionType::Optimistic, "has a beacon node that stays optimistic")
+    },
+    warning(ConditionType::Invalid, "is invalid, and watches nothing"),
     warning(ConditionType::Anomalous, "has a target with unusual values"),
     lasting(ConditionType::MemoryExhausted, "is not evaluated: its namespace needs too much memory"),
     ConditionAlert {

@@ -15,12 +15,13 @@ use mainstay_core::{
     signal::{Now, Wall},
 };
 use mainstay_resources::reported::{AlertLabel, Cause, ConditionType, RemediationReason};
-use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase};
+use mainstay_resources::{ALERT_ENDED, FailoverGroup, NodeRemediation, Phase};
 
 use super::{alert_texts, timestamp};
 use crate::{
     cluster::{clients::Skew, journal},
-    controller::context::Context,
+    controller::{context::Context, observation::pod_of},
+    dashboard::describe_signer,
     notify::{Alert, Notice, Severity},
 };
 
@@ -209,7 +210,7 @@ pub(super) async fn of_policy(
     for object in journal {
         let health = Health::of(snapshot, &object.spec.target.slot, now);
         match evaluate(object, &snapshot.policy.sinks, health, now.wall) {
-            Entry::Firing(alert) => firing.push(alert),
+            Entry::Firing(alert) => firing.push(begin_with_signer(ctx, object, alert)),
             Entry::Resolved { alert, for_good } => {
                 if for_good {
                     ended.push(Arc::clone(object));
@@ -234,6 +235,21 @@ pub(super) async fn of_policy(
             tracing::warn!(remediation = object.metadata.name, %error, "could not record the end of an alert");
         }
     }
+}
+
+/// Whoever is paged about a member of a failover group first needs to know whether another one signs.
+pub fn begin_with_signer(ctx: &Context, object: &NodeRemediation, mut alert: Alert) -> Alert {
+    let (namespace, target) = (object.metadata.namespace.as_ref(), &object.spec.target);
+    let is_member = |group: &Arc<FailoverGroup>| {
+        let mut pods = group.spec.members.iter().filter_map(|member| pod_of(group, member));
+        pods.any(|pod| Some(&pod.namespace) == namespace && pod.name == target.pod)
+    };
+    let groups = ctx.stores.failover.iter().filter(|_| object.spec.action.page.is_some());
+    if let Some(group) = groups.flat_map(|stores| stores.groups.list()).find(is_member) {
+        let name = group.metadata.name.as_deref().unwrap_or_default();
+        alert.notice.text = format!("Failover group {name}: {}.\n{}", describe_signer(&group), alert.notice.text);
+    }
+    alert
 }
 
 /// Updates the alerts of `owner`. `others`: whether alerts that are not among these go on.

@@ -13,6 +13,7 @@ mod policy;
 mod remediation;
 mod repairs;
 mod rollouts;
+mod unnoticed;
 mod unreadable;
 mod upgrades;
 mod witnesses;
@@ -23,6 +24,7 @@ use super::context::Context;
 use crate::cluster::status::{StatusRef, apply};
 
 pub use alert_texts::page;
+pub use alerts::begin_with_signer;
 pub use alerts::{alert_labels, clocks, owner};
 pub use conditions::{NewCondition, condition};
 pub use counters::{effect, reconcile_error, refusal};

@@ -7,7 +7,7 @@ use mainstay_core::{
     health::HealthState,
     plan::{self, Blocked, Decision, Guard, Step},
     policy::Policy,
-    signal::{Now, Signal},
+    signal::Now,
 };
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
@@ -19,7 +19,7 @@ use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, listed, message_of, time},
-    forecasts, limitations, outages, repairs, rollouts, show, try_to_show,
+    forecasts, limitations, outages, repairs, rollouts, show, try_to_show, unnoticed,
 };
 use crate::controller::context::Context;
 
@@ -164,6 +164,7 @@ pub async fn policy(
     next.conditions = reported
         .into_iter()
         .chain([limited])
+        .chain(unnoticed::conditions(ctx, snapshot, now.mono))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
         .chain(ahead)
@@ -205,24 +206,6 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     if status != whole {
         show::<NodeHealthPolicy, _>(ctx, "policy", meta, known, &status).await;
     }
-}
-
-/// Exists while a relayer counts as healthy despite a warning about its backlog. Any other has an outage with its own alert.
-fn backlog(snapshot: &PolicySnapshot) -> Option<NewCondition> {
-    let healthy =
-        snapshot.targets.iter().map(|target| &target.facts).filter(|of| of.health.kind == HealthState::Healthy);
-    let message = listed(healthy.filter_map(|target| {
-        let mut warnings = target.health.findings.iter().filter(|finding| finding.firing && !finding.clearing);
-        let warning =
-            warnings.find(|of| matches!(of.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge)))?;
-        Some(format!("{}: {}; its log says why", target.pod, warning.evidence))
-    }))?;
-    Some(NewCondition {
-        kind: ConditionType::Backlog,
-        holds: Some(true),
-        reason: ConditionReason::PacketsWait,
-        message,
-    })
 }
 
 fn healthy(policy: &Policy, status: &NodeHealthPolicyStatus, had_pods: bool) -> NewCondition {
@@ -316,7 +299,7 @@ fn conditions(
             message: String::new(),
         },
     ];
-    always.into_iter().chain(reset).chain(backlog(snapshot)).collect()
+    always.into_iter().chain(reset).collect()
 }
 
 /// Whether the health of most targets has been unknown for longer than `evidenceMaxAge`, which excludes new policies.
@@ -435,15 +418,21 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         });
     }
     let conditions: Vec<_> = conditions.into_iter().map(shown).collect();
+    // A namespace that no network allows must not reach a sink.
+    let is_allowed = ctx
+        .stores
+        .networks
+        .get("", &object.spec.network)
+        .is_some_and(|of| of.spec.allowed_namespaces.contains(&namespace));
     if ctx.stores.lacks_network(&object.spec.network) {
         ctx.notifier.end_all(
             &alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default()),
             super::timestamp(now.wall),
         );
-    } else if let Some(why) = excluded {
+    } else if excluded.is_some() || is_allowed {
         let alerts = Subject::of_policy(object).alerts(&alert_texts::POLICY, &conditions, &known.conditions, now);
-        // Without memory, it is unknown whether an alert about a target is over.
-        let unknown = matches!(why, Excluded::NoMemory { .. });
+        // Without memory or valid rules, it is unknown whether an alert about a target is over.
+        let unknown = matches!(excluded, None | Some(Excluded::NoMemory { .. }));
         let owner = alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default());
         alerts::update(ctx, &owner, alerts, unknown, now);
     }

@@ -1,5 +1,6 @@
 //! One network: its chain, and the targets of each policy.
 
+use crate::dashboard::describe_signer;
 use mainstay_resources::{FailoverGroup, NodeHealthPolicy};
 use maud::{Markup, html};
 
@@ -100,7 +101,7 @@ fn group(group: &FailoverGroup) -> Markup {
     html! {
         h2 { bdi { (name) } " " small { "failover group in " (namespace) } }
         div.card.pad {
-            p { @match &status.holder { Some(holder) => { strong { (holder) } " signs" } None => { "No member signs." } } }
+            p { strong { (describe_signer(group)) } }
             ul.plain { @for member in &status.members { li {
                 (member.name) ": " @if member.message.is_empty() { "ready to take over" } @else { (member.message) }
             } } }

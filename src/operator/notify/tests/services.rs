@@ -252,6 +252,32 @@ fn respond((code, retry_after, body): &Answer) -> Response {
 }
 
 #[tokio::test]
+async fn success_with_a_refusal_or_a_login_page_is_no_delivery() {
+    for body in [r#"{"ok":false,"error":"not_authed"}"#, "<!DOCTYPE html><title>Sign in</title>"] {
+        let server = Server::start(move |_| body.into_response()).await;
+        let (secret, hook) = (file("123:secret\n"), file(&format!("{}/hook/secret", server.base)));
+        for (name, sink) in
+            services_at(&server, &secret, &hook).into_iter().filter(|(_, sink)| sink.is_read_by_people())
+        {
+            assert!(
+                matches!(post_to(&sink, Duration::from_secs(60)).await, Outcome::Later { .. }),
+                "{name}: {body}"
+            );
+        }
+    }
+}
+
+#[test]
+fn shortened_notice_keeps_its_end() {
+    let posts =
+        [(); 5].map(|()| post("a needs an operator", &format!("{}\nWhat to do: look", "why ".repeat(900))));
+    for send in [services::slack, services::discord, telegram] {
+        let body = send(&posts, &at(now())).to_string();
+        assert_eq!(body.matches("look").count(), 5, "{body}");
+    }
+}
+
+#[tokio::test]
 async fn documented_answers_of_each_service_are_understood() {
     for (name, answers, pause) in documented() {
         let server = Server::start(move |n| respond(&answers[n - 1])).await;

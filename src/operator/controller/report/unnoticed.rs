@@ -1,0 +1,64 @@
+//! What is wrong with targets that count as healthy, and so have no outage. Each condition exists only while it is true,
+//! and has an alert when it lasts.
+
+use mainstay_core::{
+    fleet::{Key, PolicySnapshot},
+    health::HealthState,
+    signal::{Mono, Signal},
+};
+use mainstay_resources::reported::{ConditionReason, ConditionType};
+
+use super::conditions::{NewCondition, listed};
+use crate::controller::context::Context;
+
+pub(super) fn conditions(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    now: Mono,
+) -> impl Iterator<Item = NewCondition> + use<> {
+    let all = [
+        (ConditionType::Backlog, ConditionReason::PacketsWait, backlog(snapshot)),
+        (ConditionType::SignalsMissing, ConditionReason::NoSource, missing_signals(ctx, snapshot, now)),
+        (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
+    ];
+    all.into_iter().filter_map(|(kind, reason, message)| {
+        Some(NewCondition { kind, holds: Some(true), reason, message: message? })
+    })
+}
+
+fn backlog(snapshot: &PolicySnapshot) -> Option<String> {
+    let healthy =
+        snapshot.targets.iter().map(|target| &target.facts).filter(|of| of.health.kind == HealthState::Healthy);
+    listed(healthy.filter_map(|target| {
+        let mut warnings = target.health.findings.iter().filter(|finding| finding.firing && !finding.clearing);
+        let warning =
+            warnings.find(|of| matches!(of.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge)))?;
+        Some(format!("{}: {}; its log says why", target.pod, warning.evidence))
+    }))
+}
+
+/// Without the reasons, whose numbers would cause a write at every report.
+fn missing_signals(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<String> {
+    let key = Key::of(&snapshot.policy);
+    let (fleet, grows) = (ctx.fleet(), snapshot.policy.escalation.grow.is_some());
+    let of_targets = fleet.watched(&key, now).filter_map(|target| {
+        let rules =
+            target.list_unevaluated_rules().map(|rule| format!("{} for rule {}", rule.signal.name(), rule.name));
+        let lacks_disk = grows
+            && target.health().kind == HealthState::Healthy
+            && target.micros(Signal::DiskUsedRatio).is_none();
+        let missing: Vec<_> =
+            rules.chain(lacks_disk.then(|| "disk_used_ratio for the step grow".to_owned())).collect();
+        (!missing.is_empty()).then(|| format!("{} has no value of {}", target.pod.name, missing.join(", ")))
+    });
+    listed(of_targets).map(|list| format!("{list}; check the policy's sources with `mainstay probe`"))
+}
+
+fn optimism(snapshot: &PolicySnapshot) -> Option<String> {
+    let stuck =
+        snapshot.targets.iter().filter(|of| of.is_optimistic && of.facts.health.kind == HealthState::Healthy);
+    let list = listed(stuck.map(|target| target.facts.pod.clone()))?;
+    Some(format!(
+        "{list}: follows the chain optimistically, so validators cannot use it; check its execution client"
+    ))
+}
