@@ -6,6 +6,8 @@ use super::numbers::{Prediction, float};
 const STRIDE: usize = 3;
 /// The rate must be so many standard errors above 0. One step, such as a large file, has about 1.
 const SIGNIFICANT: f64 = 2.5;
+/// The same for a series that never falls: three equal steps.
+const SIGNIFICANT_STEPS: f64 = 1.6;
 
 /// Times are hours.
 #[derive(Clone, Copy, Debug)]
@@ -14,6 +16,8 @@ pub(super) struct Bursts {
     /// Of the change in an hour.
     variance: f64,
     pub span: f64,
+    /// The time since the last burst.
+    pause: f64,
 }
 
 impl Bursts {
@@ -27,18 +31,21 @@ impl Bursts {
         let mean = changes.iter().sum::<f64>() / count;
         let variance = changes.iter().map(|change| (change - mean).powi(2)).sum::<f64>() / (count - 1.0);
         let mut pauses = changes.split(|change| *change > mean / 4.0).map(<[f64]>::len);
-        let goes_on = pauses.next()? <= 2 * pauses.max()?;
+        let pause = pauses.next()?;
+        let goes_on = pause <= 2 * pauses.max()?;
+        let least = if changes.iter().all(|change| *change > -mean) { SIGNIFICANT_STEPS } else { SIGNIFICANT };
         let stride = float(STRIDE);
-        (goes_on && mean > SIGNIFICANT * (variance / count).sqrt()).then_some(Self {
+        (goes_on && mean > least * (variance / count).sqrt()).then_some(Self {
             rate: mean / stride,
             variance: variance / stride,
             span: count * stride,
+            pause: float(pause) * stride,
         })
     }
 
     /// The change from now on.
     pub fn predict(&self, ahead: f64) -> Prediction {
-        // Future bursts, and the error of the rate.
-        (self.rate * ahead, 2.0 * (self.variance * (ahead + ahead * ahead / self.span)).sqrt())
+        // Bursts on a schedule make up for the pause. The range is that of future ones, and of the rate.
+        (self.rate * (ahead + self.pause), 2.0 * (self.variance * (ahead + ahead * ahead / self.span)).sqrt())
     }
 }

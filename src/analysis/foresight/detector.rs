@@ -108,7 +108,9 @@ impl Detector {
         let off_profile = usual.map_or(0.0, |usual| sample - usual);
         self.recent += (sample - self.recent) / self.samples.min(20.0);
         self.off_profile += (off_profile - self.off_profile) / self.samples.min(3.0);
-        let mut deviations = [sample - self.mean, self.recent - self.mean, off_profile, self.off_profile];
+        // Until then both are the mean of all samples, and a spike among the first would widen the envelope for weeks.
+        let off_recently = if self.samples > 20.0 { self.recent - self.mean } else { 0.0 };
+        let mut deviations = [sample - self.mean, off_recently, off_profile, self.off_profile];
         // A change by a thousandth is no anomaly, however constant the series was.
         let resolution = 1e-9 + 1e-3 * (narrow(self.origin) + self.mean).abs();
         let weight = (elapsed / 24.0 / tuning.memory_days).max(1.0 / self.samples);

@@ -7,6 +7,7 @@ use super::{
     Goal,
     history::{BLOCKS_A_DAY, History},
     numbers::{HOUR, Prediction, float, hours, median, whole},
+    swings::Swing,
     trend::Trend,
 };
 
@@ -37,7 +38,11 @@ impl Forecaster {
         }
         let moment = Moment { goal, history: &self.0, at, distance };
         let of_level = moment.by_trend().or_else(|| moment.by_season()).or_else(|| moment.by_bursts());
-        of_level.into_iter().chain(moment.by_peaks()).min_by_key(|arrival| arrival.expected)
+        of_level
+            .into_iter()
+            .chain(moment.by_peaks())
+            .chain(moment.by_last_swings())
+            .min_by_key(|arrival| arrival.expected)
     }
 
     /// Whether the newest sample is no further from the limit than the one 60 steps before.
@@ -140,6 +145,19 @@ impl Moment<'_> {
             let trend = Trend::fit(&self.history.peaks(blocks, Trend::PARTS)?);
             self.unless_usual(trend.slope * trend.span, trend.span, || self.arrive_by(&trend))
         }))
+    }
+
+    /// For swings that are too rare for daily peaks, and for growth that is too young for them.
+    fn by_last_swings(&self) -> Option<Arrival> {
+        let swings = self.goal.may_swing().then(|| self.history.long_swings())?;
+        let kinds = swings.last().into_iter().chain(Swing::find_largest(swings));
+        let found = kinds.filter_map(|kind| kind.extend(swings, self.goal.reach / 2.0));
+        let (ahead, period) = found.min_by(|a, b| a.0.total_cmp(&b.0))?;
+        // The limit is reached on the way to that peak, or to the next.
+        let ahead = ahead - self.history.age(self.at);
+        let [earliest, expected, latest] = [ahead - period, ahead, ahead + period]
+            .map(|at| whole(at.max(1.0 / 60.0) * float(HOUR)).unsigned_abs());
+        Some(Arrival { earliest, expected, latest })
     }
 
     fn arrive_by(&self, trend: &Trend) -> Option<Arrival> {

@@ -106,15 +106,19 @@ impl History {
         })
     }
 
-    pub fn swings(&self) -> impl Iterator<Item = &Swing> {
-        let long = self.models.long_swings.get_or_init(|| {
+    /// Those of the hourly means, oldest first.
+    pub fn long_swings(&self) -> &[Swing] {
+        self.models.long_swings.get_or_init(|| {
             // A mean hides the peak, which may also lie in the next hour.
             let highest = |index: usize| {
                 let hour = self.hour - i64::try_from(self.hourly.len() - index).unwrap_or(0);
                 self.highest_around(hour).max(self.highest_around(hour + 1))
             };
             Swing::find_all(&self.means(), 1.0, highest)
-        });
+        })
+    }
+
+    pub fn swings(&self) -> impl Iterator<Item = &Swing> {
         let short = self.models.short_swings.get_or_init(|| {
             let samples = &self.recent[1];
             let span = samples.first().zip(samples.last()).map_or(0, |(first, last)| last.0 - first.0);
@@ -124,7 +128,7 @@ impl History {
             swings.retain(|swing| !swing.is_first);
             swings
         });
-        long.iter().chain(short)
+        self.long_swings().iter().chain(short)
     }
 
     fn highest_around(&self, hour: i64) -> f64 {

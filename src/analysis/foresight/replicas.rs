@@ -103,7 +103,8 @@ impl Anomaly {
         // Which direction is bad for a custom signal is not known.
         let is_worse =
             matches!(signal, Signal::Custom(_)) || (self.value < self.expected) == signal.is_worse_when_low();
-        // A fall ends at 0, and may not reach a high score for that.
-        self.lasts && is_worse && (self.score > 3.0 || (0.0..self.expected / 4.0).contains(&self.value))
+        // Earlier spikes keep the score of any change low, and so does the end of a fall at 0.
+        let is_vast = self.expected > 0.0 && !(self.expected / 4.0..=5.0 * self.expected).contains(&self.value);
+        self.lasts && is_worse && self.score > if is_vast { 1.5 } else { 3.0 }
     }
 }

@@ -1,7 +1,10 @@
 //! Reads recordings from CSV files as people, Grafana and spreadsheets save them: with another separator, order of columns,
 //! spelling of dates or decimal sign, and with a title above the header.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use mainstay_core::signal::{
     Signal,
@@ -11,6 +14,7 @@ use mainstay_core::signal::{
 use super::{
     RecordingError, Samples,
     csv_rows::{Row, rows, separator},
+    prometheus::PLACE_LABELS,
     samples::{MOST_POINTS, MOST_TARGETS, encode},
     spelling::{DayOrder, day_order, decimal_sign, instant, number},
 };
@@ -41,6 +45,8 @@ struct Table<'a> {
     separator: u8,
     header_rows: usize,
     time: usize,
+    /// The columns in which pods of one name differ if they are different pods.
+    places: Vec<(usize, &'static str)>,
     day_order: DayOrder,
 }
 
@@ -63,7 +69,10 @@ pub fn read(
         Some(row) => columns(row),
     };
     let header_rows = header.map_or(0, |index| index + 1);
-    let mut table = Table { file, text: &text, separator, header_rows, time, day_order: DayOrder::Ambiguous };
+    let place = |label| Some((column(&top[header?], &[label])?, label));
+    let places = PLACE_LABELS.into_iter().filter_map(place).collect();
+    let mut table =
+        Table { file, text: &text, separator, header_rows, time, places, day_order: DayOrder::Ambiguous };
     if table.rows().flatten().next().is_some_and(|row| instant(row.field(time), DayOrder::Ambiguous).is_err())
         || text.contains('/')
     {
@@ -127,7 +136,7 @@ impl Table<'_> {
     ) -> Result<Samples, RecordingError> {
         let signal_of = |row: &Row| column.map_or(given, |column| named(row.field(column)));
         let sign = self.find_sign(|row| decimal_sign(signal_of(row)?, row.field(value)));
-        let (mut samples, mut other) = (Samples::default(), None);
+        let (mut samples, mut other, mut places) = (Samples::default(), None, BTreeMap::new());
         for row in self.rows() {
             let row = row?;
             let refuse = |why: String| self.refuse(row.line, why);
@@ -147,6 +156,19 @@ impl Table<'_> {
             let (target, value) = (row.field(target), row.field(value));
             if target.is_empty() || target == "@" {
                 return Err(refuse("it names no target".into()));
+            }
+            for &(index, label) in
+                self.places.iter().filter(|(index, _)| !is_missing(value) && !row.field(*index).is_empty())
+            {
+                let first =
+                    places.entry((target.to_owned(), index)).or_insert_with(|| row.field(index).to_owned());
+                if first != row.field(index) {
+                    return Err(RecordingError::SameName {
+                        file: self.file.to_owned(),
+                        target: line_of(target),
+                        label,
+                    });
+                }
             }
             if !is_missing(value) {
                 samples.push(&line_of(target), signal, at, &number(signal, value, sign).map_err(refuse)?)?;
@@ -341,6 +363,10 @@ mod tests {
         };
         for (text, said) in [
             ("time,a,a\n1,5,\n2,,6", "2: r.csv: columns of one name, such as a, are read as one target"),
+            (
+                "time,namespace,pod,value\n1,x,a,5\n2,y,a,9",
+                "several pods are named a: select one value of namespace",
+            ),
             ("time,a,a\n1,5,9", "several columns are named a"),
             ("time,a,\n1,5,\n2,5,9", "line 3: column 3 has a value, and no name"),
             ("time,a,zone\n1,5,eu-1", "1: r.csv: column 3 (zone) is left out"),

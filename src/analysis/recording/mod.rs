@@ -21,7 +21,7 @@ pub enum RecordingError {
         "{file}, line {line}: {why}; a line is time,target,signal,value, as in 2026-01-05T00:00:00Z,full-0,head,81204"
     )]
     Line { file: String, line: u64, why: String },
-    #[error("{file}: {why}: save the times with their seconds")]
+    #[error("{file}: {why}: save the times with their seconds, and one series for each target")]
     Times { file: String, why: String },
     #[error("the recording has at least {0} targets, and the limit is {MOST_TARGETS}: select fewer in the query")]
     Targets(usize),
@@ -43,7 +43,7 @@ pub enum RecordingError {
     NoTarget { file: String, labels: String },
     #[error("{file}: {target} has two heights at once, {one} and {other}: select one chain or stage in the query")]
     Heights { file: String, target: String, one: f64, other: f64 },
-    #[error("{file}: several pods are named {target}: select one value of the label {label} in the query")]
+    #[error("{file}: several pods are named {target}: select one value of {label} in the query")]
     SameName { file: String, target: String, label: &'static str },
     #[error("{file}: {metric} counts events, and {} is a time: record seconds, such as those since it last rose", signal.name())]
     Counter { file: String, metric: String, signal: Signal },

@@ -19,7 +19,7 @@ use super::{MOST_TARGETS, RecordingError, Samples, milliseconds, samples::encode
 /// Series of one height that differ by more blocks are not of the same chain or stage.
 const HEIGHTS_APART: f64 = 1_000.0;
 /// Pods of one name are different ones if they differ in one of these.
-const PLACE_LABELS: [&str; 6] = [
+pub(super) const PLACE_LABELS: [&str; 6] = [
     "namespace",
     "kubernetes_namespace",
     "exported_namespace",

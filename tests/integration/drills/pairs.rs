@@ -63,6 +63,12 @@ fn validator_client_leaves_an_optimistic_beacon_node_within_a_minute() {
 }
 
 #[test]
+fn beacon_node_that_stays_optimistic_has_a_notice() {
+    let report = run_with_optimistic_beacon_node(2, "17m", "expect: wait, for: 18m");
+    assert!(matches!(times_of(&report, "stays optimistic")[..], [900..=1_000, ..]), "{report:#?}");
+}
+
+#[test]
 fn moment_of_optimism_switches_nothing() {
     let report = run_with_optimistic_beacon_node(2, "12s", "expect: wait, for: 2m");
     assert_eq!((times_of(&report, "switches from").len(), report.restarts), (0, 0), "{report:#?}");

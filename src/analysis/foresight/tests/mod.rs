@@ -101,6 +101,45 @@ fn pruning_that_stops_is_announced() {
     );
 }
 
+/// The hours between `from` and `to` without a forecast within the time of warning.
+fn count_unwarned_hours(signal: Signal, (from, to): (i64, i64), value: impl Fn(f64) -> f64) -> usize {
+    let (goal, mut forecaster) = (Goal::default_for(signal).unwrap(), Forecaster::default());
+    let forecasts =
+        (0..to * HOUR).step_by(300_000).map(|at| (at, forecaster.observe(&goal, at, value(hours(at)))));
+    let late = forecasts.filter(|(at, _)| *at >= from * HOUR && at % HOUR == 0);
+    late.filter(|(_, arrival)| arrival.is_none_or(|of| of.expected > goal.limit.within)).count()
+}
+
+#[test]
+fn rare_steps_and_rising_peaks_are_announced_throughout_the_last_day() {
+    let steps = |hour: f64| (hour / 72.0).floor();
+    assert_eq!(count_unwarned_hours(Signal::WalletBalance, (552, 576), |hour| 100.0 - 13.0 * steps(hour)), 0);
+    assert_eq!(count_unwarned_hours(Signal::DiskUsedRatio, (480, 504), |hour| 0.4 + 0.09 * steps(hour)), 0);
+    let weekly =
+        |hour: f64| 0.55 + hour / 2_400.0 + if (100.0..104.0).contains(&(hour % 168.0)) { 0.22 } else { 0.0 };
+    assert_eq!(count_unwarned_hours(Signal::DiskUsedRatio, (580, 604), weekly), 0);
+    let leak = |hour: f64| 0.5 + hour % 6.0 / 60.0 + 0.008 * (hour - 480.0).max(0.0);
+    assert_eq!(count_unwarned_hours(Signal::DiskUsedRatio, (508, 532), leak), 0);
+}
+
+#[test]
+fn earlier_spikes_do_not_hide_a_lasting_fault() {
+    let (mut replicas, mut random) = (Replicas::default(), Rng::with_seed(1));
+    let mut alerts = (0..12_000).filter(|minute| {
+        let factor = if *minute > 11_000 {
+            10.0
+        } else if minute % 477 == 0 {
+            40.0
+        } else {
+            1.0
+        };
+        let anomalies = replicas.observe(minute * MINUTE, &[("a", factor * between(&mut random, 0.04, 0.06))]);
+        anomalies.iter().any(|(_, anomaly)| anomaly.alerts(Signal::RpcLatency))
+    });
+    let first = alerts.next();
+    assert!(matches!(first, Some(11_010..11_030)), "{first:?}");
+}
+
 #[test]
 fn daily_rise_is_not_extended() {
     let used = |hour: f64| 0.8 + 0.1 * (TAU * hour / 24.0).sin();
