@@ -198,12 +198,16 @@ async fn hermes_reports_workers_and_events() {
                     .is_ok_and(|workers| workers >= 2_000_000)
         })
         .await;
-    let health = monitor.health("hermes-0");
-    assert_eq!(health.kind, HealthState::Healthy, "{health:?}");
+    // That it keeps up with its chain shows only over several polls.
+    monitor.until("health", |monitor| monitor.health("hermes-0").kind == HealthState::Healthy).await;
     for signal in [Signal::WalletBalance, Signal::RelayEventsAge] {
         monitor.reported("hermes-0", "metrics", signal).unwrap_or_else(|why| panic!("{signal:?}: {why}"));
     }
-    // New blocks bring new events.
-    monitor.rounds(8).await;
-    assert!(monitor.reported("hermes-0", "metrics", Signal::RelayEventsAge).unwrap() < 6_000_000);
+    // New blocks bring new events. Hermes 1.10 renews its page every 10 s.
+    let mut ages = Vec::new();
+    for _ in 0..25 {
+        monitor.rounds(1).await;
+        ages.push(monitor.reported("hermes-0", "metrics", Signal::RelayEventsAge).unwrap() / 1_000_000);
+    }
+    assert!(ages.iter().all(|age| *age < 12), "{ages:?}");
 }
