@@ -168,7 +168,9 @@ fn print(title: &str, sums: &Tallies<'_>) {
 #[test]
 #[ignore = "needs labelled series"]
 fn shipped_constants_are_the_best_and_hold_on_other_series() {
-    let mut all = read(Path::new(&env::var("SERIES").expect("SERIES names a folder of labelled series")));
+    let folder = env::var("SERIES").expect("SERIES names a folder of labelled series");
+    // A test runs in the folder of its crate.
+    let mut all = read(&Path::new("../..").join(folder));
     let public = all.len();
     all.extend((0..16).map(synthesize));
     let candidates = candidates();
