@@ -40,7 +40,7 @@ mod tests {
             let condition = json!({"type": "Signing", "status": signing, "reason": "", "message": "",
                 "lastTransitionTime": "2026-01-01T00:00:00Z"});
             let members = json!([{"name": "a", "fit": is_fit}, {"name": "b", "fit": true}]);
-            let group = json!({"metadata": {}, "spec": {"network": "n", "identity": "i", "members": []},
+            let group = json!({"metadata": {}, "spec": {"network": "n", "identity": "i", "members": [], "handover": {"gate": {}}},
                 "status": {"holder": "b", "phase": phase, "members": members, "conditions": [condition]}});
             assert_eq!(describe_signer(&serde_json::from_value(group).unwrap()), expected);
         }
