@@ -176,13 +176,10 @@ mod tests {
     fn file_without_a_decision_is_refused() {
         let why = |text: &str| decision(text, "f.yaml").unwrap_err().to_string();
         assert!(why("{}").contains("f.yaml contains no decision"), "{}", why("{}"));
-        for large in [
-            "[".repeat(65),
-            format!("[{}1]", "1,".repeat(3_000_000)),
-            format!("a: {}{}", "[".repeat(99), "]".repeat(99)),
-        ] {
+        for large in ["[".repeat(65), format!("[{}1]", "1,".repeat(3_000_000))] {
             assert!(why(&large).starts_with("f.yaml is too large"), "{}", why(&large));
         }
+        assert!(why("a: [").starts_with("f.yaml is not YAML"), "{}", why("a: ["));
         assert!(why("").contains("contains no decision"));
         assert!(why("kind: NodeRemediation\nspec: {attempt: 1}").contains("has no recorded decision"));
         assert!(why("kind: NodeRemediation\nspec: {decision: ''}").contains("has no recorded decision"));
