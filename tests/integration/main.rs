@@ -7,6 +7,7 @@ mod api_server;
 mod architecture;
 mod commands;
 mod compatibility;
+mod cross_validation;
 mod demo_scenarios;
 mod docs;
 mod drills;

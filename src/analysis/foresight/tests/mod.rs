@@ -1,4 +1,3 @@
-mod cross_validation;
 mod fleets;
 
 use std::f64::consts::TAU;

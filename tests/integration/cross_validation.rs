@@ -4,13 +4,14 @@
 //! with the score of the Numenta Anomaly Benchmark, the others with F1. `HELD_OUT` names a folder for the anomalies of each
 //! series under constants that were chosen without it, for other scorers.
 
+#![allow(clippy::unwrap_used)]
+
 use std::{collections::BTreeMap, env, f64::consts::TAU, fs, path::Path};
 
 use fastrand::Rng;
+use mainstay_analysis::foresight::{Detector, Tuning, float};
 
-use super::{MINUTE, between, gaussian, spread};
-use crate::foresight::{Detector, Tuning, float, numbers::whole};
-
+const MINUTE: i64 = 60_000;
 const FOLDS: usize = 5;
 const SHUFFLES: u64 = 20;
 
@@ -72,6 +73,19 @@ fn read(folder: &Path) -> Vec<Labelled> {
     all
 }
 
+fn between(random: &mut Rng, low: f64, high: f64) -> f64 {
+    low + (high - low) * random.f64()
+}
+
+/// Each order of magnitude is as likely.
+fn spread(random: &mut Rng, low: f64, high: f64) -> f64 {
+    between(random, low.ln(), high.ln()).exp()
+}
+
+fn gaussian(random: &mut Rng) -> f64 {
+    (-2.0 * (1.0 - random.f64()).ln()).sqrt() * (TAU * random.f64()).cos()
+}
+
 /// Few public series have the operator's own rate. This one has a sample a minute: a smooth daily curve with noise, and
 /// sudden deviations, of which the larger ones are anomalies.
 fn synthesize(seed: u64) -> Labelled {
@@ -87,7 +101,10 @@ fn synthesize(seed: u64) -> Labelled {
         (fast, slow) = (0.9 * fast + 0.35 * gaussian(random), 0.9995 * slow + 0.002 * gaussian(random));
         if minute >= event.0 && random.f64() < rate {
             let size = spread(random, 4.0, 70.0);
-            let length = usize::try_from(whole(spread(random, 1.0, 30.0))).unwrap();
+            let length = {
+                let exact = spread(random, 1.0, 30.0);
+                (1..30_usize).find(|whole| float(*whole) + 0.5 > exact).unwrap_or(30)
+            };
             event = (minute + length, if random.bool() { size } else { -size });
             // People do not label by an exact threshold.
             spans.extend((size * (0.45 * gaussian(random)).exp() > 15.0).then_some((minute, event.0)));
@@ -169,8 +186,7 @@ fn print(title: &str, sums: &Tallies<'_>) {
 #[ignore = "needs labelled series"]
 fn shipped_constants_are_the_best_and_hold_on_other_series() {
     let folder = env::var("SERIES").expect("SERIES names a folder of labelled series");
-    // A test runs in the folder of its crate.
-    let mut all = read(&Path::new("../..").join(folder));
+    let mut all = read(Path::new(&folder));
     let public = all.len();
     all.extend((0..16).map(synthesize));
     let candidates = candidates();
