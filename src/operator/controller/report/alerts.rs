@@ -237,7 +237,7 @@ pub(super) async fn of_policy(
     }
 }
 
-/// Whoever is paged about a member of a failover group first needs to know whether another one signs.
+/// A page about a member of a failover group first says whether another one signs.
 pub fn begin_with_signer(ctx: &Context, object: &NodeRemediation, mut alert: Alert) -> Alert {
     let (namespace, target) = (object.metadata.namespace.as_ref(), &object.spec.target);
     let is_member = |group: &Arc<FailoverGroup>| {
