@@ -5,6 +5,7 @@ mod monitoring;
 mod objects;
 mod platforms;
 mod policies;
+mod recipes;
 mod released_values;
 mod rights;
 mod shards;
