@@ -18,7 +18,7 @@ WITHOUT_TESTS = api local-cluster test-support
 # Many tests wait most of their time, so more run at once than there are cores. Still more would starve the compiler.
 TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 4 $(FILTER)
 
-.PHONY: help demo demo-cluster demo-failover down image test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
+.PHONY: help demo demo-cluster demo-failover down image dist test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
 
 help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
@@ -39,6 +39,9 @@ down: ## Removes the local clusters.
 
 image: ## Builds the image mainstay:dev as an archive, without a container engine.
 	@scripts/image
+
+dist: ## Builds all files of a release into dist/. ARCHES=amd64: only for this one. IMAGE=registry.example.org/mainstay.
+	@scripts/dist
 
 test: ## Runs all tests that need no other program. CRATE=core FILTER=guard: some unit tests of one crate.
 ifdef CRATE
@@ -79,9 +82,10 @@ release-check: lint test ## Runs every test that exists.
 bench: ## Runs a measurement: NAME=signer. `make suites` lists them.
 	@scripts/suites run "bench-$(NAME)"
 
-lint: ## Checks the format, clippy's pedantic lints, licences and shell scripts.
+lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and workflows.
 	cargo fmt --all --check
 	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* $$(git ls-files 'tests/*.sh')
+	scripts/with actionlint -- actionlint
 	git apply --check --unidiff-zero tests/integration/drills/mechanisms.patch
 	scripts/with cargo-deny -- cargo deny check bans licenses sources
 	cargo clippy --quiet --workspace --all-targets --keep-going -- -D warnings

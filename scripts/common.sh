@@ -24,6 +24,42 @@ build_launcher() {
   cargo build --quiet --package mainstay-local-cluster --example cluster
 }
 
+version() {
+  sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml
+}
+
+# Architectures have the names that images use.
+host_arch() {
+  uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/'
+}
+
+rust_target() {
+  case $1 in
+    amd64) echo x86_64-unknown-linux-gnu ;;
+    arm64) echo aarch64-unknown-linux-gnu ;;
+    *) fail "the architectures are amd64 and arm64, not '$1'" ;;
+  esac
+}
+
+c_compiler() {
+  if [[ $1 == "$(host_arch)" ]]; then echo cc; else echo "$(rust_target "$1" | sed 's/-unknown//')-gcc"; fi
+}
+
+sha256() {
+  sha256sum <"$1" | cut -d' ' -f1
+}
+
+# The time of all files in archives, in Unix seconds.
+commit_time() {
+  echo "${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}"
+}
+
+# Prints an archive of a folder's content that does not depend on who packs it, or when.
+reproducible_tar() {
+  find "$1" -mindepth 1 -printf '%P\0' | LC_ALL=C sort -z | tar --create --file - --format ustar --directory "$1" \
+    --owner 0 --group 0 --numeric-owner --mtime "@$(commit_time)" --no-recursion --null --files-from -
+}
+
 # Seconds as minutes:seconds.
 format_duration() {
   printf '%d:%02d' $(($1 / 60)) $(($1 % 60))

@@ -20,8 +20,8 @@ shards: []
 learnedConfigMaps: 1
 
 image:
-  # The image that you built from the Dockerfile, in a registry that the cluster can pull from, such as
-  # registry.example.org/mainstay. Empty: the image `mainstay`, which has to be on the nodes; no registry has it.
+  # The image, in a registry that the cluster can pull from, such as registry.example.org/mainstay. The packaged chart of a
+  # release names that release's. Empty: the image `mainstay`, which has to be on the nodes; no registry has it.
   repository: ""
   # Empty: the chart's appVersion.
   tag: ""

@@ -6,10 +6,17 @@ use mainstay_test_support::cluster::{
 };
 use serde_json::Value;
 
+/// One validator beside the three full nodes.
+pub const CHAIN: &[&str] = &["--validators", "1"];
+
 #[test]
 #[ignore = "needs the local cluster"]
 fn installed_chart_restarts_a_hung_node_and_verifies_it() {
-    let scenario = Scenario::with("smoke", &["--validators", "1"], &[]);
+    check_healing_of_hung_node(&Scenario::with("smoke", CHAIN, &[]));
+}
+
+/// Hangs a full node, and checks that it alone is restarted, once.
+pub fn check_healing_of_hung_node(scenario: &Scenario) {
     scenario.enforce_on_full_nodes("{minHealthy: 51%, warmUp: 5s}");
     let uid = |pod: &str| get(&["-n", &scenario.namespace, "pod", pod])["metadata"]["uid"].clone();
     let pods = ["full-0", "full-1", "full-2", "val-0"];

@@ -59,35 +59,35 @@ pub fn apply_by_force(namespace: &str, manifests: &[Value]) {
     kubectl_with_input(&args, &list).expect("manifests");
 }
 
+/// Runs Helm as the administrator.
+pub fn helm(args: &[&str]) -> Result<String, String> {
+    let program = cluster(&["tool", "helm"])?;
+    let kubeconfig = cluster(&["kubeconfig"])?;
+    run(Command::new(program.trim()).env("KUBECONFIG", kubeconfig.trim()).args(args), None)
+}
+
 /// Installs or upgrades the chart as `mainstay` in `system` for `namespaces` (empty: all), with `more` arguments for Helm.
 pub fn install(system: &str, namespaces: &[&str], crds: bool, more: &[&str]) -> Result<(), String> {
-    let helm = cluster(&["tool", "helm"])?;
-    let kubeconfig = cluster(&["kubeconfig"])?;
-    let chart = crate::repository("charts/mainstay");
-    let mut command = Command::new(helm.trim());
-    command.env("KUBECONFIG", kubeconfig.trim()).args(["upgrade", "--install", "mainstay"]).arg(chart).args([
-        "--namespace",
-        system,
-        "--create-namespace",
-        "--set",
-        "image.repository=mainstay,image.tag=dev,image.pullPolicy=Never",
-        "--set",
-        &format!("crds.install={crds}"),
-    ]);
+    let chart = crate::repository("charts/mainstay").display().to_string();
+    let crds = format!("crds.install={crds}");
+    let managed = format!("namespaces={{{}}}", namespaces.join(","));
+    let mut args = vec!["upgrade", "--install", "mainstay", &chart, "--namespace", system, "--create-namespace"];
+    args.extend(["--set", "image.repository=mainstay,image.tag=dev,image.pullPolicy=Never", "--set", &crds]);
     if !namespaces.is_empty() {
-        command.args(["--set", &format!("namespaces={{{}}}", namespaces.join(","))]);
+        args.extend(["--set", &managed]);
     }
-    run(command.args(more), None)?;
+    helm(&[&args, more].concat())?;
+    wait_for_rollout(system)
+}
+
+/// Waits until the replicas of the installation in `system` are ready.
+pub fn wait_for_rollout(system: &str) -> Result<(), String> {
     kubectl(&["-n", system, "rollout", "status", "deployment/mainstay", "--timeout=300s"]).map(drop)
 }
 
 /// Uninstalls the chart, its hook included.
 pub fn uninstall(system: &str) -> Result<String, String> {
-    let helm = cluster(&["tool", "helm"])?;
-    let kubeconfig = cluster(&["kubeconfig"])?;
-    let mut command = Command::new(helm.trim());
-    command.env("KUBECONFIG", kubeconfig.trim()).args(["uninstall", "mainstay", "--namespace", system, "--wait"]);
-    run(&mut command, None)
+    helm(&["uninstall", "mainstay", "--namespace", system, "--wait"])
 }
 
 /// The process ID of a pod's container on this machine.

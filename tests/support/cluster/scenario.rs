@@ -32,10 +32,17 @@ impl Scenario {
 
     /// The same with additional arguments for the chain and for Helm.
     pub fn with(name: &str, chain: &[&str], helm: &[&str]) -> Self {
-        let scenario = Self::named(name);
+        Self::installed_by(name, chain, |scenario| {
+            install(&scenario.system, &[&scenario.namespace], false, helm).expect("an installation");
+        })
+    }
+
+    /// A chain with an installation that the caller makes: in the namespace `system`, which it may change.
+    pub fn installed_by(name: &str, chain: &[&str], install: impl FnOnce(&mut Self)) -> Self {
+        let mut scenario = Self::named(name);
         let up = ["chain", "up", "--namespace", &scenario.namespace, "--chain-id", &scenario.namespace];
         cluster(&[&up, chain].concat()).expect("a chain");
-        install(&scenario.system, &[&scenario.namespace], false, helm).expect("an installation");
+        install(&mut scenario);
         let namespace = &scenario.namespace;
         apply(&format!(
             "apiVersion: mainstay.dev/v1alpha1
