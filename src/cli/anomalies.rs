@@ -9,6 +9,7 @@ use mainstay_analysis::{
 };
 
 use super::{
+    output::{self, Output},
     progress::Progress,
     recording::recording,
     terminal::{CliError, print, warn},
@@ -24,15 +25,9 @@ pub struct Args {
     #[arg(long)]
     label: Option<String>,
     /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Text, ignore_case = true)]
+    #[arg(long, short, default_value = "text", ignore_case = true)]
+    #[arg(value_parser = output::accept(&[Output::Text, Output::Csv, Output::Json, Output::Yaml]))]
     output: Output,
-}
-
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Output {
-    Text,
-    Csv,
-    Json,
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
@@ -49,11 +44,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
     }
     rows.sort_by_key(|row| row.time);
-    print(&match args.output {
-        Output::Text => text(&rows),
-        Output::Csv => csv(rows)?,
-        Output::Json => serde_json::to_string_pretty(&rows)? + "\n",
-    })?;
+    if args.output == Output::Csv {
+        print(&csv(rows)?)?;
+    } else {
+        args.output.print(&rows, || text(&rows))?;
+    }
     Ok(ExitCode::SUCCESS)
 }
 

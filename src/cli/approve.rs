@@ -1,29 +1,36 @@
 //! `mainstay approve`: approves or rejects a remediation, with the user's own credentials.
 
-use std::{fmt::Write as _, process::ExitCode};
+use std::{collections::BTreeSet, process::ExitCode};
 
 use k8s_openapi::{
     api::authentication::v1::SelfSubjectReview,
     apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
 };
-use kube::{Api, Client, api::PostParams};
-use mainstay_core::plan::{Step, record::Record};
+use kube::{
+    Api, Client, ResourceExt,
+    api::{ListParams, PostParams},
+};
 use mainstay_resources::{
-    ApprovedRemediation, GROUP, NodeRemediation, Phase, RemediationApproval, RemediationApprovalSpec, VERSION,
+    ApprovedRemediation, GROUP, NodeHealthPolicy, NodeRemediation, Phase, RemediationApproval,
+    RemediationApprovalSpec, VERSION,
 };
 use sha2::{Digest, Sha256};
 
 use super::{
-    api_server::{self, Cluster},
-    terminal::{CliError, block_on, in_lines, print},
+    api_server,
+    object_name::parse_name,
+    output::{self, Output},
+    remediation::{self, Deed, describe},
+    terminal::{CliError, block_on},
+    wait::Waiting,
 };
 
 /// Arguments of `mainstay approve`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Name of the remediation: `kubectl get nrem`
-    #[arg(value_name = "REMEDIATION")]
-    name: String,
+    /// The remediation, as NAME or nrem/NAME: `kubectl get nrem`
+    #[arg(value_name = "REMEDIATION", required = true)]
+    name: Vec<String>,
     /// Its namespace; defaults to that of the current context
     #[arg(long, short)]
     namespace: Option<String>,
@@ -36,6 +43,11 @@ pub struct Args {
     /// Only show what would be approved
     #[arg(long)]
     show: bool,
+    #[command(flatten)]
+    waiting: Waiting,
+    /// What to print; JSON and YAML are the `NodeRemediation` as it was last seen
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
+    output: Output,
 }
 
 /// Why no approval was created.
@@ -43,8 +55,6 @@ pub struct Args {
 pub enum ApproveError {
     #[error("the request to the cluster failed: {}", api_server::reason(.0))]
     Api(#[from] kube::Error),
-    #[error("there is no remediation {0} in namespace {1}: `kubectl get nrem -A` lists them")]
-    Absent(String, String),
     /// The API server denied it.
     #[error("{0}")]
     Refused(String),
@@ -59,23 +69,30 @@ pub enum ApproveError {
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    print(&block_on(approve(args))??)?;
-    Ok(ExitCode::SUCCESS)
+    let name = parse_name::<NodeRemediation>(&args.name)?;
+    block_on(async {
+        let (client, object) = remediation::read(&name, args.namespace.as_deref()).await?;
+        if args.show {
+            args.output.print(&object, || describe(&object))?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        args.output.tell(approve(&client, &object, args).await?);
+        let deed = if args.reject {
+            Deed::Rejected
+        } else if args.waiting.is_declined() {
+            Deed::Approved(0)
+        } else {
+            Deed::Approved(count_missing(&client, &object).await.unwrap_or(0))
+        };
+        remediation::follow(client, object, deed, &args.waiting, args.output).await
+    })?
 }
 
-async fn approve(args: &Args) -> Result<String, ApproveError> {
-    let Cluster { client, namespace, .. } = api_server::connect(None).await?;
-    let namespace = args.namespace.clone().unwrap_or(namespace);
-    let remediations: Api<NodeRemediation> = Api::namespaced(client.clone(), &namespace);
-    let object = remediations.get_opt(&args.name).await?;
-    let object = object.ok_or_else(|| ApproveError::Absent(args.name.clone(), namespace.clone()))?;
-    let what = describe(&object);
-    if args.show {
-        return Ok(what);
-    }
-    let me = who_am_i(&client).await?.ok_or(ApproveError::Unidentified)?;
-    let word = word(&object, &me, args.reject, &args.comment)?;
-    let approvals: Api<RemediationApproval> = Api::namespaced(client, &namespace);
+async fn approve(client: &Client, object: &NodeRemediation, args: &Args) -> Result<String, ApproveError> {
+    let me = who_am_i(client).await?.ok_or(ApproveError::Unidentified)?;
+    let word = word(object, &me, args.reject, &args.comment)?;
+    let approvals: Api<RemediationApproval> =
+        Api::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     let given = match approvals.create(&PostParams::default(), &word).await {
         Ok(_) if args.reject => "rejected",
         Ok(_) => "approved",
@@ -87,7 +104,19 @@ async fn approve(args: &Args) -> Result<String, ApproveError> {
     };
     let until =
         if args.reject { "" } else { "; valid for 15 minutes, or until the policy or the firing rules change" };
-    Ok(format!("{what}{given} as {me}{until}\n"))
+    Ok(format!("{}{given} as {me}{until}\n", describe(object)))
+}
+
+/// How many approvals are missing at least. The role of an approver need not allow reading what this takes.
+async fn count_missing(client: &Client, object: &NodeRemediation) -> Option<usize> {
+    let namespace = object.namespace()?;
+    let policy =
+        Api::<NodeHealthPolicy>::namespaced(client.clone(), &namespace).get(&object.spec.policy.name).await;
+    let required = usize::try_from(policy.ok()?.spec.guard.approvals?.required).ok()?;
+    let approvals = Api::<RemediationApproval>::namespaced(client.clone(), &namespace);
+    let approvals = approvals.list(&ListParams::default()).await.ok()?.into_iter().map(|approval| approval.spec);
+    let given = approvals.filter(|of| !of.reject && Some(&of.remediation.uid) == object.metadata.uid.as_ref());
+    Some(required.saturating_sub(given.map(|of| of.approver).collect::<BTreeSet<_>>().len()))
 }
 
 /// The caller's user name in the cluster.
@@ -136,34 +165,6 @@ fn word(
             comment: comment.to_owned(),
         },
     })
-}
-
-/// The step, its target and the reason.
-fn describe(object: &NodeRemediation) -> String {
-    let object = in_lines(object.clone());
-    let spec = &object.spec;
-    let status = object.status.clone().unwrap_or_default();
-    let mut text = format!(
-        "{} of pod {} (attempt {}), for policy {}, requested by {}\n  {:?}: {}\n",
-        Step::of(&spec.action).name(),
-        spec.target.pod,
-        spec.attempt,
-        spec.policy.name,
-        spec.requested_by,
-        status.phase,
-        status.message
-    );
-    if let Some(details) = (Step::of(&spec.action).spec().describe)(&spec.action) {
-        let _ = writeln!(text, "  {details}; network {}", spec.network);
-    }
-    let record: Option<Record> = serde_json::from_str(&spec.decision).ok();
-    for trigger in record.iter().flat_map(|record| &record.target.triggers) {
-        let _ = writeln!(text, "  {}", trigger.evidence);
-    }
-    for finding in record.iter().flat_map(|record| record.target.health.firing()) {
-        let _ = writeln!(text, "  {}: {}", finding.rule, finding.evidence);
-    }
-    text
 }
 
 #[cfg(test)]

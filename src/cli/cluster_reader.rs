@@ -20,7 +20,7 @@ use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediati
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 
-use super::{api_server, leaders::explain_missing_leader, stop};
+use super::{api_server, leaders::explain_missing_leader, namespaces::scope_api, program, stop};
 
 /// How often the objects are read while a page is open.
 const EVERY: Duration = Duration::from_secs(3);
@@ -75,10 +75,7 @@ impl ClusterReader {
     where
         K: kube::Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
     {
-        match &self.namespace {
-            Some(namespace) => Api::namespaced(self.client.clone(), namespace),
-            None => Api::all(self.client.clone()),
-        }
+        scope_api(&self.client, self.namespace.as_deref())
     }
 
     /// With the error of the policies, without which nothing is known.
@@ -109,8 +106,8 @@ impl ClusterReader {
             let Some(installation) = stop::stopped_by(&name) else { continue };
             if let Some(why) = map.annotations().get(STOP_ANNOTATION) {
                 banners.push(format!(
-                    "Emergency stop of {namespace}/{installation}: {}. No pod is touched until `mainstay resume -n {namespace}`.",
-                    text::line(why)
+                    "Emergency stop of {namespace}/{installation}: {}. No pod is touched until `{} resume -n {namespace}`.",
+                    text::line(why), program::name()
                 ));
             }
             let shards: BTreeSet<_> =
@@ -166,9 +163,9 @@ impl ClusterReader {
             let _ = at;
             return pods.clone();
         }
-        let labels = format!("{},app.kubernetes.io/component=operator", stop::SELECTOR);
-        let pods =
-            Api::<Pod>::all(self.client.clone()).list_metadata(&ListParams::default().labels(&labels)).await;
+        let pods = Api::<Pod>::all(self.client.clone())
+            .list_metadata(&ListParams::default().labels(stop::OPERATOR_SELECTOR))
+            .await;
         let pods = pods.map(|list| list.items).unwrap_or_default();
         let pods: Vec<_> = pods.iter().filter_map(|pod| Some((pod.namespace()?, pod.name_any()))).collect();
         *known = Some((Instant::now(), pods.clone()));

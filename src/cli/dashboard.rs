@@ -9,15 +9,15 @@ use tokio::net::TcpListener;
 use super::{
     api_server,
     cluster_reader::ClusterReader,
+    namespaces::NamespaceFilter,
     status::StatusError,
     terminal::{CliError, block_on, print},
 };
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Show only this namespace, for which the permission to list suffices; defaults to all
-    #[arg(long, short)]
-    namespace: Option<String>,
+    #[command(flatten)]
+    filter: NamespaceFilter,
     /// The port on 127.0.0.1; 0 chooses a free one
     #[arg(long, default_value_t = 8081)]
     port: u16,
@@ -40,7 +40,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port));
         let listener = listener.await.map_err(|error| DashboardError::Listen(args.port, error))?;
         let port = listener.local_addr().map_or(args.port, |address| address.port());
-        let reader = Arc::new(ClusterReader::new(cluster.client, args.namespace.clone()));
+        let reader = Arc::new(ClusterReader::new(cluster.client, args.filter.namespace().map(str::to_owned)));
         // A page whose address was not printed cannot be opened.
         print(&format!("http://127.0.0.1:{port}  (Ctrl-C ends it)\n"))
             .map_err(|error| DashboardError::Listen(port, std::io::Error::other(error)))?;

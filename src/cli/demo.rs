@@ -1,12 +1,15 @@
 //! `mainstay demo`: shows Mainstay at work without a cluster.
 
-use std::{io::IsTerminal, process::ExitCode};
+use std::process::ExitCode;
 
 use clap::builder::PossibleValuesParser;
 use mainstay_demo::drill::{self, Outcome};
 use mainstay_resources::crds;
 
-use super::terminal::{CliError, block_on, print};
+use super::{
+    progress::Progress,
+    terminal::{CliError, block_on, print},
+};
 
 /// Arguments of `mainstay demo`.
 #[derive(Debug, clap::Args)]
@@ -14,6 +17,9 @@ pub struct Args {
     /// Failure to simulate
     #[arg(long, value_parser = PossibleValuesParser::new(mainstay_demo::NAMES.into_iter().chain(drill::REPAIRS)), default_value = "hung")]
     scenario: String,
+    /// Simulate no failure, and leave the nodes without Networks and policies, as in the tutorial
+    #[arg(long, conflicts_with_all = ["scenario", "once", "node", "runs"])]
+    without_policies: bool,
     /// Exit after the scenario: with code 0 if it ended as expected, else 2
     #[arg(long)]
     once: bool,
@@ -27,6 +33,10 @@ pub struct Args {
 
 /// Runs until the scenario or the user ends it.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if args.without_policies {
+        block_on(mainstay_demo::run_without_policies(crds::all()))??;
+        return Ok(ExitCode::SUCCESS);
+    }
     if let Some(runs) = args.runs {
         return trials(&args.scenario, runs);
     }
@@ -58,11 +68,9 @@ fn trials(scenario: &str, runs: u32) -> Result<ExitCode, CliError> {
         "jail" => mainstay_demo::Shortage::Jail,
         _ => return Err("--runs needs --scenario disk or --scenario jail".into()),
     };
-    let tally = shortage.trials(runs, |run| {
-        if std::io::stderr().is_terminal() {
-            eprint!("run {run} of {runs}\r");
-        }
-    });
+    let progress = Progress::show("simulating".into());
+    let tally = shortage.trials(runs, |run| progress.update(format!("run {run} of {runs}")));
+    drop(progress);
     print(&tally.to_string())?;
     if tally.passes() { Ok(ExitCode::SUCCESS) } else { Err("expected 70 % in time, and no false alert".into()) }
 }

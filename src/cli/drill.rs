@@ -1,20 +1,19 @@
 //! `mainstay drill`: runs the operator against simulated incidents.
 
-use std::{
-    collections::BTreeMap,
-    fmt::Write as _,
-    io::{self, IsTerminal},
-    path::Path,
-    process::ExitCode,
-};
+use std::{collections::BTreeMap, fmt::Write as _, path::Path, process::ExitCode};
 
-use clap::ValueEnum;
 use mainstay_core::signal::text::line;
 use mainstay_demo::drill::{self, Drill, Outcome, OwnPolicies, Report};
 use mainstay_manifests::{check::require_valid, networks, policies};
 use serde_json::json;
 
-use super::terminal::{self, CliError, print, warn};
+use super::{
+    colour::{Page, Tone},
+    files::read_manifests,
+    output::{self, Output},
+    progress::Progress,
+    terminal::{self, CliError, print, warn},
+};
 
 /// Arguments of `mainstay drill`.
 #[derive(Debug, clap::Args)]
@@ -22,7 +21,7 @@ pub struct Args {
     /// Names of drills of the catalogue, or YAML files with your own; defaults to the whole catalogue
     #[arg(value_name = "NAME|FILE")]
     drills: Vec<String>,
-    /// A file with your Network or its policies, instead of the presets; may be repeated
+    /// A file or folder with your Network or its policies, instead of the presets; may be repeated
     #[arg(long = "policy", value_name = "FILE")]
     policies: Vec<String>,
     /// Add the steps grow, memory, move, resync, upgrade and rollout to each policy whose role allows them
@@ -38,16 +37,8 @@ pub struct Args {
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Text)]
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
     output: Output,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Output {
-    /// A table
-    Text,
-    /// JSON
-    Json,
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
@@ -60,35 +51,28 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let width = drills.iter().map(|drill| drill.name.len()).max().unwrap_or(0).max("DRILL".len());
     if args.list {
-        print(&list(&drills, width, args.output))?;
+        list(&drills, width, args.output)?;
         return Ok(ExitCode::SUCCESS);
     }
     let is_text = args.output == Output::Text;
     if is_text {
         print(&row(width, ["DRILL", "OUTCOME", "REROUTE", "RESTART", "PAGE", "RECOVERY", "BAD REQUESTS"]))?;
     }
-    let show_progress = |text: &str| {
-        if io::stderr().is_terminal() {
-            eprint!("\r\x1b[K{text}");
-        }
-    };
     let (mut reports, mut early) = (Vec::new(), BTreeMap::new());
-    show_progress(&format!("0 of {} drills", drills.len()));
+    let progress = Progress::show(format!("0 of {} drills", drills.len()));
     drill::run_all(&drills, args.seed, |index, report| -> Result<(), CliError> {
-        show_progress("");
         early.insert(index, report.map_err(|error| format!("drill {}: {error}", drills[index].name))?);
         while let Some(report) = early.remove(&reports.len()) {
             if is_text {
-                print(&describe(&report, width, args.verbose || drills.len() == 1))?;
+                progress.suspend(|| describe(&report, width, args.verbose || drills.len() == 1).print())?;
             }
             reports.push(report);
         }
-        if reports.len() < drills.len() {
-            show_progress(&format!("{} of {} drills", reports.len() + early.len(), drills.len()));
-        }
+        progress.update(format!("{} of {} drills", reports.len() + early.len(), drills.len()));
         Ok(())
     })?;
-    print(&if is_text { summary(&reports) } else { format!("{:#}\n", json!({"drills": reports})) })?;
+    drop(progress);
+    args.output.print(&json!({"drills": reports}), || summary(&reports))?;
     Ok(ExitCode::from(u8::from(reports.iter().any(Report::has_failed))))
 }
 
@@ -110,7 +94,7 @@ fn select(names: &[String]) -> Result<Vec<Drill>, CliError> {
 }
 
 fn with_own_policies(drills: &[Drill], files: &[String]) -> Result<Vec<Drill>, CliError> {
-    let texts: Vec<_> = files.iter().map(|file| terminal::read(file)).collect::<Result<_, _>>()?;
+    let texts: Vec<_> = read_manifests(files)?.into_iter().map(|(_, text)| text).collect();
     let (file, text) = (files.join(", "), texts.join("\n---\n"));
     let wrong = |problem: &str| line(&format!("{file}: {problem}"));
     require_valid(&file, &text)?;
@@ -143,21 +127,20 @@ fn with_own_policies(drills: &[Drill], files: &[String]) -> Result<Vec<Drill>, C
     Ok(fitting)
 }
 
-fn list(drills: &[Drill], width: usize, output: Output) -> String {
-    if output == Output::Json {
-        let all = drills.iter().map(|of| json!({"name": of.name, "about": of.about, "source": of.source}));
-        return format!("{:#}\n", json!({"drills": all.collect::<Vec<_>>()}));
-    }
-    drills
-        .iter()
-        .fold(String::new(), |text, of| text + &format!("{:width$}  {}\n", of.name, line(of.about.trim())))
+fn list(drills: &[Drill], width: usize, output: Output) -> Result<(), CliError> {
+    let all = drills.iter().map(|of| json!({"name": of.name, "about": of.about, "source": of.source}));
+    output.print(&json!({"drills": all.collect::<Vec<_>>()}), || {
+        drills
+            .iter()
+            .fold(String::new(), |text, of| text + &format!("{:width$}  {}\n", of.name, line(of.about.trim())))
+    })
 }
 
 fn row(width: usize, [name, outcome, reroute, restart, page, recovery, bad]: [&str; 7]) -> String {
     format!("{name:width$}  {outcome:25}  {reroute:>7}  {restart:>7}  {page:>7}  {recovery:>8}  {bad:>12}\n")
 }
 
-fn describe(report: &Report, width: usize, with_timeline: bool) -> String {
+fn describe(report: &Report, width: usize, with_timeline: bool) -> Page {
     let times = [report.times.reroute, report.times.restart, report.times.page, report.times.recovery];
     let [reroute, restart, page, recovery] = times.map(|time| time.map_or("-".into(), |time| format!("{time}s")));
     let bad = if report.requests == 0 { "-".into() } else { report.bad_requests.to_string() };
@@ -169,7 +152,11 @@ fn describe(report: &Report, width: usize, with_timeline: bool) -> String {
     for broken in &report.broken_promises {
         let _ = writeln!(text, "  broke {} at {}s: {}", broken.promise, broken.at, broken.how);
     }
-    if with_timeline { text + &format_timeline(report) } else { text }
+    let mut page = Page::by_line(&text, |_| if report.has_failed() { Tone::Bad } else { Tone::Plain });
+    if with_timeline {
+        page.append(format_timeline(report).into());
+    }
+    page
 }
 
 pub(super) fn format_timeline(report: &Report) -> String {

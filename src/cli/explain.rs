@@ -1,82 +1,155 @@
-//! `mainstay explain`: a policy with every default filled in, in plain words.
+//! `mainstay explain`: the policies of files with every default filled in, or what happens to an object in the cluster.
 
 mod experimental;
+mod files;
 pub mod live;
+mod pod;
+mod step;
 
-use std::{collections::BTreeSet, process::ExitCode};
+use std::{fmt::Debug, process::ExitCode};
 
-use clap::ValueEnum;
-use mainstay_core::policy::ChainKind;
-use mainstay_manifests::{check, explain, networks, policies};
-use mainstay_resources::Family;
+use k8s_openapi::api::core::v1::Pod;
+use kube::{Client, Resource, api::ListParams, core::NamespaceResourceScope};
+use mainstay_resources::{Family, NodeHealthPolicy, NodeRemediation};
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::{Value, json};
 
-use super::terminal::{CliError, in_lines, print, warn};
+use super::{
+    api_server,
+    colour::{Page, Tone},
+    files::Filenames,
+    namespaces::scope_api,
+    object_name::{ObjectName, parse_name},
+    output::{self, Output},
+    terminal::{CliError, block_on, in_lines},
+};
+use live::LiveError;
 
 /// Arguments of `mainstay explain`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// File with the policy, `-` for stdin, or `nhp/NAME` for a policy in the cluster
-    #[arg(value_name = "FILE|nhp/NAME")]
-    file: String,
-    /// Namespace of a policy in the cluster; defaults to that of the current context
+    /// Files or folders with policies and their networks, `-` for stdin; or in the cluster nhp/NAME, pod/NAME, nrem/NAME,
+    /// or nhp for all policies
+    #[arg(required_unless_present = "filenames", value_name = "PATH|KIND/NAME")]
+    subject: Vec<String>,
+    #[command(flatten)]
+    filenames: Filenames,
+    /// Namespace of an object in the cluster; defaults to that of the current context
     #[arg(long, short)]
     namespace: Option<String>,
+    /// Look for the object in all namespaces
+    #[arg(long, short = 'A')]
+    all_namespaces: bool,
     /// Show only this target of a policy in the cluster
     #[arg(long, value_name = "POD")]
     target: Option<String>,
-    /// Family of the policy's network, if the file does not contain that network
+    /// Family of the policy's network, if no file contains that network
     #[arg(long, value_parser = super::family::family)]
     family: Option<Family>,
-    /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Text)]
+    /// What to print. Of files, YAML and JSON are the same policies with every value written out
+    #[arg(long, short, default_value = "text", ignore_case = true)]
+    #[arg(value_parser = output::accept(&[Output::Text, Output::Yaml, Output::Json]))]
     output: Output,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Output {
-    /// An explanation in words
-    Text,
-    /// The same policy with every value written out
-    Yaml,
+/// Of one object in the cluster.
+struct Explanation {
+    namespace: String,
+    text: String,
+    data: Value,
+    /// Whether it is a pod that no policy selects.
+    is_unwatched: bool,
 }
 
-/// Explains every policy of a file, or prints what is wrong with it.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    if let Some(name) = args.file.strip_prefix("nhp/") {
-        let found = super::terminal::block_on(live::find(name, args.namespace.as_deref()))??;
-        print(&live::explain(&found, args.target.as_deref())?)?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    let text = super::terminal::read(&args.file)?;
-    let report = check::check(&[(args.file.clone(), text.clone())], args.family);
-    for warning in experimental::warnings(&text) {
-        warn(&warning);
-    }
-    let policies: Vec<_> = policies(&text).into_iter().map(in_lines).collect();
-    if report.errors() > 0 || policies.is_empty() {
-        print(&report.to_string())?;
-        if report.errors() == 0 {
-            warn(&format!("{} contains no NodeHealthPolicy", args.file));
-        }
-        return Ok(ExitCode::from(1));
-    }
-    let networks = networks(&text);
-    let (output, separator) = match args.output {
-        Output::Text => (explain::Output::Text, "\n"),
-        Output::Yaml => (explain::Output::Yaml, "---\n"),
+    let object = if args.filenames.is_empty() { ObjectName::recognise(&args.subject)? } else { None };
+    let Some(object) = object else {
+        return files::explain(&args.filenames.read_with(&args.subject)?, args.family, args.output);
     };
-    let mut missing = BTreeSet::new();
-    let explained = policies.iter().map(|object| {
-        let network = &object.spec.network;
-        let chain = networks.get(network).map(|of| ChainKind::from(&of.spec)).or(args.family.map(Into::into));
-        if chain.is_none() && missing.insert(network) {
-            warn(&format!("{} has no Network {network}: assuming --family CometBFT", args.file));
+    let explanations = block_on(explain_in_cluster(args, object))??;
+    let data = json!({"items": explanations.iter().map(|of| &of.data).collect::<Vec<_>>()});
+    args.output.print(&data, || {
+        let place = |of: &Explanation| {
+            if args.all_namespaces { format!("namespace {}\n", of.namespace) } else { String::new() }
+        };
+        let texts: Vec<_> = explanations.iter().map(|of| place(of) + &of.text).collect();
+        highlight(&texts.join("\n"))
+    })?;
+    Ok(ExitCode::from(u8::from(explanations.iter().all(|of| of.is_unwatched))))
+}
+
+async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Explanation>, CliError> {
+    let (is_pod, is_step) = (object.is::<Pod>(), object.is::<NodeRemediation>());
+    let name = if is_pod {
+        Some(object.into_name_of::<Pod>()?)
+    } else if is_step {
+        Some(object.into_name_of::<NodeRemediation>()?)
+    } else if object.is::<NodeHealthPolicy>() {
+        object.name
+    } else {
+        let advice = "name files, nhp/NAME, pod/NAME or nrem/NAME, or use `kubectl describe`";
+        return Err(format!("a {} cannot be explained: {advice}", object.kind).into());
+    };
+    let target = args.target.clone().map(|pod| parse_name::<Pod>(&[pod])).transpose()?;
+    let cluster =
+        api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
+    let namespace = args.namespace.as_deref().unwrap_or(&cluster.namespace);
+    let (client, namespace) = (&cluster.client, Some(namespace).filter(|_| !args.all_namespaces));
+    let mut explanations = Vec::new();
+    if is_pod {
+        for pod in find_objects(client, namespace, name.as_deref()).await? {
+            explanations.push(pod::explain(client, &pod).await?);
         }
-        let chain = chain.unwrap_or(Family::CometBFT.into());
-        let limits =
-            (output == explain::Output::Text).then(|| explain::limits(object, chain, networks.get(network)));
-        explain::explain(object, chain, output).map(|text| text + &limits.unwrap_or_default())
-    });
-    print(&explained.collect::<Result<Vec<_>, _>>()?.join(separator))?;
-    Ok(ExitCode::SUCCESS)
+    } else if is_step {
+        let found = find_objects(client, namespace, name.as_deref()).await?;
+        explanations.extend(found.iter().map(step::explain));
+    } else {
+        let policies = find_objects(client, namespace, name.as_deref()).await?;
+        for found in live::gather(client, namespace, policies).await? {
+            explanations.push(Explanation {
+                namespace: found.policy.metadata.namespace.clone().unwrap_or_default(),
+                text: live::explain(&found, target.as_deref())?,
+                data: live::to_data(&found, target.as_deref()),
+                is_unwatched: false,
+            });
+        }
+    }
+    Ok(explanations)
+}
+
+/// At least one: those of this name, or all; in one namespace, or in all.
+async fn find_objects<K>(client: &Client, namespace: Option<&str>, name: Option<&str>) -> Result<Vec<K>, LiveError>
+where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + Debug + Serialize + DeserializeOwned,
+{
+    let (api, kind) = (scope_api::<K>(client, namespace), K::kind(&()));
+    let found = if let (Some(_), Some(name)) = (namespace, name) {
+        // This needs no permission to list.
+        api.get_opt(name).await.map(Vec::from_iter)
+    } else {
+        let field_selector = name.map(|name| format!("metadata.name={name}"));
+        api.list(&ListParams { field_selector, ..ListParams::default() }).await.map(|list| list.items)
+    };
+    let found = found.map_err(LiveError::reading(&format!("the {kind}")))?;
+    if found.is_empty() {
+        return Err(LiveError::NotFound {
+            what: name.map_or_else(|| kind.to_string(), |name| format!("{kind} {name}")),
+            place: namespace.map_or_else(|| "any namespace".into(), |name| format!("namespace {name}")),
+            plural: K::plural(&()).into_owned(),
+        });
+    }
+    Ok(found.into_iter().map(in_lines).collect())
+}
+
+/// Headings, and the guards that block a step.
+pub fn highlight(text: &str) -> Page {
+    Page::by_line(text, |line| {
+        if line.contains(" BLOCKS: ") {
+            Tone::Warning
+        } else if line.starts_with(char::is_whitespace) {
+            Tone::Plain
+        } else {
+            Tone::Heading
+        }
+    })
 }

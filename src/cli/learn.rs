@@ -12,12 +12,14 @@ use mainstay_analysis::{
     recording::Repeats,
 };
 use mainstay_core::signal::Signal;
-use mainstay_manifests::PolicyFile;
+use mainstay_manifests::{PolicyFile, documents};
+use serde_json::json;
 
 use super::{
+    output::{self, Output},
     progress::Progress,
     recording::{fetch, recording},
-    terminal::{self, CliError, block_on, print, warn},
+    terminal::{self, CliError, block_on, warn},
 };
 
 /// Gets the rules if the user names no policy.
@@ -46,6 +48,9 @@ pub struct Args {
     /// Also draw the normal ranges and thresholds into this SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<String>,
+    /// What to print. Text is the policy, with the reasons as comments; JSON and YAML have both as data
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
+    output: Output,
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
@@ -95,7 +100,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let account = lessons.iter().map(page::text).collect::<String>()
         + "The rules only warn. Try them with `mainstay simulate` before you raise their severity.\n";
-    print(&if args.write.is_some() { account } else { format!("{}---\n{policy}", as_comments(&account)) })?;
+    let manifests: Vec<_> = documents(&policy).0.into_iter().map(|document| document.value).collect();
+    let data = json!({"signals": lessons.iter().map(page::to_data).collect::<Vec<_>>(), "manifests": manifests});
+    args.output.print(&data, || {
+        if args.write.is_some() { account } else { format!("{}---\n{policy}", as_comments(&account)) }
+    })?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -6,29 +6,40 @@ mod approve;
 mod canary;
 mod check;
 mod cluster_reader;
+mod colour;
+mod completion;
 mod copy_key;
 mod crds;
 mod dashboard;
 mod demo;
+mod discover;
 mod drill;
 mod explain;
 mod family;
+mod files;
+pub mod help;
 mod identity;
 mod keep;
 mod keymanager;
 mod leaders;
 mod learn;
+mod namespaces;
 mod notify;
+mod object_name;
 pub mod order;
+mod output;
 mod prepare;
 mod probe;
+mod program;
 mod progress;
 mod recording;
+mod remediation;
 mod replay;
 mod report;
 mod request;
 pub mod retire;
 pub mod run;
+mod selection;
 mod signatures;
 mod signer;
 mod simulate;
@@ -37,11 +48,15 @@ mod spec;
 mod status;
 pub mod stop;
 mod terminal;
+mod version;
+mod wait;
 pub mod witness;
 
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
+
+use terminal::CliError;
 
 /// Self-healing for blockchain nodes on Kubernetes.
 #[derive(Debug, Parser)]
@@ -49,18 +64,23 @@ use clap::{Parser, Subcommand};
 struct Cli {
     #[command(subcommand)]
     command: Command,
+    /// When to use colours; auto: on a terminal, unless `NO_COLOR` is set or `TERM` is dumb
+    #[arg(long, global = true, value_name = "WHEN", default_value = "auto", help_heading = "Terminal")]
+    color: ColorChoice,
     #[command(flatten)]
     cluster: api_server::ClusterChoice,
 }
 
-/// In the order in which users need them.
+/// Their groups, order, examples and exit codes are in `help/table.rs`.
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Find the blockchain nodes of a cluster or of manifests, and print Networks and policies for them
+    Discover(discover::Args),
     /// Watch simulated nodes fail and recover, without a cluster; the first thing to try
     Demo(demo::Args),
     /// Show what needs attention in the cluster, and the state of each network
     Status(status::Args),
-    /// Serve the same as web pages on this machine, with more detail
+    /// Serve the status as web pages on this machine, with more detail
     Dashboard(dashboard::Args),
     /// Print the custom resource definitions
     Crds(crds::Args),
@@ -68,7 +88,7 @@ enum Command {
     Check(check::Args),
     /// Query one node and print its signals
     Probe(probe::Args),
-    /// Explain a policy with all its defaults, or why a policy in the cluster acts or does not act
+    /// Explain why Mainstay acts on a pod or does not, one of its steps, or a policy with all its defaults
     Explain(explain::Args),
     /// Approve a step that waits for approval (mode Approve), under your own name
     Approve(approve::Args),
@@ -122,6 +142,10 @@ enum Command {
     /// End the emergency stop
     #[command(alias = "go")]
     Resume(stop::ResumeArgs),
+    /// Print the version of this program, and that of the operator in the cluster
+    Version(version::Args),
+    /// Print the script that completes commands and flags in a shell
+    Completion(completion::Args),
     /// End remediations in progress before an uninstall; run by the chart
     #[command(hide = true)]
     Retire(retire::Args),
@@ -129,18 +153,36 @@ enum Command {
 
 /// Every command with its flags.
 pub fn command() -> clap::Command {
-    <Cli as clap::CommandFactory>::command()
+    help::add_to(Cli::command(), program::name())
 }
 
 /// Runs the command that the arguments name.
 pub fn main() -> ExitCode {
-    let Cli { command, cluster } = Cli::parse();
+    let done = if program::is_completer() { completion::answer_kubectl() } else { run_command(parse_arguments()) };
+    done.unwrap_or_else(|error| {
+        if terminal::is_closed(&*error) {
+            return ExitCode::SUCCESS;
+        }
+        terminal::warn(&error.to_string());
+        ExitCode::from(2)
+    })
+}
+
+/// Ends the process after help or a usage error.
+fn parse_arguments() -> Cli {
+    let matches = command().color(colour::peek_choice()).get_matches();
+    Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+}
+
+fn run_command(Cli { command, color, cluster }: Cli) -> Result<ExitCode, CliError> {
+    colour::apply(color);
     let is_chosen = !cluster.is_default();
     cluster.apply();
-    let done = match command {
+    match command {
         Command::Run(_) | Command::Signer(_) if is_chosen => {
             Err("this command runs in a pod, and takes no --context or --kubeconfig: set KUBECONFIG".into())
         }
+        Command::Discover(args) => discover::run(&args),
         Command::Demo(args) => demo::run(&args),
         Command::Status(args) => status::run(&args),
         Command::Dashboard(args) => dashboard::run(&args),
@@ -172,15 +214,10 @@ pub fn main() -> ExitCode {
         Command::Keep(args) => keep::run(args),
         Command::Stop(args) => stop::run_stop(&args),
         Command::Resume(args) => stop::run_resume(&args),
+        Command::Version(args) => version::run(&args),
+        Command::Completion(args) => completion::run(&args),
         Command::Retire(args) => retire::run(&args),
-    };
-    done.unwrap_or_else(|error| {
-        if terminal::is_closed(&*error) {
-            return ExitCode::SUCCESS;
-        }
-        terminal::warn(&error.to_string());
-        ExitCode::from(2)
-    })
+    }
 }
 
 #[cfg(test)]

@@ -17,24 +17,24 @@ use mainstay_signing::{
 use super::{
     api_server::{self, Cluster},
     approve::who_am_i,
+    object_name::{NameError, parse_name},
     terminal::{CliError, block_on, print},
+    wait::{self, End, Limits, Stage, Waiting},
 };
 
-/// How long the outcome of an order is awaited.
+/// How long the outcome of an order is awaited by default.
 const MOST: Duration = Duration::from_secs(180);
-const EVERY: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Whose {
-    /// Name of the `FailoverGroup`: `kubectl get fog`
-    #[arg(value_name = "GROUP")]
-    group: String,
+    /// The `FailoverGroup`, as NAME or fog/NAME: `kubectl get fog`
+    #[arg(value_name = "GROUP", required = true)]
+    group: Vec<String>,
     /// Its namespace; defaults to that of the current context
     #[arg(long, short)]
     namespace: Option<String>,
-    /// Do not wait for the outcome
-    #[arg(long)]
-    no_wait: bool,
+    #[command(flatten)]
+    waiting: Waiting,
 }
 
 /// Arguments of `mainstay init`.
@@ -117,6 +117,8 @@ pub enum OrderError {
     Unidentified,
     #[error(transparent)]
     Floor(#[from] FloorError),
+    #[error(transparent)]
+    Name(#[from] NameError),
     /// There is a record, and the user did not name its term.
     #[error(
         "this identity has a record: {stands}. Name the signing term that you looked at, so that an outdated order is \
@@ -174,8 +176,9 @@ pub async fn submit(
     | OrderCommand::Failover(FailoverArgs { whose, .. })
     | OrderCommand::Release(ReleaseArgs { whose, .. })) = what;
     let namespace = whose.namespace.clone().unwrap_or(namespace);
+    let group = parse_name::<FailoverGroup>(&whose.group)?;
     let groups: Api<FailoverGroup> = Api::namespaced(client.clone(), &namespace);
-    let identity = groups.get(&whose.group).await?.spec.identity;
+    let identity = groups.get(&group).await?.spec.identity;
     let identities: Api<SigningIdentity> = Api::all(client.clone());
     let object = identities.get(&identity).await?;
     let by = who_am_i(&client).await?.ok_or(OrderError::Unidentified)?;
@@ -183,7 +186,7 @@ pub async fn submit(
     say(&format!("{}\n", describe(&spec)));
     let orders: Api<SigningOrder> = Api::namespaced(client, &namespace);
     let mut order = SigningOrder::new("", spec);
-    order.metadata = ObjectMeta { generate_name: Some(format!("{}-", whose.group)), ..ObjectMeta::default() };
+    order.metadata = ObjectMeta { generate_name: Some(format!("{group}-")), ..ObjectMeta::default() };
     let order = match orders.create(&PostParams::default(), &order).await {
         Ok(order) => order,
         Err(kube::Error::Api(status)) if status.is_forbidden() || status.code == 422 => {
@@ -193,43 +196,27 @@ pub async fn submit(
     };
     let name = order.metadata.name.unwrap_or_default();
     say(&format!("ordered: {name}\n"));
-    if whose.no_wait {
+    if whose.waiting.is_declined() {
         return Ok(ExitCode::SUCCESS);
     }
-    Ok(follow(&orders, &namespace, &name, say).await)
+    let limits = Limits { to_end: whose.waiting.timeout_or(MOST), to_begin: None };
+    let end = wait::follow((&orders, &name), limits, assess, &mut say).await;
+    if let End::Open(why) = &end {
+        say(&format!("{why}: see `kubectl describe sord {name} -n {namespace}` and `kubectl get sid`\n"));
+    }
+    Ok(ExitCode::from(u8::from(end != End::Succeeded)))
 }
 
-/// Prints the outcome of an order. The order goes on if this command ends earlier.
-async fn follow(orders: &Api<SigningOrder>, namespace: &str, name: &str, mut say: impl FnMut(&str)) -> ExitCode {
-    let mut said = String::new();
-    let ended = tokio::time::timeout(MOST, async {
-        loop {
-            // A failed read is repeated.
-            if let Ok(order) = orders.get(name).await
-                && let Some(status) = order.status
-                && let Some(outcome) = status.outcome
-            {
-                let line = format!("{outcome:?}: {}\n", status.reason);
-                if line != said {
-                    say(&line);
-                }
-                said = line;
-                match outcome {
-                    OrderOutcome::Accepted => {}
-                    OrderOutcome::Done => return ExitCode::SUCCESS,
-                    OrderOutcome::Refused => return ExitCode::from(1),
-                }
-            }
-            tokio::time::sleep(EVERY).await;
-        }
-    });
-    ended.await.unwrap_or_else(|_| {
-        say(&format!(
-            "not finished after {} s: see `kubectl describe sord {name} -n {namespace}` and `kubectl get sid`\n",
-            MOST.as_secs()
-        ));
-        ExitCode::from(1)
-    })
+fn assess(order: SigningOrder) -> (Stage, Option<String>) {
+    let Some((outcome, reason)) = order.status.and_then(|status| Some((status.outcome?, status.reason))) else {
+        return (Stage::NotBegun, None);
+    };
+    let stage = match outcome {
+        OrderOutcome::Accepted => Stage::Running,
+        OrderOutcome::Done => Stage::Ended(End::Succeeded),
+        OrderOutcome::Refused => Stage::Ended(End::Failed),
+    };
+    (stage, Some(format!("{outcome:?}: {reason}")))
 }
 
 fn spec(
@@ -337,7 +324,7 @@ mod tests {
     }
 
     fn whose() -> Whose {
-        Whose { group: "val".into(), namespace: None, no_wait: false }
+        Whose { group: vec!["val".into()], namespace: None, waiting: Waiting::default() }
     }
 
     fn ordered(what: &OrderCommand<'_>, object: &SigningIdentity) -> Result<SigningOrderSpec, String> {

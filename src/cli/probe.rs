@@ -6,7 +6,6 @@ mod tests;
 
 use std::{net::Ipv6Addr, process::ExitCode, time::Duration};
 
-use clap::ValueEnum;
 use mainstay_core::{
     policy::{Reference, SYNC_PROGRESS, Source, SourceKind, preset},
     signal::{LatestValues, Signal, Unknown},
@@ -21,6 +20,7 @@ use reqwest::Url;
 
 use super::{
     family::family,
+    output::{self, Output},
     terminal::{CliError, block_on, clear, print},
 };
 
@@ -50,22 +50,15 @@ pub struct Args {
     #[arg(long, value_name = "ADDRESS")]
     vote_account: Option<String>,
     /// Repeat the query, at this interval in seconds
-    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "2")]
+    #[arg(long, short, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "2")]
     watch: Option<u64>,
     /// Timeout of a query in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 5)]
     timeout: u64,
-    /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Table)]
+    /// What to print; JSON and YAML have one document for each poll
+    #[arg(long, short, default_value = "table", ignore_case = true)]
+    #[arg(value_parser = output::accept(&[Output::Table, Output::Json, Output::Yaml]))]
     output: Output,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Output {
-    /// A table
-    Table,
-    /// JSON, one document per poll
-    Json,
 }
 
 /// Why nothing could be probed.
@@ -120,9 +113,10 @@ async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<Exi
             let mut required = subject.source.kind.picks().iter().filter(|of| of.signal != SYNC_PROGRESS);
             answered &= required.all(|of| poll.value(of.signal).is_some_and(Result::is_ok));
             state.file(&poll, 0, u64::MAX);
-            texts.push(match args.output {
-                Output::Table => table::table(subject, &poll, state, clock.mono()),
-                Output::Json => table::json(subject, &poll, state, clock.mono(), clock.wall()),
+            texts.push(if args.output.is_data() {
+                args.output.format_in_stream(&table::json(subject, &poll, state, clock.mono(), clock.wall()))?
+            } else {
+                table::table(subject, &poll, state, clock.mono())
             });
         }
         let table = args.output == Output::Table;

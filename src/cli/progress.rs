@@ -1,13 +1,15 @@
 //! Shows on a terminal what a command is busy with, once that takes a second.
 
 use std::{
-    io::{self, IsTerminal, Write},
+    io::{self, Write},
     sync::mpsc::{self, RecvTimeoutError, Sender},
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
 
 use mainstay_core::signal::text::line;
+
+use super::terminal::takes_escapes;
 
 const EVERY: Duration = Duration::from_secs(1);
 
@@ -37,7 +39,16 @@ impl Progress {
             });
             (sender, thread)
         };
-        Self(io::stderr().is_terminal().then(start))
+        Self(takes_escapes(&io::stderr()).then(start))
+    }
+
+    /// Removes the line while something else is written, which would leave its end standing.
+    pub fn suspend<T>(&self, write: impl FnOnce() -> T) -> T {
+        let _drawing_waits = io::stderr().lock();
+        if self.0.is_some() {
+            replace_line("");
+        }
+        write()
     }
 
     pub fn update(&self, activity: String) {

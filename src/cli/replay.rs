@@ -2,33 +2,33 @@
 
 use std::{fmt::Write as _, process::ExitCode};
 
-use clap::ValueEnum;
 use mainstay_core::plan::{
     GuardResult,
     record::{Record, Replay},
 };
-use mainstay_resources::Duration;
+use mainstay_resources::{Duration, NodeRemediation};
 use serde_json::{Value, json};
 
-use super::terminal::{CliError, in_lines, print};
+use super::{
+    explain::highlight,
+    object_name::ObjectName,
+    output::{self, Output},
+    remediation,
+    terminal::{self, CliError, block_on, in_lines},
+};
 
 /// Arguments of `mainstay replay`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A decision, or a `NodeRemediation` as `kubectl get nrem NAME -o yaml` prints it; `-` for stdin
-    #[arg(value_name = "FILE")]
-    file: String,
+    /// nrem/NAME in the cluster; or a file with a decision or a `NodeRemediation`, `-` for stdin
+    #[arg(value_name = "FILE|nrem/NAME", required = true)]
+    subject: Vec<String>,
+    /// Namespace of a remediation in the cluster; defaults to that of the current context
+    #[arg(long, short)]
+    namespace: Option<String>,
     /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Text)]
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
     output: Output,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Output {
-    /// A table in words
-    Text,
-    /// JSON
-    Json,
 }
 
 /// Why a decision cannot be replayed.
@@ -49,13 +49,18 @@ pub enum ReplayError {
 
 /// Exit code 0: the same decision; 1: a different one.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    let record = decision(&super::terminal::read(&args.file)?, &args.file)?;
+    let record = match (ObjectName::recognise(&args.subject)?, args.subject.as_slice()) {
+        (Some(object), _) => {
+            let name = object.into_name_of::<NodeRemediation>()?;
+            let (_, object) = block_on(remediation::read(&name, args.namespace.as_deref()))??;
+            decision(&serde_json::to_string(&object)?, &format!("nrem/{name}"))?
+        }
+        (None, [file]) => decision(&terminal::read(file)?, file)?,
+        (None, _) => return Err("one decision is replayed at a time: name one file, or nrem/NAME".into()),
+    };
     let outcome = record.replay();
     let record = in_lines(record);
-    print(&match args.output {
-        Output::Text => text(&record, &outcome),
-        Output::Json => serde_json::to_string_pretty(&value(&record, &outcome)).unwrap_or_default() + "\n",
-    })?;
+    args.output.print(&value(&record, &outcome), || highlight(&text(&record, &outcome)))?;
     Ok(ExitCode::from(u8::from(outcome != Replay::Same)))
 }
 

@@ -11,8 +11,12 @@ use mainstay_analysis::{
     incidents,
     report::{Period, Report, markdown},
 };
+use mainstay_resources::NodeRemediation;
 
 use super::{
+    namespaces::NamespaceFilter,
+    object_name::parse_name,
+    output::{self, Output},
     progress::Progress,
     recording::fetch,
     terminal::{CliError, print},
@@ -23,15 +27,14 @@ pub struct Args {
     /// The month in UTC, such as 2026-11; defaults to the last complete one
     #[arg(long, value_parser = month)]
     month: Option<Date>,
-    /// Write only the post mortem of the incident that has the remediation of this name
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["month", "recordings", "queries"])]
-    incident: Option<String>,
+    /// Write only the post mortem of the incident that has this remediation: NAME or nrem/NAME
+    #[arg(long, value_name = "NAME", num_args = 1..=2, action = clap::ArgAction::Set, conflicts_with_all = ["month", "recordings", "queries"])]
+    incident: Option<Vec<String>>,
     /// Report only the incidents of this network
     #[arg(long)]
     network: Option<String>,
-    /// Report only the incidents of this namespace
-    #[arg(long, short)]
-    namespace: Option<String>,
+    #[command(flatten)]
+    filter: NamespaceFilter,
     /// Read the journal from files of `kubectl get nrem -A -o json` or `-o yaml` instead of the cluster
     #[arg(long = "journal", value_name = "FILE", num_args = 1..)]
     journals: Vec<String>,
@@ -41,14 +44,9 @@ pub struct Args {
     #[command(flatten)]
     server: fetch::Server,
     /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Markdown, ignore_case = true)]
+    #[arg(long, short, default_value = "markdown", ignore_case = true)]
+    #[arg(value_parser = output::accept(&[Output::Markdown, Output::Json, Output::Yaml]))]
     output: Output,
-}
-
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Output {
-    Markdown,
-    Json,
 }
 
 fn month(text: &str) -> Result<Date, &'static str> {
@@ -65,17 +63,18 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
+    let incident = args.incident.as_deref().map(parse_name::<NodeRemediation>).transpose()?;
     let journal = sources::journal(args, now)?;
-    if let Some(name) = &args.incident {
+    if let Some(name) = &incident {
         let (incidents, sources) = (incidents::group(&journal.entries), [journal.source]);
         let found = incidents.iter().find(|incident| incident.steps.iter().any(|step| step.remediation == *name));
         let incident = found.ok_or_else(|| format!("no incident has the remediation {name}: `kubectl get nrem -A` lists them; a dry run is no incident"))?;
-        return Ok(match args.output {
-            Output::Markdown => markdown::post_mortem(incident, &sources),
-            Output::Json => {
-                format!("{:#}\n", serde_json::json!({"version": 1, "incident": incident, "sources": sources}))
-            }
-        });
+        if args.output.is_data() {
+            return args
+                .output
+                .format(&serde_json::json!({"version": 1, "incident": incident, "sources": sources}));
+        }
+        return Ok(markdown::post_mortem(incident, &sources));
     }
     let first = args
         .month
@@ -86,12 +85,9 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
         return Err("that month has not begun: name an earlier one with --month".into());
     }
     let scope = args.network.as_ref().map_or("all networks".into(), |name| format!("network {name}"));
-    let scope = args.namespace.iter().fold(scope, |scope, name| format!("{scope} in namespace {name}"));
+    let scope = args.filter.namespace().iter().fold(scope, |scope, name| format!("{scope} in namespace {name}"));
     let telemetry = sources::telemetry(args, period)?;
     let _progress = Progress::show("writing the report".into());
     let report = Report::new(scope, period, journal, telemetry)?;
-    Ok(match args.output {
-        Output::Markdown => markdown::report(&report),
-        Output::Json => serde_json::to_string_pretty(&report)? + "\n",
-    })
+    if args.output.is_data() { args.output.format(&report) } else { Ok(markdown::report(&report)) }
 }

@@ -5,7 +5,7 @@ use std::{process::ExitCode, sync::Arc};
 use clap::ValueEnum;
 use k8s_openapi::api::{batch::v1::CronJob, core::v1::Pod};
 use kube::{
-    Api, Client,
+    Api, Client, ResourceExt,
     api::{ListParams, PostParams},
 };
 use mainstay_core::{
@@ -22,7 +22,12 @@ use mainstay_resources::{
 use super::{
     api_server::{self, Cluster},
     approve::who_am_i,
+    object_name::{NameError, parse_name},
+    output::{self, Output},
+    remediation::{self, Deed},
+    selection::{self, PodError, to_view},
     terminal::{CliError, block_on, print},
+    wait::Waiting,
 };
 
 /// Arguments of `mainstay request`.
@@ -31,18 +36,23 @@ pub struct Args {
     /// The step
     #[arg(value_enum)]
     what: What,
-    /// The target
-    #[arg(value_name = "POD")]
-    pod: String,
-    /// The policy whose escalation defines the step
+    /// The target, as NAME or pod/NAME
+    #[arg(value_name = "POD", required = true)]
+    pod: Vec<String>,
+    /// The policy whose escalation defines the step; defaults to the only one that selects the pod
     #[arg(long, value_name = "NAME")]
-    policy: String,
+    policy: Option<String>,
     /// Namespace of both; defaults to that of the current context
     #[arg(long, short)]
     namespace: Option<String>,
     /// Only print the object that would be created
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    waiting: Waiting,
+    /// What to print; JSON and YAML are the `NodeRemediation` as it was last seen
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
+    output: Output,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -73,14 +83,18 @@ pub enum RequestError {
     NotInEscalation(String, &'static str),
     #[error("pod {0} has no controller that would recreate it")]
     Bare(String),
-    #[error("failed to read pod {0}: {1}")]
-    Pod(String, serde_json::Error),
+    #[error(transparent)]
+    Pod(#[from] PodError),
+    #[error(transparent)]
+    Name(#[from] NameError),
+    #[error("no policy selects pod {0}: `explain pod/{0}` shows its labels and their selectors")]
+    Unselected(String),
+    #[error("several policies select pod {0} ({1}): name one with --policy")]
+    SeveralPolicies(String, String),
     #[error(
         "the cluster does not return your user name: it has no SelfSubjectReview, or your credentials have no name"
     )]
     Unidentified,
-    #[error("failed to write the request as YAML: {0}")]
-    Yaml(#[from] serde_yaml::Error),
 }
 
 impl What {
@@ -96,38 +110,53 @@ impl What {
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    print(&block_on(ask(args))??)?;
-    Ok(ExitCode::SUCCESS)
+    block_on(async {
+        let (client, request) = prepare_request(args).await?;
+        if args.dry_run {
+            let output = if args.output.is_data() { args.output } else { Output::Yaml };
+            print(&output.format(&request)?)?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        let namespace = request.namespace().unwrap_or_default();
+        let remediations: Api<NodeRemediation> = Api::namespaced(client.clone(), &namespace);
+        let created =
+            remediations.create(&PostParams::default(), &request).await.map_err(|error| match error {
+                kube::Error::Api(status) if status.is_forbidden() => RequestError::Refused(status.message),
+                error => error.into(),
+            })?;
+        let (me, name) = (&request.spec.requested_by, created.name_any());
+        args.output.tell(format!("requested as {me}: kubectl get nrem {name} -n {namespace}\n"));
+        remediation::follow(client, created, Deed::Requested, &args.waiting, args.output).await
+    })?
 }
 
-async fn ask(args: &Args) -> Result<String, RequestError> {
+async fn prepare_request(args: &Args) -> Result<(Client, NodeRemediation), RequestError> {
+    let pod = parse_name::<Pod>(&args.pod)?;
+    let policy = args.policy.clone().map(|name| parse_name::<NodeHealthPolicy>(&[name])).transpose()?;
     let Cluster { client, namespace, .. } = api_server::connect(None).await?;
     let namespace = args.namespace.clone().unwrap_or(namespace);
-    let object = Api::<NodeHealthPolicy>::namespaced(client.clone(), &namespace).get(&args.policy).await?;
+    let pod = Api::<Pod>::namespaced(client.clone(), &namespace).get(&pod).await?;
+    let policy = match policy {
+        Some(name) => name,
+        None => find_only_policy(&client, &pod).await?,
+    };
+    let object = Api::<NodeHealthPolicy>::namespaced(client.clone(), &namespace).get(&policy).await?;
     let network = Api::<Network>::all(client.clone()).get(&object.spec.network).await?;
     let policy = policy::validate(&object, &network.spec)?;
-    let pod = Api::<Pod>::namespaced(client.clone(), &namespace).get(&args.pod).await?;
-    let pod = with_replica(&client, &namespace, view(&pod)?).await?;
+    let pod = with_replica(&client, &namespace, to_view(&pod)?).await?;
     let about = about(&client, &namespace, &policy, args.what).await?;
     let me = who_am_i(&client).await?.ok_or(RequestError::Unidentified)?;
-    let request = request(&policy, &pod, args.what.step(), &about, &me)?;
-    if args.dry_run {
-        return Ok(serde_yaml::to_string(&request)?);
-    }
-    let remediations: Api<NodeRemediation> = Api::namespaced(client, &namespace);
-    match remediations.create(&PostParams::default(), &request).await {
-        Ok(created) => {
-            let name = created.metadata.name.unwrap_or_default();
-            Ok(format!("requested as {me}: kubectl get nrem {name} -n {namespace}\n"))
-        }
-        Err(kube::Error::Api(status)) if status.is_forbidden() => Err(RequestError::Refused(status.message)),
-        Err(error) => Err(error.into()),
-    }
+    Ok((client, request(&policy, &pod, args.what.step(), &about, &me)?))
 }
 
-fn view(pod: &Pod) -> Result<PodView, RequestError> {
-    let view = serde_json::to_value(pod).and_then(serde_json::from_value);
-    view.map_err(|error| RequestError::Pod(pod.metadata.name.clone().unwrap_or_default(), error))
+async fn find_only_policy(client: &Client, pod: &Pod) -> Result<String, RequestError> {
+    let names: Vec<_> =
+        selection::find_policies(client, pod).await?.selecting.iter().map(ResourceExt::name_any).collect();
+    match names.as_slice() {
+        [] => Err(RequestError::Unselected(pod.name_any())),
+        [name] => Ok(name.clone()),
+        _ => Err(RequestError::SeveralPolicies(pod.name_any(), names.join(", "))),
+    }
 }
 
 /// The pod as the replica that the operator takes it for. Outside a `StatefulSet` that depends on its siblings and on the
@@ -145,7 +174,7 @@ async fn with_replica(client: &Client, namespace: &str, pod: PodView) -> Result<
         Err(kube::Error::Api(status)) if status.is_forbidden() => return Ok(pod),
         listed => listed?,
     };
-    let pods = pods.iter().filter_map(|pod| view(pod).ok()).map(Arc::new).collect();
+    let pods = pods.iter().filter_map(|pod| to_view(pod).ok()).map(Arc::new).collect();
     let journal: Vec<_> = journal.into_iter().map(Arc::new).collect();
     let assigned = assign_replicas(pods, &journal).into_iter().find(|other| other.uid == pod.uid);
     Ok(assigned.map_or(pod, Arc::unwrap_or_clone))

@@ -1,6 +1,6 @@
 //! `mainstay signatures`: records who signed the last blocks of a `CometBFT` chain.
 
-use std::{collections::BTreeMap, io::IsTerminal, process::ExitCode, time::Duration};
+use std::{collections::BTreeMap, process::ExitCode, time::Duration};
 
 use futures::{StreamExt, stream};
 use mainstay_core::encoding::hex;
@@ -10,7 +10,10 @@ use mainstay_telemetry::{
     cometbft::{CometBft, commit_at, validators},
 };
 
-use super::terminal::{CliError, block_on, print, warn};
+use super::{
+    progress::Progress,
+    terminal::{CliError, block_on, print, warn},
+};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -45,6 +48,7 @@ async fn record(url: &str, blocks: u64) -> Result<String, CliError> {
         heights.map(async |height| (height, retried(|| commit_at(&client, url, height)).await)).buffered(4);
     let (mut times, mut columns, mut active) =
         (Vec::new(), BTreeMap::<String, Vec<Option<bool>>>::new(), (None, Vec::new()));
+    let progress = Progress::show("reading blocks".into());
     while let Some((height, commit)) = commits.next().await {
         if let Some(commit) = commit.as_ref().filter(|commit| active.0.as_ref() != Some(&commit.validators_hash)) {
             active = (
@@ -68,9 +72,7 @@ async fn record(url: &str, blocks: u64) -> Result<String, CliError> {
             column.push(Some(commit.voted.contains(address)));
         }
         times.push(commit.time);
-        if std::io::stderr().is_terminal() {
-            eprint!("read {} of {blocks} blocks\r", times.len());
-        }
+        progress.update(format!("read {} of {blocks} blocks", times.len()));
     }
     if times.is_empty() {
         return Err(format!("{url} returned no commit").into());

@@ -1,5 +1,6 @@
 //! `mainstay simulate`: shows what a policy would do with recorded or synthetic telemetry.
 
+mod clock;
 pub mod picture;
 mod table;
 #[cfg(test)]
@@ -7,7 +8,7 @@ mod tests;
 
 use std::process::ExitCode;
 
-use clap::{ValueEnum, builder::PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
 use mainstay_analysis::{
     recording::{Repeats, SIGNED, with_signal},
     simulation::{self, SimulationResult},
@@ -22,15 +23,19 @@ use mainstay_manifests::check;
 use mainstay_resources::{Duration, Family, policy::Mode};
 
 use super::{
+    check::to_page,
+    files::read_manifests,
+    output::{self, Output},
     progress::Progress,
     recording::recording,
     terminal::{CliError, print, warn},
 };
+use clock::Clock;
 
 /// Arguments of `mainstay simulate`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Files with the policy and, if available, its network; `-` for stdin
+    /// Files or folders with the policy and, if available, its network; `-` for stdin
     #[arg(value_name = "FILE", required_unless_present = "slashing")]
     files: Vec<String>,
     /// Name of the policy; defaults to the first in the files
@@ -59,19 +64,11 @@ pub struct Args {
     #[arg(long, value_parser = super::family::family)]
     family: Option<Family>,
     /// What to print
-    #[arg(long, short, value_enum, default_value_t = Output::Text)]
+    #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
     output: Output,
     /// Also draw the result into this SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Output {
-    /// A timeline and a table
-    Text,
-    /// JSON
-    Json,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -87,19 +84,19 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         let recording = recording(&files, None, Repeats::Refuse)?;
         let progress = Progress::show("replaying the signatures".into());
-        let page = slashing::replay(parameters, &recording, args.output == Output::Json)?;
+        let page = slashing::replay(parameters, &recording, args.output.is_data())?;
         drop(progress);
-        print(&page)?;
+        print(&if args.output.is_data() {
+            args.output.format(&page.parse::<serde_json::Value>()?)?
+        } else {
+            page
+        })?;
         return Ok(ExitCode::SUCCESS);
     }
-    let texts = args.files.iter().map(|file| Ok((file.clone(), super::terminal::read(file)?)));
-    let texts: Vec<(String, String)> = texts.collect::<Result<_, CliError>>()?;
+    let texts = read_manifests(&args.files)?;
     let report = check::check(&texts, args.family);
     if report.errors() > 0 {
-        match args.output {
-            Output::Text => print(&report.to_string())?,
-            Output::Json => warn(&report.to_string()),
-        }
+        args.output.tell(to_page(&report));
         return Ok(ExitCode::from(1));
     }
     for finding in &report.findings {
@@ -115,13 +112,11 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         simulation::run_recording(recording, &policy, &mut network, progress())?
     };
     if let Some(file) = &args.svg {
-        let drawn = picture::draw(&policy.id.name, &result);
+        let drawn = picture::draw(&policy.id.name, &result, Clock::of(&result, args.scenario.as_deref()));
         super::terminal::write_picture(file, &drawn)?;
     }
-    print(&match args.output {
-        Output::Text => table::text(&policy, &network, &result, args.scenario.as_deref()),
-        Output::Json => table::json(&result),
-    })?;
+    args.output
+        .print(&table::json(&result), || table::text(&policy, &network, &result, args.scenario.as_deref()))?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -15,6 +15,7 @@ use serde_json::json;
 
 use super::{
     api_server::{self, ClusterChoice, complain},
+    program,
     terminal::{CliError, block_on, print},
 };
 
@@ -61,6 +62,8 @@ fn run(scope: &Scope, why: Option<&str>) -> Result<ExitCode, CliError> {
 
 /// Labels of every `ConfigMap` of the chart: in older charts, that of the emergency stop has no label of its own.
 pub const SELECTOR: &str = "app.kubernetes.io/name=mainstay";
+/// Labels of the operator's pods and Deployments.
+pub const OPERATOR_SELECTOR: &str = "app.kubernetes.io/name=mainstay,app.kubernetes.io/component=operator";
 const SUFFIX: &str = "-stop";
 /// Flux undoes what managers whose names begin with `kubectl` have changed (`kustomize-controller`, `apply`), and so would end
 /// the stop.
@@ -195,7 +198,10 @@ impl Installation {
         let flags = ClusterChoice::current().format_flags();
         let (done, not_done) = match why {
             Some(_) => (
-                format!("stopped; no pod is touched until `mainstay resume --namespace {namespace}{flags}`"),
+                format!(
+                    "stopped; no pod is touched until `{} resume --namespace {namespace}{flags}`",
+                    program::name()
+                ),
                 "NOT stopped",
             ),
             None => ("resumed".to_owned(), "still stopped"),

@@ -2,11 +2,13 @@
 
 use std::{
     borrow::Cow,
+    env,
     error::Error,
     fs,
-    io::{self, Write},
+    io::{self, IsTerminal, Write},
 };
 
+use clap::builder::styling::Style;
 use mainstay_core::{
     decode::{self, TextError},
     signal::text::{is_invisible, line},
@@ -72,19 +74,44 @@ pub fn write_picture(name: &str, svg: &str) -> Result<(), FileError> {
 /// Writes to stdout; unlike `print!`, a closed pipe is an error and not a panic. Text of users and of other software cannot
 /// control the terminal: only line ends and tabs are written as they are.
 pub fn print(text: &str) -> Result<(), FileError> {
+    print_styled([(Style::new(), text)])
+}
+
+/// The same with styles, which are added after the text is made harmless.
+pub fn print_styled<'a>(parts: impl IntoIterator<Item = (Style, &'a str)>) -> Result<(), FileError> {
+    let mut styled = String::new();
+    for (style, text) in parts {
+        let text = harmless(text);
+        // A style ends before its line does, so that `grep` and `head` leave none open.
+        let (words, line_ends) = text.split_at(text.trim_end_matches('\n').len());
+        styled.extend([&style.render().to_string(), words, &style.render_reset().to_string(), line_ends]);
+    }
     let mut out = io::stdout().lock();
-    let written = out.write_all(harmless(text).as_bytes()).and_then(|()| out.flush());
+    let written = out.write_all(styled.as_bytes()).and_then(|()| out.flush());
     written.map_err(|source| FileError::Write { name: "stdout".into(), source })
 }
 
 /// Writes a message to stderr, harmless as on stdout.
 pub fn warn(message: &str) {
-    // Where stderr is closed, nothing can be reported.
-    let _ = writeln!(io::stderr(), "mainstay: {}", harmless(message));
+    print_to_stderr(&format!("mainstay: {message}\n"));
 }
 
-/// Clears the terminal, and moves the cursor to its upper left.
+/// The same without the name of the program, for text of several lines.
+pub fn print_to_stderr(text: &str) {
+    // Where stderr is closed, nothing can be reported.
+    let _ = io::stderr().write_all(harmless(text).as_bytes());
+}
+
+/// Whether it is a terminal that knows colours and can move its cursor.
+pub fn takes_escapes(stream: &impl IsTerminal) -> bool {
+    stream.is_terminal() && env::var_os("TERM").is_none_or(|kind| kind != "dumb")
+}
+
+/// Clears the terminal, and moves the cursor to its upper left. Does nothing in a pipe.
 pub fn clear() -> Result<(), FileError> {
+    if !takes_escapes(&io::stdout()) {
+        return Ok(());
+    }
     let cleared = io::stdout().lock().write_all(b"\x1b[H\x1b[2J");
     cleared.map_err(|source| FileError::Write { name: "stdout".into(), source })
 }

@@ -9,7 +9,7 @@ use serde::{
     de::{self, MapAccess, SeqAccess, Visitor},
 };
 use serde_json::{Map, Number, Value};
-use serde_saphyr::Spanned;
+use serde_saphyr::{Spanned, options::DuplicateKeyPolicy};
 
 #[derive(Clone, Debug, Default)]
 pub struct Document {
@@ -29,7 +29,12 @@ const MOST_DEPTH: usize = 64;
 
 /// The documents of a file, up to the first syntax error. The items of a `List` are documents of their own.
 pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
-    documents_within(text, MOST_NODES)
+    documents_within(text, MOST_NODES, DuplicateKeyPolicy::Error)
+}
+
+/// The same for what a chart has rendered: there a key may occur twice, and Helm takes the last.
+pub fn rendered_documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
+    documents_within(text, MOST_NODES, DuplicateKeyPolicy::LastWins)
 }
 
 /// Why a text is beyond the limits of a document, or no YAML, for readers that have none of their own.
@@ -82,10 +87,11 @@ pub fn objects<T: de::DeserializeOwned>(text: &str, kind: &str) -> Vec<T> {
         .collect()
 }
 
-fn documents_within(text: &str, most_nodes: usize) -> (Vec<Document>, Option<SyntaxError>) {
+fn documents_within(text: &str, most_nodes: usize, twice: DuplicateKeyPolicy) -> (Vec<Document>, Option<SyntaxError>) {
     let mut reader = text.as_bytes();
     let mut documents = Vec::new();
     let options = serde_saphyr::options! {
+        duplicate_keys: twice,
         budget: serde_saphyr::budget! {
             max_nodes: most_nodes,
             max_events: 2 * most_nodes,
@@ -100,18 +106,26 @@ fn documents_within(text: &str, most_nodes: usize) -> (Vec<Document>, Option<Syn
             Ok(node) => node.unfold(&mut documents),
             Err(error) => {
                 let line = error.location().map(|at| at.line());
-                let error = error.without_snippet().to_string();
-                let message = if error.contains("budget") || error.contains("recursion limit") {
-                    too_large(most_nodes)
-                } else {
-                    format!("not YAML: {error}")
-                };
-                let error = SyntaxError { line, message };
-                return (documents, Some(error));
+                let message = describe_error(error.without_snippet(), most_nodes);
+                return (documents, Some(SyntaxError { line, message }));
             }
         }
     }
     (documents, None)
+}
+
+/// The parser's own advice is for programmers who call it.
+fn describe_error(error: &serde_saphyr::Error, most_nodes: usize) -> String {
+    if let serde_saphyr::Error::DuplicateMappingKey { key, .. } = error {
+        let key = key.as_ref().map_or_else(|| "a key".into(), |key| format!("the key `{key}`"));
+        return format!("not YAML: {key} occurs twice: remove one, or put `---` between two objects");
+    }
+    let error = error.to_string();
+    if error.contains("budget") || error.contains("recursion limit") {
+        too_large(most_nodes)
+    } else {
+        format!("not YAML: {error}")
+    }
 }
 
 impl Document {

@@ -23,6 +23,14 @@ fn read(name: &str) -> String {
     fs::read_to_string(page(name)).expect("a page")
 }
 
+/// Compares a generated page with its file, which `UPDATE_DOCS=1` writes first.
+pub fn assert_current(name: &str, fresh: &str) {
+    if env::var_os("UPDATE_DOCS").is_some() {
+        fs::write(page(name), fresh).expect("a page");
+    }
+    assert!(read(name) == fresh, "docs/{name} is stale: make generate");
+}
+
 #[test]
 fn every_guard_is_documented() {
     let page = read("guards.md");
@@ -81,27 +89,15 @@ fn definitions_and_approval_policy_have_this_schema() {
     }
 }
 
-/// `UPDATE_DOCS=1 cargo test --test integration docs::` updates the page.
 #[test]
 fn reference_is_current() {
-    let fresh = reference();
-    if env::var_os("UPDATE_DOCS").is_some() {
-        fs::write(page("reference.md"), &fresh).expect("a page");
-    }
-    assert!(
-        read("reference.md") == fresh,
-        "docs/reference.md is stale: UPDATE_DOCS=1 cargo test --test integration docs::"
-    );
+    assert_current("reference.md", &reference());
 }
 
 #[test]
 fn catalogues_of_signals_and_metrics_are_current() {
-    for (name, fresh) in [("signals/catalogue.md", catalogue()), ("signals/metrics.md", known_metrics())] {
-        if env::var_os("UPDATE_DOCS").is_some() {
-            fs::write(page(name), &fresh).expect("a page");
-        }
-        assert!(read(name) == fresh, "docs/{name} is stale: UPDATE_DOCS=1 cargo test --test integration docs::");
-    }
+    assert_current("signals/catalogue.md", &catalogue());
+    assert_current("signals/metrics.md", &known_metrics());
 }
 
 #[test]

@@ -4,15 +4,18 @@
 use std::{cmp::Reverse, fmt::Write as _};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kube::{Api, api::ListParams};
+use kube::{Api, Client, ResourceExt, api::ListParams};
+use mainstay_analysis::format::count;
 use mainstay_core::plan::{Guard, Step, guards_of};
 use mainstay_resources::reported::ConditionType;
 use mainstay_resources::{
     FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
-    policy::{NodeHealthPolicyStatus, OutageStatus, TargetStatus},
+    policy::{Mode, NodeHealthPolicyStatus, OutageStatus, TargetStatus},
 };
+use serde_json::{Value, json};
 
-use crate::cli::{api_server, terminal::in_lines};
+use super::{find_objects, step};
+use crate::cli::{api_server, namespaces::scope_api, progress::Progress, terminal::in_lines};
 
 /// Number of attempts shown per target, newest first.
 const MOST_ATTEMPTS: usize = 8;
@@ -21,10 +24,16 @@ const MOST_ATTEMPTS: usize = 8;
 pub enum LiveError {
     #[error("failed to read {0}: {reason}", reason = api_server::reason(.1))]
     Api(String, kube::Error),
-    #[error("no NodeHealthPolicy {0} in namespace {1}: kubectl get nhp -A lists them")]
-    NotFound(String, String),
+    #[error("no {what} in {place}: kubectl get {plural} -A lists them")]
+    NotFound { what: String, place: String, plural: String },
     #[error("policy {0} lists no unhealthy target {1}: the pod is healthy, or the policy does not select it")]
     NoTarget(String, String),
+}
+
+impl LiveError {
+    pub fn reading(what: &str) -> impl FnOnce(kube::Error) -> Self {
+        move |error| Self::Api(what.to_owned(), error)
+    }
 }
 
 #[derive(Debug)]
@@ -38,20 +47,33 @@ pub struct Found {
 
 /// Reads a policy, its remediations and the ledger of its network.
 pub async fn find(name: &str, namespace: Option<&str>) -> Result<Found, LiveError> {
-    let failed = |what: &str| {
-        let what = what.to_owned();
-        move |error| LiveError::Api(what, error)
-    };
-    let cluster = api_server::connect(None).await.map_err(failed("the configuration of the cluster"))?;
-    let (client, namespace) = (cluster.client, namespace.map_or(cluster.namespace, str::to_owned));
-    let policies: Api<NodeHealthPolicy> = Api::namespaced(client.clone(), &namespace);
-    let policy = policies.get_opt(name).await.map_err(failed("the policy"))?;
-    let policy = in_lines(policy.ok_or_else(|| LiveError::NotFound(name.to_owned(), namespace.clone()))?);
-    let journal: Api<NodeRemediation> = Api::namespaced(client.clone(), &namespace);
-    let remediations = journal.list(&ListParams::default()).await.map_err(failed("its remediations"))?;
-    let uid = policy.metadata.uid.clone().unwrap_or_default();
-    let of_policy = |object: &NodeRemediation| object.spec.policy.uid == uid;
-    let remediations = remediations.items.into_iter().filter(of_policy).map(in_lines).collect();
+    let cluster =
+        api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
+    let namespace = Some(namespace.unwrap_or(&cluster.namespace));
+    let policies = find_objects(&cluster.client, namespace, Some(name)).await?;
+    Ok(gather(&cluster.client, namespace, policies).await?.remove(0))
+}
+
+/// Adds those to each of the policies of one namespace, or of all.
+pub async fn gather(
+    client: &Client,
+    namespace: Option<&str>,
+    policies: Vec<NodeHealthPolicy>,
+) -> Result<Vec<Found>, LiveError> {
+    let journal = scope_api(client, namespace).list(&ListParams::default()).await;
+    let journal = journal.map_err(LiveError::reading("the remediations"))?.items;
+    let (mut found, progress) = (Vec::new(), Progress::show("reading policies".into()));
+    for policy in policies {
+        progress.update(format!("reading policy {}", policy.name_any()));
+        found.push(gather_one(client, policy, &journal).await);
+    }
+    Ok(found)
+}
+
+async fn gather_one(client: &Client, policy: NodeHealthPolicy, journal: &[NodeRemediation]) -> Found {
+    let (uid, namespace) = (policy.uid().unwrap_or_default(), policy.namespace().unwrap_or_default());
+    let remediations =
+        journal.iter().filter(|object| object.spec.policy.uid == uid).cloned().map(in_lines).collect();
     let mut experimental = None;
     if let Some(step) = policy.spec.remediation.as_ref().and_then(|escalation| escalation.failover.as_ref()) {
         // Failover may not be installed, or not readable for this user.
@@ -59,39 +81,112 @@ pub async fn find(name: &str, namespace: Option<&str>) -> Result<Found, LiveErro
         experimental = group.ok().and_then(super::experimental::warning);
     }
     // A user may lack permission for cluster-wide objects; the rest is shown all the same.
-    let ledger = Api::<NetworkLedger>::all(client).get_opt(&policy.spec.network).await.unwrap_or_default();
+    let ledger = Api::<NetworkLedger>::all(client.clone()).get_opt(&policy.spec.network).await.unwrap_or_default();
     let slots = ledger.map(|ledger| ledger.spec.slots).unwrap_or_default();
     let slots = slots.into_iter().filter(|record| record.policy == uid).collect();
-    Ok(Found { policy, remediations, slots, experimental })
+    Found { policy, remediations, slots, experimental }
 }
 
 /// Explains the policy, or only one of its targets.
 pub fn explain(found: &Found, target: Option<&str>) -> Result<String, LiveError> {
-    let (mut page, spec) = (String::new(), &found.policy.spec);
-    let name = found.policy.metadata.name.clone().unwrap_or_default();
-    let status = found.policy.status.clone().unwrap_or_default();
-    let targets: Vec<_> = status.targets.iter().filter(|of| target.is_none_or(|pod| of.pod == pod)).collect();
+    let targets = list_targets(found, target);
     if let (Some(pod), true) = (target, targets.is_empty()) {
-        return Err(LiveError::NoTarget(name, pod.to_owned()));
+        return Err(LiveError::NoTarget(found.policy.name_any(), pod.to_owned()));
     }
-    let _ = writeln!(page, "{name}: {:?} of network {}, mode {:?}", spec.role, spec.network, spec.mode);
-    summary(&mut page, &status);
-    if let Some(warning) = &found.experimental {
-        let _ = writeln!(page, "  {warning}");
-    }
-    for of in &targets {
+    let mut page = introduce(found);
+    for of in targets {
         page.push('\n');
         one(&mut page, found, of);
     }
     Ok(page)
 }
 
+/// The same for a pod that the policy selects, which may be healthy.
+pub fn explain_for_pod(found: &Found, pod: &str) -> String {
+    let mut page = introduce(found);
+    let mode = match found.policy.spec.mode {
+        Mode::Observe => "it reports health, and takes no step",
+        Mode::DryRun => "it records the steps that it would take, and takes none",
+        Mode::Approve => "it takes a step once users have approved it",
+        Mode::Enforce => "it takes every step that no guard blocks",
+    };
+    let _ = writeln!(page, "  {mode}\n");
+    if let Some(of) = list_targets(found, Some(pod)).first() {
+        one(&mut page, found, of);
+    } else {
+        let (health, why) = judge_unlisted(&found.policy);
+        let _ = writeln!(page, "{pod}  {health}\n  {why}");
+        history(&mut page, found, pod);
+    }
+    page
+}
+
+/// The explanation of the policy, or only of what concerns one pod, as JSON and YAML have it.
+pub fn to_data(found: &Found, pod: Option<&str>) -> Value {
+    let (spec, status) = (&found.policy.spec, found.policy.status.clone().unwrap_or_default());
+    let attempts = |pod: &str| list_attempts(found, pod).into_iter().map(step::to_data).collect::<Vec<_>>();
+    let describe = |of: &&TargetStatus| {
+        let mut target = json!(of);
+        target["attempts"] = attempts(of.pod.as_str()).into();
+        target
+    };
+    let listed = list_targets(found, pod);
+    let mut targets: Vec<_> = listed.iter().map(describe).collect();
+    if let Some(pod) = pod.filter(|_| targets.is_empty()) {
+        let (health, why) = judge_unlisted(&found.policy);
+        targets.push(json!({"pod": pod, "verdict": health, "evidence": why, "attempts": attempts(pod)}));
+    }
+    json!({
+        "kind": "NodeHealthPolicy", "namespace": found.policy.namespace(), "name": found.policy.name_any(),
+        "network": spec.network, "role": spec.role, "mode": spec.mode,
+        "counts": status.counts, "conditions": status.conditions, "outages": status.outages, "targets": targets,
+        "warnings": Vec::from_iter(&found.experimental),
+    })
+}
+
+fn list_targets<'a>(found: &'a Found, pod: Option<&str>) -> Vec<&'a TargetStatus> {
+    let targets = found.policy.status.iter().flat_map(|status| &status.targets);
+    targets.filter(|of| pod.is_none_or(|pod| of.pod == pod)).collect()
+}
+
+/// The health of a pod that the status does not list, and why.
+fn judge_unlisted(policy: &NodeHealthPolicy) -> (&'static str, &'static str) {
+    let Some(status) = &policy.status else {
+        return ("Unknown", "the policy has no status: check that the operator runs, and manages this namespace");
+    };
+    let listed = status.targets.iter().filter(|of| of.verdict != "Healthy").count();
+    if status.observed_generation < policy.metadata.generation {
+        ("Unknown", "the status is older than the last change of the policy")
+    } else if status.counts.healthy == 0 {
+        ("Unknown", "the status does not list it, and has no healthy target")
+    } else if usize::try_from(status.counts.targets - status.counts.healthy).is_ok_and(|unwell| unwell > listed) {
+        ("Unknown", "the status lists only some of the targets that are not healthy")
+    } else {
+        ("Healthy", "no rule fires, so no step is needed")
+    }
+}
+
+fn introduce(found: &Found) -> String {
+    let (name, spec) = (found.policy.name_any(), &found.policy.spec);
+    let mut page = format!("{name}: {:?} of network {}, mode {:?}\n", spec.role, spec.network, spec.mode);
+    summary(&mut page, &found.policy.status.clone().unwrap_or_default());
+    if let Some(warning) = &found.experimental {
+        let _ = writeln!(page, "  {warning}");
+    }
+    page
+}
+
 fn summary(page: &mut String, status: &NodeHealthPolicyStatus) {
     let counts = status.counts;
     let _ = writeln!(
         page,
-        "  {} targets: {} healthy, {} suspect, {} unhealthy, {} unknown; {} being acted on",
-        counts.targets, counts.healthy, counts.suspect, counts.unhealthy, counts.unknown, counts.acting
+        "  {}: {} healthy, {} suspect, {} unhealthy, {} unknown; {} being acted on",
+        count(counts.targets.try_into().unwrap_or(0), "target", "targets"),
+        counts.healthy,
+        counts.suspect,
+        counts.unhealthy,
+        counts.unknown,
+        counts.acting
     );
     // Only those that are not as usual. The counts above replace `Healthy`.
     let odd = status.conditions.iter().filter(|condition| match ConditionType::parse(&condition.type_) {
@@ -117,12 +212,23 @@ fn one(page: &mut String, found: &Found, of: &TargetStatus) {
     if !of.evidence.is_empty() {
         let _ = writeln!(page, "  {}", of.evidence);
     }
-    let slot = slot(found, &of.pod);
+    history(page, found, &of.pod);
+    guards(page, of);
+}
+
+/// The latest attempts on the replica of a pod, newest first.
+fn list_attempts<'a>(found: &'a Found, pod: &str) -> Vec<&'a NodeRemediation> {
+    let slot = slot(found, pod);
     let mut attempts: Vec<_> =
         found.remediations.iter().filter(|object| object.spec.target.slot == slot).collect();
     // Sorted by time: attempts that a user requested are not numbered in sequence.
     attempts.sort_by_key(|object| Reverse((object.metadata.creation_timestamp.clone(), object.spec.attempt)));
     attempts.truncate(MOST_ATTEMPTS);
+    attempts
+}
+
+fn history(page: &mut String, found: &Found, pod: &str) {
+    let slot = slot(found, pod);
     let simulated = !found.policy.spec.mode.acts();
     if let Some(record) = found.slots.iter().find(|record| record.slot == slot && record.simulated == simulated) {
         let paged = match (record.paged, simulated) {
@@ -141,7 +247,7 @@ fn one(page: &mut String, found: &Found, of: &TargetStatus) {
             record.reroutes, record.restarts
         );
     }
-    for object in attempts {
+    for object in list_attempts(found, pod) {
         let status = object.status.clone().unwrap_or_default();
         let at = object.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()).unwrap_or_default();
         let _ = writeln!(
@@ -154,7 +260,6 @@ fn one(page: &mut String, found: &Found, of: &TargetStatus) {
             status.message
         );
     }
-    guards(page, of);
 }
 
 /// The slot of a pod, if the ledger or the journal knows it: earlier attempts may have been on another pod in the same slot.
@@ -197,8 +302,6 @@ fn guards(page: &mut String, of: &TargetStatus) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn found() -> Found {

@@ -1,4 +1,4 @@
-//! What was learned, as text and as a picture.
+//! What was learned, as text, as data and as a picture.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,9 @@ use mainstay_analysis::foresight::{
     rounded,
 };
 use mainstay_core::policy::{Condition, words};
+use mainstay_manifests::explain::defaults;
 use maud::{Markup, PreEscaped, html};
+use serde_json::{Value, json};
 
 use crate::cli::simulate::picture::STYLE;
 
@@ -38,6 +40,21 @@ pub fn text(lesson: &Lesson) -> String {
         page += "  no threshold is quiet enough: leave this signal to the anomaly detection\n";
     }
     page + "\n"
+}
+
+pub fn to_data(lesson: &Lesson) -> Value {
+    let range = |[low, median, high]: Range| json!({"low": low, "median": median, "high": high});
+    let candidates = lesson.candidates.iter().map(|candidate @ (rule, alerts)| {
+        json!({"rule": defaults::rule(rule), "alerts": alerts, "proposed": lesson.proposal.as_ref() == Some(candidate)})
+    });
+    json!({
+        "signal": lesson.signal.name(),
+        "targets": lesson.targets,
+        "days": lesson.days,
+        "normal": range(lesson.normal),
+        "normalByHour": lesson.hours.map(|hour| hour.map(range)),
+        "candidates": candidates.collect::<Vec<_>>(),
+    })
 }
 
 pub fn picture(lessons: &[Lesson]) -> String {

@@ -60,7 +60,7 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
     text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n") + "\n"
 }
 
-pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wall: Wall) -> String {
+pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wall: Wall) -> Json {
     let signals = rows(poll, state, now).into_iter().map(|Row { signal, reading }| {
         let mut reported = json!({"unit": signal.unit().symbol()});
         match reading {
@@ -74,7 +74,7 @@ pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wal
     });
     let identity = poll.reported.identity.as_ref();
     let upgrade = poll.reported.upgrade.as_ref();
-    let document = json!({
+    json!({
         "family": family(subject),
         "source": subject.source.kind.name(),
         "name": subject.source.name,
@@ -84,8 +84,7 @@ pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wal
         "version": identity.map(|identity| &identity.version),
         "upgrade": upgrade.map(|plan| plan.as_ref().map(|plan| json!({"name": plan.name, "height": plan.height}))),
         "signals": signals.collect::<serde_json::Map<String, Json>>(),
-    });
-    format!("{document}\n")
+    })
 }
 
 fn family(subject: &Subject) -> &'static str {

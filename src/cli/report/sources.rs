@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs::File, io};
 
 use jiff::Timestamp;
-use kube::{Api, ResourceExt, api::ListParams};
+use kube::{ResourceExt, api::ListParams};
 use mainstay_analysis::{
     incidents::JOURNAL,
     recording::{Repeats, with_signal},
@@ -16,6 +16,7 @@ use sha2::{Digest, Sha256};
 use super::Args;
 use crate::cli::{
     api_server,
+    namespaces::scope_api,
     recording::recording,
     status::StatusError,
     terminal::{self, CliError, block_on},
@@ -23,6 +24,7 @@ use crate::cli::{
 
 pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let (mut entries, mut origins) = (Vec::new(), Vec::new());
+    let namespace = args.filter.namespace();
     for file in &args.journals {
         let text = terminal::read(file)?;
         mainstay_manifests::check_limits(&text).map_err(|why| format!("{file} is {why}"))?;
@@ -34,11 +36,7 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     if args.journals.is_empty() {
         let listed = block_on(async {
             let client = api_server::connect(None).await?.client;
-            let api = args
-                .namespace
-                .as_ref()
-                .map_or_else(|| Api::all(client.clone()), |name| Api::namespaced(client.clone(), name));
-            api.list(&ListParams::default()).await
+            scope_api(&client, namespace).list(&ListParams::default()).await
         });
         entries = listed?.map_err(StatusError::new)?.items;
         origins.push(format!("the cluster at {now:.0}"));
@@ -48,7 +46,7 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
     let scopes: BTreeSet<_> = entries.iter().map(scope).collect();
     entries.retain(|entry| {
         args.network.iter().all(|name| *name == entry.spec.network)
-            && (args.namespace.is_none() || args.namespace == entry.metadata.namespace)
+            && (namespace.is_none() || namespace == entry.metadata.namespace.as_deref())
     });
     let unmatched = (entries.is_empty() && !scopes.is_empty()).then(|| {
         let scopes = Vec::from_iter(scopes).join(", ");

@@ -9,7 +9,7 @@ use mainstay_core::{
 };
 use mainstay_resources::Phase;
 
-use super::table::{clock, ratio};
+use super::{clock::Clock, table::ratio};
 
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 150.0;
@@ -19,7 +19,7 @@ const LANE: f64 = 34.0;
 const BAR: f64 = 16.0;
 
 /// Returns an SVG. It follows the viewer's preference for a light or dark theme.
-pub fn draw(policy: &str, result: &SimulationResult) -> String {
+pub fn draw(policy: &str, result: &SimulationResult, clock: Clock) -> String {
     let lanes = u32::try_from(result.tracks.len()).unwrap_or(u32::MAX);
     let bottom = TOP + LANE * f64::from(lanes);
     let height = bottom + 58.0;
@@ -41,7 +41,7 @@ pub fn draw(policy: &str, result: &SimulationResult) -> String {
             x(at),
             TOP - 8.0,
             TOP - 14.0,
-            clock(at)
+            clock.format_tick(at)
         );
     }
     for (lane, (name, track)) in (0_u32..).zip(&result.tracks) {
@@ -73,7 +73,7 @@ pub fn draw(policy: &str, result: &SimulationResult) -> String {
                 svg,
                 "<g class=\"step\"><title>{} {}: {phase:?} {}</title><circle cx=\"{:.1}\" cy=\"{:.1}\" r=\"7\"/>\
                  <text x=\"{:.1}\" y=\"{:.1}\">{}</text></g>",
-                clock(at),
+                clock.format_time(at),
                 step.name(),
                 escaped(why),
                 x(at),

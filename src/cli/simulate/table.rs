@@ -2,7 +2,10 @@
 
 use std::fmt::Write;
 
-use mainstay_analysis::simulation::{Event, SimulationResult, What};
+use mainstay_analysis::{
+    format::count,
+    simulation::{Event, SimulationResult, What},
+};
 use mainstay_core::{
     health::HealthState,
     plan::Step,
@@ -10,6 +13,8 @@ use mainstay_core::{
 };
 use mainstay_resources::{Duration, Phase, policy::Mode};
 use serde_json::{Value, json};
+
+use super::clock::Clock;
 
 const HEALTH_STATES: [HealthState; 4] =
     [HealthState::Healthy, HealthState::Suspect, HealthState::Unhealthy, HealthState::Unknown];
@@ -30,12 +35,12 @@ pub fn text(policy: &Policy, network: &NetworkPlan, result: &SimulationResult, s
         let _ = writeln!(page, "simulated as in mode Enforce: in its mode {:?}, it changes nothing", policy.mode);
     }
     let begins = jiff::Timestamp::from_millisecond(result.begins_at).unwrap_or_default();
-    let targets = result.tracks.len();
-    let _ = writeln!(page, "{targets} targets from {begins:.0} for {}\n", Duration::from_millis(result.until));
+    let (targets, clock) = (count(result.tracks.len(), "target", "targets"), Clock::of(result, scenario));
+    let _ = writeln!(page, "{targets} from {begins:.0} for {}\n", clock.format_span(result.until));
     let width = result.tracks.keys().map(String::len).max().unwrap_or(0).max(6);
     for event in &result.events {
         let (word, more) = words(event);
-        let _ = writeln!(page, "{:>9}  {:<width$}  {word:<10} {more}", clock(event.at), event.target);
+        let _ = writeln!(page, "{:>9}  {:<width$}  {word:<10} {more}", clock.format_time(event.at), event.target);
     }
     let _ = writeln!(
         page,
@@ -49,7 +54,7 @@ pub fn text(policy: &Policy, network: &NetworkPlan, result: &SimulationResult, s
         let held = track.held.iter().max_by_key(|(_, time)| **time);
         let held = held.map_or_else(
             || "-".to_owned(),
-            |(guard, time)| format!("{} ({})", guard.name(), Duration::from_millis(*time)),
+            |(guard, time)| format!("{} ({})", guard.name(), clock.format_span(*time)),
         );
         let _ = writeln!(
             page,
@@ -62,7 +67,7 @@ pub fn text(policy: &Policy, network: &NetworkPlan, result: &SimulationResult, s
     page
 }
 
-pub fn json(result: &SimulationResult) -> String {
+pub fn json(result: &SimulationResult) -> Value {
     let events = result.events.iter().map(|event| {
         let (word, more) = words(event);
         json!({"atMilliseconds": event.at, "target": event.target, "what": word, "why": more})
@@ -79,13 +84,12 @@ pub fn json(result: &SimulationResult) -> String {
             "heldMilliseconds": Value::Object(held.collect()),
         })
     });
-    let page = json!({
+    json!({
         "beginsAt": jiff::Timestamp::from_millisecond(result.begins_at).unwrap_or_default().to_string(),
         "milliseconds": result.until,
         "events": events.collect::<Vec<_>>(),
         "targets": targets.collect::<Vec<_>>(),
-    });
-    serde_json::to_string_pretty(&page).unwrap_or_default() + "\n"
+    })
 }
 
 fn words(event: &Event) -> (&'static str, String) {
@@ -102,12 +106,6 @@ fn words(event: &Event) -> (&'static str, String) {
             (step.name(), format!("attempt {attempt}: {end}"))
         }
     }
-}
-
-/// Hours, minutes and seconds since the start.
-pub fn clock(at: u64) -> String {
-    let seconds = at / 1000;
-    format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "for display only")]

@@ -138,9 +138,9 @@ fn recording_shows_the_steps_of_a_dry_run() {
     assert_eq!(result.tracks["full-0"].steps.len() + result.tracks["full-2"].steps.len(), 0);
     let text = table::text(&policy, &network, &result, None);
     assert!(text.contains("would have been taken") && text.contains("preset/stalled"), "{text}");
-    let json: serde_json::Value = serde_json::from_str(&table::json(&result)).unwrap();
+    let json = table::json(&result);
     assert_eq!(json["targets"].as_array().unwrap().len(), 3);
-    let svg = picture::draw("a<b>", &result);
+    let svg = picture::draw("a<b>", &result, Clock::of(&result, None));
     assert!(svg.contains("a&lt;b&gt;") && svg.ends_with("</svg>\n"), "{svg}");
 }
 

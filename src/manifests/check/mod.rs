@@ -124,8 +124,19 @@ impl Report {
         self.count(Weight::Error)
     }
 
-    fn count(&self, weight: Weight) -> usize {
+    pub fn count(&self, weight: Weight) -> usize {
         self.findings.iter().filter(|finding| finding.weight == weight).count()
+    }
+
+    /// Its last line.
+    pub fn summarize(&self) -> String {
+        let plural = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
+        let objects = plural(self.objects, "object");
+        let warnings = plural(self.count(Weight::Warning), "warning");
+        match self.errors() {
+            0 => format!("{objects} checked: no errors, {warnings}"),
+            errors => format!("{objects} checked: {}, {warnings}", plural(errors, "finding")),
+        }
     }
 }
 
@@ -134,13 +145,7 @@ impl fmt::Display for Report {
         for finding in &self.findings {
             writeln!(f, "{finding}")?;
         }
-        let plural = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
-        let objects = plural(self.objects, "object");
-        let warnings = plural(self.count(Weight::Warning), "warning");
-        match self.errors() {
-            0 => writeln!(f, "{objects} checked: no errors, {warnings}"),
-            errors => writeln!(f, "{objects} checked: {}, {warnings}", plural(errors, "finding")),
-        }
+        writeln!(f, "{}", self.summarize())
     }
 }
 

@@ -8,20 +8,19 @@ use mainstay_core::{
     policy::{self, ChainKind},
 };
 use mainstay_resources::{Network, NodeHealthPolicy};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Output {
-    Text,
-    Yaml,
-}
+use serde_json::Value;
 
 /// Explains one policy in which `check` found no error.
-pub fn explain(object: &NodeHealthPolicy, chain: ChainKind, output: Output) -> Result<String, serde_yaml::Error> {
+pub fn explain(object: &NodeHealthPolicy, chain: ChainKind) -> String {
     match policy::validate(object, chain) {
-        Ok(policy) if output == Output::Text => Ok(words::explain(object, &policy, chain)),
-        Ok(policy) => serde_yaml::to_string(&defaults::object(object, &policy)),
-        Err(problem) => Ok(format!("{problem}\n")),
+        Ok(policy) => words::explain(object, &policy, chain),
+        Err(problem) => format!("{problem}\n"),
     }
+}
+
+/// The same policy as a manifest with every value written out.
+pub fn fill_defaults(object: &NodeHealthPolicy, chain: ChainKind) -> Result<Value, policy::Problem> {
+    policy::validate(object, chain).map(|policy| defaults::object(object, &policy))
 }
 
 /// What the policy could not do if a pod failed, as far as its manifests show; empty if nothing.
@@ -47,10 +46,20 @@ mod tests {
     const SHORT: &str = include_str!("testdata/short.yaml");
     const LONG: &str = include_str!("testdata/long.yaml");
 
+    #[derive(Clone, Copy)]
+    enum Output {
+        Text,
+        Yaml,
+    }
+
     fn explained(text: &str, output: Output) -> String {
         let report = check::check(&[("policy.yaml".into(), text.into())], None);
         assert_eq!(report.errors(), 0, "{report}");
-        explain(&policies(text)[0], Family::CometBFT.into(), output).unwrap()
+        let (object, chain) = (&policies(text)[0], Family::CometBFT.into());
+        match output {
+            Output::Text => explain(object, chain),
+            Output::Yaml => serde_yaml::to_string(&fill_defaults(object, chain).unwrap()).unwrap(),
+        }
     }
 
     #[test]

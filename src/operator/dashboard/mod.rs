@@ -13,7 +13,7 @@ mod text;
 
 pub use facts::{
     Action, Details, Filter, LiveNetwork, Look, Mark, Matter, NetworkRow, Overview, RelayerValues, SignalValue,
-    Source, State, TargetRow, describe_signer,
+    Source, State, Subject, TargetRow, describe_signer,
 };
 pub use server::{router, serve};
-pub use text::text;
+pub use text::text_lines;

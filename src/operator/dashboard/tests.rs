@@ -6,7 +6,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::{Details, Filter, Mark, Overview, SignalValue, Source, State, TargetRow, pages, text};
+use super::{Details, Filter, Mark, Overview, SignalValue, Source, State, TargetRow, pages, text_lines};
 
 const HOSTILE: &str = "<img src=x onerror=alert(1)> =cmd()\u{1b}[2J\nFORGED";
 
@@ -90,6 +90,10 @@ fn html(fleet: &Fleet, path: &str) -> String {
     pages::document(&page.unwrap_or_else(|| panic!("no page {path}")), path, now()).into_string()
 }
 
+fn text(state: &State) -> String {
+    text_lines(state, &Filter::default()).into_iter().map(|(_, line)| line + "\n").collect()
+}
+
 #[test]
 fn text_from_outside_stays_text_on_every_page() {
     let fleet = Fleet(Arc::new(fleet(1, 2, HOSTILE)));
@@ -98,7 +102,7 @@ fn text_from_outside_stays_text_on_every_page() {
         assert!(!page.contains("<img"), "{path}");
         assert!(page.contains("&lt;img src=x") || path == "/incidents", "{path}");
     }
-    let text = text(&fleet.0, &Filter::default());
+    let text = text(&fleet.0);
     assert!(!text.contains('\u{1b}') && !text.lines().any(|line| line.starts_with("FORGED")), "{text}");
 }
 
@@ -144,7 +148,7 @@ fn old_status_is_not_shown_as_current() {
         let head = json!({"height": 7, "agree": 3, "of": 3, "risenAt": risen_at});
         Arc::make_mut(&mut state.networks[0]).status =
             serde_json::from_value(json!({"conditions": [condition], "referenceHead": head})).unwrap();
-        let page = text(&state, &Filter::default());
+        let page = text(&state);
         ["Outdated", "in the last minute"].map(|words| page.contains(words))
     };
     assert_eq!(page("False", Some("2026-01-02T03:02:30Z")), [false, true]);

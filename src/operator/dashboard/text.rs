@@ -1,29 +1,26 @@
 //! The first page as text, for a terminal.
 
-use std::fmt::Write as _;
-
 use mainstay_core::signal::text::line;
 
 use kube::ResourceExt;
 
 use super::facts::{Action, Filter, Look, Overview, State, Subject, describe_signer, format};
 
-pub fn text(state: &State, filter: &Filter) -> String {
+/// Each line with the state that it reports, if any.
+pub fn text_lines(state: &State, filter: &Filter) -> Vec<(Option<Look>, String)> {
     let overview = Overview::of(state, filter);
-    let mut page = String::new();
-    let mut say = |text: &str| {
-        // Writing to a string cannot fail.
-        let _ = writeln!(page, "{}", line(text));
-    };
+    let mut page = Vec::new();
+    let mut say = |look: Option<Look>, text: &str| page.push((look, line(text)));
     for banner in &state.banners {
-        say(&format!("! {banner}"));
+        say(Some(Look::Unhealthy), &format!("! {banner}"));
     }
     for note in &state.notes {
-        say(&format!("({note})"));
+        say(None, &format!("({note})"));
     }
-    say(&overview.headline());
+    let quiet = if overview.targets == 0 || overview.more > 0 { Look::Unknown } else { Look::Healthy };
+    say(Some(overview.matters.first().map_or(quiet, |worst| worst.look)), &overview.headline());
     for paused in &overview.paused {
-        say(&format!("  paused: {paused}"));
+        say(Some(Look::Suspect), &format!("  paused: {paused}"));
     }
     for matter in &overview.matters {
         let kind = match &matter.subject {
@@ -33,22 +30,28 @@ pub fn text(state: &State, filter: &Filter) -> String {
             Subject::Network => "network".to_owned(),
         };
         let since = matter.since.map(|at| format!(" for {}", format::between(at, state.now))).unwrap_or_default();
-        say("");
-        say(&format!("{}  {}{since}  ({kind}, {})", matter.name(), matter.word, matter.network));
-        say(&format!("  why       {}", matter.evidence));
-        say(&match &matter.action {
-            Action::Active(label, text) => format!("  Mainstay  {}: {text}", label.to_lowercase()),
-            Action::Blocked(text) => format!("  Mainstay  blocked: {text}"),
-            Action::None(text) => format!("  Mainstay  no action: {text}"),
-        });
+        say(None, "");
+        say(
+            Some(matter.look),
+            &format!("{}  {}{since}  ({kind}, {})", matter.name(), matter.word, matter.network),
+        );
+        say(None, &format!("  why       {}", matter.evidence));
+        say(
+            None,
+            &match &matter.action {
+                Action::Active(label, text) => format!("  Mainstay  {}: {text}", label.to_lowercase()),
+                Action::Blocked(text) => format!("  Mainstay  blocked: {text}"),
+                Action::None(text) => format!("  Mainstay  no action: {text}"),
+            },
+        );
     }
     if overview.more > 0 {
-        say(&format!("and {}", format::count(overview.more, "more target", "more targets")));
+        say(None, &format!("and {}", format::count(overview.more, "more target", "more targets")));
     }
-    say("");
+    say(None, "");
     for group in state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network) {
         let name = format!("{}/{}", group.namespace().unwrap_or_default(), group.name_any());
-        say(&format!("failover group {name}: {}", describe_signer(group)));
+        say(None, &format!("failover group {name}: {}", describe_signer(group)));
     }
     let rows: Vec<[String; 5]> = overview
         .networks
@@ -78,7 +81,7 @@ pub fn text(state: &State, filter: &Filter) -> String {
     let widths: Vec<_> = (0..head.len()).map(width).collect();
     for row in [&head].into_iter().chain(&rows) {
         let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
-        say(cells.collect::<Vec<_>>().join("  ").trim_end());
+        say(None, cells.collect::<Vec<_>>().join("  ").trim_end());
     }
     page
 }

@@ -47,7 +47,13 @@ impl Person {
     fn approve(&self, remediation: &str) -> Result<String, String> {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
         run(
-            command.env("KUBECONFIG", &self.kubeconfig).args(["approve", remediation, "-n", &self.namespace]),
+            command.env("KUBECONFIG", &self.kubeconfig).args([
+                "approve",
+                remediation,
+                "-n",
+                &self.namespace,
+                "--no-wait",
+            ]),
             None,
         )
     }

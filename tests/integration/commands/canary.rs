@@ -31,6 +31,8 @@ async fn canary_lists_the_restart_that_only_the_changed_policy_decides() {
     let output = canary("full-nodes", "next").await;
     let difference = "restart full-nodes-1: only the changed policy (preset/silent)";
     assert!(output.code == Some(1) && output.stdout.contains(difference), "{output:?}");
+    let data = cli.read_data(&format!("canary nhp full-nodes next -n {NAMESPACE}")).await;
+    assert!(data["changed"] == "next" && data["differences"].to_string().contains(difference), "{data}");
     assert_eq!(canary("next", "next").await.code, Some(0));
     assert_eq!(canary("next", "full-nodes").await.code, Some(2));
 }

@@ -84,6 +84,7 @@ async fn flags_choose_the_cluster_and_the_output_names_it() {
 
     let output = cli.run(&["--kubeconfig", file, "--context", "other", "status"]).await;
     assert!(output.code == Some(1) && output.stdout.contains("Emergency stop of ops/mainstay"), "{output:?}");
+    cli.run(&["resume", "--kubeconfig", file, "--context", "other"]).await.assert_complains(0, &server);
     let output = cli.run(&["status", "--kubeconfig", file, "--context", "typo"]).await;
     assert!(output.code == Some(2) && output.stderr.contains("--context typo"), "{output:?}");
     let output = cli.run(&["run", "--context", "other"]).await;

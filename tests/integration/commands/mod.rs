@@ -4,9 +4,18 @@
 
 mod canary;
 mod cluster_access;
+mod command_docs;
+mod fleet;
+mod help;
+mod manifests;
+mod objects;
 mod orders;
+mod output;
 mod prepare;
 pub mod runner;
 mod simulate;
+mod status;
+mod steps;
 mod unavailable_api_server;
+mod version;
 mod witness;

@@ -40,6 +40,8 @@ async fn failover_waits_for_its_order_and_exits_by_the_outcome() {
         let last_line = format!("{outcome}: as the test wants it\n");
         assert!(output.code == Some(code) && output.stdout.ends_with(&last_line), "{output:?}");
     }
+    cli.run_line("failover FailoverGroup val --timeout 1s").await.assert_prints(1, "not finished after 1 s");
+    cli.run_line("failover fog/val --wait=false").await.assert_prints(0, "ordered: val-");
     let output = cli.run(&["failover", "unknown"]).await;
     assert!(output.code == Some(2) && output.stderr.contains("404"), "{output:?}");
 }
