@@ -57,7 +57,7 @@ spec:
                 default: 6s
                 description: |-
                   Expected time between two blocks. While the network's head does not rise for much longer, it is no evidence against a
-                  node.
+                  node. While it has its default, the measured time counts.
                 maxLength: 10
                 type: string
                 x-kubernetes-validations:
@@ -318,10 +318,17 @@ spec:
           status:
             description: Observed state of the network. Updated at most once a minute, and whenever a condition changes.
             properties:
+              blockTime:
+                description: The measured time between two blocks; absent for the first 30 blocks.
+                maxLength: 10
+                type: string
+                x-kubernetes-validations:
+                - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                  rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
               conditions:
                 description: |-
                   `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
-                  those of upgrades, forecasts, witnesses and governance exist only while they are true.
+                  `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

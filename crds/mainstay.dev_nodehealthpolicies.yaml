@@ -1248,14 +1248,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     cometbft:
                       description: The RPC of a `CometBFT` node, and optionally its Cosmos REST API.
@@ -1269,7 +1267,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
@@ -1285,8 +1283,6 @@ spec:
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     consensus:
                       description: The Beacon API of an Ethereum consensus client.
@@ -1300,14 +1296,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     every:
                       description: 'Interval between queries; 500ms to 5m. Default: the preset''s.'
@@ -1328,14 +1322,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     feed:
                       description: A price feed on an EVM chain, read from the network's references.
@@ -1371,14 +1363,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     httpJson:
                       description: A JSON document, or the answer to a JSON-RPC call.
@@ -1437,14 +1427,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     prometheus:
                       description: A query from the operator's configuration, executed once for all targets.
@@ -1486,7 +1474,9 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: |-
+                            A container port of the target, by name or number. Default: `metrics`, or else the declared one that has the metrics
+                            of `reads`.
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
@@ -1508,8 +1498,6 @@ spec:
                           - Pyth
                           - Machine
                           type: string
-                      required:
-                      - port
                       type: object
                     signals:
                       description: The signals to read, for sources without fixed signals.
@@ -1589,7 +1577,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
@@ -1603,8 +1591,6 @@ spec:
                           x-kubernetes-validations:
                           - message: 'a Solana address: 32 to 44 letters and digits in base 58'
                             rule: self.matches('^[1-9A-HJ-NP-Za-km-z]+$')
-                      required:
-                      - port
                       type: object
                     substrate:
                       description: The JSON-RPC of a Substrate node.
@@ -1618,14 +1604,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                     timeout:
                       description: 'Timeout of a query, from the first byte sent to the last received; 100ms to 30s. Default: the preset''s.'
@@ -1684,14 +1668,12 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          description: A container port of the target, by name or number.
+                          description: 'A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.'
                           maxLength: 15
                           maximum: 65535
                           minimum: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           x-kubernetes-int-or-string: true
-                      required:
-                      - port
                       type: object
                   required:
                   - name
@@ -1767,7 +1749,8 @@ spec:
               conditions:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
-                  `Invalid`, `DiskWatched`; while they are true, `RepairBlocked`, `AheadOfTemplate`, `RunningOut`, `Forecast` and `Anomalous`.
+                  `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
+                  `RunningOut`, `Forecast` and `Anomalous`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1843,6 +1826,29 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              learnedPorts:
+                description: The ports of sources that name none, where they are not the usual ones.
+                items:
+                  description: The port at which a source was found to answer.
+                  properties:
+                    port:
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: A container port of the targets.
+                      maxLength: 15
+                      maximum: 65535
+                      minimum: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      x-kubernetes-int-or-string: true
+                    source:
+                      description: Name of the source.
+                      type: string
+                  required:
+                  - port
+                  - source
+                  type: object
+                type: array
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64

@@ -28,6 +28,7 @@ use super::{
     cluster::{Cluster, How, Unknown},
     fault::{Effect, Faults},
     moment::Moment,
+    port_forward,
     refusal::Refusal,
     request::Request,
     store::Object,
@@ -167,11 +168,19 @@ impl ApiServer {
         let none = Faults::default();
         let service = service_fn(|request: http::Request<_>| self.answer(request.map(Body::new), &none));
         // A client may close its connection at any time.
-        drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
+        drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).with_upgrades().await);
     }
 
     /// Answers one request. `of_client`: faults of its sender, in addition to the server's.
-    pub async fn answer(&self, request: http::Request<Body>, of_client: &Faults) -> io::Result<Response<Body>> {
+    pub async fn answer(
+        &self,
+        mut request: http::Request<Body>,
+        of_client: &Faults,
+    ) -> io::Result<Response<Body>> {
+        if request.uri().path().ends_with("/portforward") {
+            let refuse = |refusal: Refusal| respond(refusal.code, refusal.body().to_string().into(), &[]);
+            return Ok(port_forward::accept(self, &mut request).unwrap_or_else(refuse));
+        }
         let (head, body) = request.into_parts();
         let read = read(&head, to_bytes(body, MOST).await.ok());
         let is_watch = read.as_ref().is_ok_and(|read| read.is("watch"));

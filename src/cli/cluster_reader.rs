@@ -98,7 +98,7 @@ impl ClusterReader {
             maps.list_metadata(&stops),
         );
         let mut lists = Lists { notes: Vec::new() };
-        let networks = lists.take("Networks", networks);
+        let mut networks = lists.take("Networks", networks);
         let maps = lists.take("Emergency stops and leaders", maps);
         let mut banners = Vec::new();
         for map in &maps {
@@ -117,13 +117,17 @@ impl ClusterReader {
                 Err(error) => lists.note("Leaders", &error),
             }
         }
-        let (policies, failure) = match policies {
+        let (policies, failure): (Vec<_>, _) = match policies {
             Ok(list) => (list.items.into_iter().map(Arc::new).collect(), None),
             Err(error) => {
                 lists.note("Policies", &error);
                 (Vec::new(), Some(error))
             }
         };
+        if let Some(namespace) = &self.namespace {
+            let is_used = |name: String| policies.iter().any(|of: &Arc<NodeHealthPolicy>| of.spec.network == name);
+            networks.retain(|of| of.spec.allowed_namespaces.contains(namespace) || is_used(of.name_any()));
+        }
         let state = State {
             now: Timestamp::now(),
             networks,

@@ -24,6 +24,9 @@ pub struct Args {
     /// A file or folder with your Network or its policies, instead of the presets; may be repeated
     #[arg(long = "policy", value_name = "FILE")]
     policies: Vec<String>,
+    /// Of the policies in these files, use those of this Network
+    #[arg(long, value_name = "NAME", requires = "policies")]
+    network: Option<String>,
     /// Add the steps grow, memory, move, resync, upgrade and rollout to each policy whose role allows them
     #[arg(long)]
     repairs: bool,
@@ -44,7 +47,7 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let mut drills = select(&args.drills)?;
     if !args.policies.is_empty() {
-        drills = with_own_policies(&drills, &args.policies)?;
+        drills = with_own_policies(&drills, &args.policies, args.network.as_deref())?;
     }
     if args.repairs {
         drills = drills.iter().map(Drill::with_repairs).collect();
@@ -93,15 +96,26 @@ fn select(names: &[String]) -> Result<Vec<Drill>, CliError> {
     Ok(drills)
 }
 
-fn with_own_policies(drills: &[Drill], files: &[String]) -> Result<Vec<Drill>, CliError> {
+fn with_own_policies(drills: &[Drill], files: &[String], network: Option<&str>) -> Result<Vec<Drill>, CliError> {
     let texts: Vec<_> = read_manifests(files)?.into_iter().map(|(_, text)| text).collect();
     let (file, text) = (files.join(", "), texts.join("\n---\n"));
     let wrong = |problem: &str| line(&format!("{file}: {problem}"));
     require_valid(&file, &text)?;
-    let policies = policies(&text);
-    let name = &policies.first().ok_or_else(|| wrong("no NodeHealthPolicy: add one"))?.spec.network;
+    let mut policies = policies(&text);
+    policies.retain(|policy| network.is_none_or(|name| policy.spec.network == name));
+    let name = &policies
+        .first()
+        .ok_or_else(|| {
+            wrong(if network.is_some() {
+                "no NodeHealthPolicy of this --network"
+            } else {
+                "no NodeHealthPolicy: add one"
+            })
+        })?
+        .spec
+        .network;
     if policies.iter().any(|policy| policy.spec.network != *name) {
-        return Err(wrong("the policies are of several networks: give the drills those of one").into());
+        return Err(wrong("the policies are of several networks: choose one with --network").into());
     }
     let network = networks(&text).remove(name);
     let network =

@@ -97,6 +97,15 @@ impl Software {
             "geth" => Self::Geth,
             "hermes" => Self::Hermes,
             "signer" => Self::Signer,
+            "op-node" => Self::OpNode,
+            "lighthouse" => Self::Lighthouse,
+            "lighthouse-validator" => Self::ValidatorClient(ValidatorClient::Lighthouse),
+            "teku-validator" => Self::ValidatorClient(ValidatorClient::Teku),
+            "polkadot" => Self::Polkadot,
+            "agave" => Self::Agave,
+            "web3signer" => Self::Web3Signer,
+            "hyperlane" => Self::Hyperlane,
+            "chainlink" => Self::Chainlink,
             app => Self::CometBft { signs: app == "validators" },
         }
     }
@@ -112,6 +121,10 @@ impl Software {
                 | Self::Chainlink
                 | Self::Pyth
         )
+    }
+
+    pub fn has_evm_blocks(self) -> bool {
+        self.is_execution_client() || self == Self::OpNode
     }
 
     pub fn is_execution_client(self) -> bool {
@@ -141,7 +154,7 @@ impl Default for Chain {
 impl Chain {
     /// Milliseconds.
     pub fn block_time_of(&self, software: Software) -> u64 {
-        if software.is_execution_client() { self.ethereum_block_time } else { self.block_time }
+        if software.has_evm_blocks() { self.ethereum_block_time } else { self.block_time }
     }
 
     /// The time of height 0, if the simulation began at `began`.

@@ -81,11 +81,28 @@ pub async fn run(
     definitions: Vec<Value>,
     described: Option<Described>,
 ) -> Result<(), DemoError> {
+    until_signal(report(scenario, once, definitions, described), once).await
+}
+
+/// Runs nodes that Mainstay does not watch yet, until the user quits.
+pub async fn run_without_policies(definitions: Vec<Value>) -> Result<(), DemoError> {
+    let work = async {
+        let mut stage = Stage::set_without_policies(env::current_exe()?, definitions).await?;
+        print("A simulated cluster runs blockchain nodes and Mainstay, without any policy.");
+        print(&format!("\nIn a browser: http://{}", stage.addresses().await?.dashboard));
+        print(&format!("\nIn a second terminal:\n  export KUBECONFIG={}", stage.kubeconfig().display()));
+        print(&format!("\n{HELP}"));
+        stage.go_on().await
+    };
+    until_signal(work, false).await
+}
+
+async fn until_signal(work: impl Future<Output = Result<(), DemoError>>, once: bool) -> Result<(), DemoError> {
     let mut terminated = unix::signal(unix::SignalKind::terminate())?;
     let mut hung_up = unix::signal(unix::SignalKind::hangup())?;
     // Handles signals, so that the operator process and all files are removed.
     tokio::select! {
-        ended = report(scenario, once, definitions, described) => return ended,
+        ended = work => return ended,
         _ = tokio::signal::ctrl_c() => {}
         _ = terminated.recv() => {}
         _ = hung_up.recv() => {}

@@ -5,13 +5,18 @@ use std::{
     net::Ipv4Addr,
     path::{Path, PathBuf},
     process::Stdio,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
     time::Duration,
 };
 
 use axum::{Json, Router, extract::State, routing::post};
+use jiff::{SignedDuration, Timestamp};
 use kube::{Client, Config};
 use mainstay_apiserver::{ApiServer, controllers};
+use mainstay_resources::GROUP;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::{
@@ -59,20 +64,50 @@ impl Stage {
         definitions: Vec<Value>,
         described: Option<Described>,
     ) -> Result<Self, DemoError> {
-        let server = ApiServer::default();
         let mut objects = documents(INSTALLATION).chain(documents(FLEET)).collect::<Result<_, _>>()?;
         if let Some(described) = &described {
             described.adopt(&mut objects);
         }
-        for object in definitions.into_iter().chain(objects) {
+        Self::start(program, [definitions, objects].concat(), described, false).await
+    }
+
+    /// The same nodes as a team has them before Mainstay: without its resources, and past the presets' `warmUp`.
+    pub(super) async fn set_without_policies(
+        program: PathBuf,
+        definitions: Vec<Value>,
+    ) -> Result<Self, DemoError> {
+        let mut objects: Vec<_> = documents(INSTALLATION).chain(documents(FLEET)).collect::<Result<_, _>>()?;
+        objects.retain(|object| {
+            let starts_with = |value: &Value, start| value.as_str().is_some_and(|text| text.starts_with(start));
+            !starts_with(&object["apiVersion"], GROUP) && !starts_with(&object["metadata"]["name"], "signer-")
+        });
+        Self::start(program, [definitions, objects].concat(), None, true).await
+    }
+
+    /// `are_old`: whether the pods start an hour before the operator.
+    async fn start(
+        program: PathBuf,
+        objects: Vec<Value>,
+        described: Option<Described>,
+        are_old: bool,
+    ) -> Result<Self, DemoError> {
+        let hours_ago = Arc::new(AtomicI64::new(are_old.into()));
+        let clock = Arc::clone(&hours_ago);
+        let clock = move || Timestamp::now() - SignedDuration::from_hours(clock.load(Ordering::Relaxed));
+        let server = ApiServer::new(clock, mainstay_net::Environment::system().random());
+        for object in objects {
             server.create(object).map_err(|refusal| DemoError::Refused(Box::new(refusal)))?;
         }
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         // By name, not address: Mainstay never probes the address of the API server, and here all nodes share that address.
         let url = format!("http://localhost:{}", listener.local_addr()?.port());
         tokio::spawn(server.clone().serve(listener));
-        let machines = Machines::new(connect(&url)?, described, Addressing::Loopback, jiff::Timestamp::now());
+        let machines = Machines::new(connect(&url)?, described, Addressing::Loopback, Timestamp::now());
         tokio::spawn(controllers::run(server.clone(), Arc::new(machines.clone())));
+        while are_old && !are_all_ready(&server) {
+            sleep(EVERY).await;
+        }
+        hours_ago.store(0, Ordering::Relaxed);
 
         let folder = tempfile::Builder::new().prefix("mainstay-demo-").tempdir()?;
         fs::write(folder.path().join("kubeconfig"), kubeconfig(&url))?;
@@ -195,13 +230,18 @@ impl Addresses {
     }
 }
 
+fn are_all_ready(server: &ApiServer) -> bool {
+    let pods = server.list("", "v1", "pods");
+    !pods.is_empty() && pods.iter().all(|pod| pod["status"]["containerStatuses"][0]["ready"] == true)
+}
+
 pub(super) fn documents(text: &str) -> impl Iterator<Item = Result<Value, serde_yaml::Error>> {
     serde_yaml::Deserializer::from_str(text).map(Value::deserialize)
 }
 
 fn connect(url: &str) -> io::Result<Client> {
     let config = Config::new(url.parse().map_err(io::Error::other)?);
-    drop(rustls::crypto::ring::default_provider().install_default());
+    mainstay_net::tls::install();
     Client::try_from(config).map_err(io::Error::other)
 }
 

@@ -7,4 +7,4 @@ mod policy_file;
 mod read;
 
 pub use policy_file::PolicyFile;
-pub use read::{Document, SyntaxError, check_limits, documents, networks, objects, policies};
+pub use read::{Document, SyntaxError, check_limits, documents, networks, objects, policies, rendered_documents};

@@ -87,7 +87,11 @@ pub fn objects<T: de::DeserializeOwned>(text: &str, kind: &str) -> Vec<T> {
         .collect()
 }
 
-fn documents_within(text: &str, most_nodes: usize, twice: DuplicateKeyPolicy) -> (Vec<Document>, Option<SyntaxError>) {
+fn documents_within(
+    text: &str,
+    most_nodes: usize,
+    twice: DuplicateKeyPolicy,
+) -> (Vec<Document>, Option<SyntaxError>) {
     let mut reader = text.as_bytes();
     let mut documents = Vec::new();
     let options = serde_saphyr::options! {
@@ -377,8 +381,8 @@ spec:
             assert_eq!(error.message, "too large: a document may have 3000000 values, nested 64 deep");
         }
         // A lower limit, because millions of values take too long in a debug build. The list itself is a value.
-        assert_eq!(documents_within(&"- 1\n".repeat(99), 100).1, None);
-        let error = documents_within(&"- 1\n".repeat(100), 100).1.unwrap();
+        assert_eq!(documents_within(&"- 1\n".repeat(99), 100, DuplicateKeyPolicy::Error).1, None);
+        let error = documents_within(&"- 1\n".repeat(100), 100, DuplicateKeyPolicy::Error).1.unwrap();
         assert!(error.message.starts_with("too large: a document may have 100 values"), "{error:?}");
     }
 

@@ -33,6 +33,13 @@ impl Duration {
         Self { millis: if millis == 0 { 1 } else { millis } }
     }
 
+    /// A measured time, rounded to two digits.
+    #[must_use]
+    pub const fn about_millis(millis: u64) -> Self {
+        let unit = if millis < 100 { 1 } else { 10_u64.pow(millis.ilog10() - 1) };
+        Self::from_millis(millis.saturating_add(unit / 2) / unit * unit)
+    }
+
     /// A duration of `secs` seconds.
     #[must_use]
     pub const fn from_secs(secs: u64) -> Self {

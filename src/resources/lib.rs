@@ -46,8 +46,8 @@ pub use ledger::{
     StepRecord,
 };
 pub use network::{
-    Family, Network, NetworkReference, NetworkSpec, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
-    UpgradeStatus, Upgrades,
+    DEFAULT_BLOCK_TIME, Family, Network, NetworkReference, NetworkSpec, NetworkStatus, ReferenceHeadStatus,
+    ReferenceStatus, UpgradeStatus, Upgrades,
 };
 pub use other_fields::OtherFields;
 pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};

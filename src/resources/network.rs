@@ -43,7 +43,7 @@ pub struct NetworkSpec {
     #[schemars(length(min = 1, max = 80))]
     pub chain_id: String,
     /// Expected time between two blocks. While the network's head does not rise for much longer, it is no evidence against a
-    /// node.
+    /// node. While it has its default, the measured time counts.
     #[serde(default = "default_block_time")]
     pub block_time: Duration,
     /// Namespaces whose policies may use this network and act on its nodes, and whose nodes vote on its head. Empty: none.
@@ -143,6 +143,8 @@ pub struct NetworkStatus {
     pub observed_generation: Option<i64>,
     /// The network's height by a quorum of votes; absent without a quorum.
     pub reference_head: Option<ReferenceHeadStatus>,
+    /// The measured time between two blocks; absent for the first 30 blocks.
+    pub block_time: Option<Duration>,
     /// The upgrade that the chain has planned.
     pub upgrade: Option<UpgradeStatus>,
     /// The last planned upgrade that the chain has reached.
@@ -151,7 +153,7 @@ pub struct NetworkStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
     /// `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
-    /// those of upgrades, forecasts, witnesses and governance exist only while they are true.
+    /// `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
@@ -201,8 +203,11 @@ pub struct ReferenceStatus {
     pub problem: Option<String>,
 }
 
+/// The API server fills it in, so a Network that has it counts as one without a `blockTime`.
+pub const DEFAULT_BLOCK_TIME: Duration = Duration::from_secs(6);
+
 const fn default_block_time() -> Duration {
-    Duration::from_secs(6)
+    DEFAULT_BLOCK_TIME
 }
 
 const fn default_stalled_after() -> Duration {

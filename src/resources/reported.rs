@@ -50,6 +50,7 @@ words! {
         Diverged,
         Upgrading,
         ClockSkew,
+        BlockTimeMismatch,
         // Witnesses and governance of a network.
         Witnessed,
         WitnessedOutage,
@@ -76,6 +77,7 @@ words! {
         ReplicasReset,
         Backlog,
         SignalsMissing,
+        PortMismatch,
         Optimistic,
         DiskWatched,
         RepairBlocked,
@@ -116,6 +118,8 @@ words! {
         ServersDiffer,
         MachineDiffers,
         AllDiffer,
+        ChainFaster,
+        ChainSlower,
         // Witnesses and governance of a network.
         StatementsRead,
         TwoStatements,
@@ -145,6 +149,7 @@ words! {
         NoPartner,
         Scaled,
         NeverAnswered,
+        OtherPortAnswers,
         Guarded,
         Remediating,
         Idle,

@@ -36,20 +36,21 @@ struct RollupConfig {
     l2_chain_id: Quantity,
 }
 
-/// A block that it does not know yet is all zeros.
+/// A block that it does not know yet is all zeros. Only the head is required, so that a hang is also noticed behind a proxy
+/// or in a fork that leaves out the rest.
 #[derive(Deserialize)]
 struct SyncStatus {
-    current_l1: BlockRef,
-    head_l1: BlockRef,
     unsafe_l2: BlockRef,
-    safe_l2: BlockRef,
-    finalized_l2: BlockRef,
+    current_l1: Option<BlockRef>,
+    head_l1: Option<BlockRef>,
+    safe_l2: Option<BlockRef>,
+    finalized_l2: Option<BlockRef>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Copy, Deserialize)]
 struct BlockRef {
     number: u64,
-    timestamp: u64,
+    timestamp: Option<u64>,
 }
 
 #[derive(Deserialize)]
@@ -75,18 +76,21 @@ impl OpNode {
 
     /// By the time of its L1 head, so that an L1 node that stands does not count against it.
     fn measure_derivation(&mut self, status: &SyncStatus) -> Result<Value, Unknown> {
+        let (current, safe) = status.current_l1.zip(status.safe_l2).ok_or(Unknown::Unsupported)?;
+        let times = current.timestamp.zip(status.head_l1.and_then(|head| head.timestamp));
+        let (derived_at, now) = times.ok_or(Unknown::Unsupported)?;
         // It derives nothing while its execution client syncs.
-        if status.current_l1.timestamp == 0 || status.head_l1.timestamp == 0 {
+        if derived_at == 0 || now == 0 {
             self.derived = None;
             return Err(Unknown::NotYet);
         }
-        let (position, now) = ([status.current_l1.number, status.safe_l2.number], status.head_l1.timestamp);
+        let position = [current.number, safe.number];
         let since = self.derived.filter(|(before, _)| *before == position).map_or(now, |(_, since)| since);
         self.has_derived |= self.derived.is_some_and(|(before, _)| before != position);
         self.derived = Some((position, since));
         let age = now.saturating_sub(since);
         // The age of a new process begins at zero, which would make a useless restart a success.
-        let is_current = now.saturating_sub(status.current_l1.timestamp) <= DERIVES_WITHIN;
+        let is_current = now.saturating_sub(derived_at) <= DERIVES_WITHIN;
         if self.has_derived || is_current || age > DERIVES_WITHIN {
             Ok(Value::of_whole(age))
         } else {
@@ -106,22 +110,33 @@ impl Node for OpNode {
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, _: &[u64]) -> Asked {
-        let chain = self.verify_chain(session).await?;
+        let chain = match self.verify_chain(session).await {
+            Err(error) if error.unknown() == Unknown::Unsupported => None,
+            verified => Some(verified?),
+        };
         let (status, latency) = session.timed::<SyncStatus>("optimism_syncStatus", json!([])).await?;
         report.answered(latency);
-        let (head, finalized) = (status.unsafe_l2.number, status.finalized_l2.number);
+        let head = status.unsafe_l2.number;
         report.set(Signal::Head, Value::Whole(head));
-        report.put(Signal::BlockTimeSkew, skew(status.unsafe_l2.timestamp, report.clock));
-        report.set(Signal::Finalized, Value::Whole(finalized));
-        report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized)));
-        report.put(Signal::L1HeadAge, skew(status.head_l1.timestamp, report.clock));
+        for (signal, block) in
+            [(Signal::BlockTimeSkew, Some(status.unsafe_l2)), (Signal::L1HeadAge, status.head_l1)]
+        {
+            if let Some(time) = block.and_then(|block| block.timestamp) {
+                report.put(signal, skew(time, report.clock));
+            }
+        }
+        if let Some(BlockRef { number: finalized, .. }) = status.finalized_l2 {
+            report.set(Signal::Finalized, Value::Whole(finalized));
+            report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized)));
+        }
         report.put(Signal::DerivationAge, self.measure_derivation(&status));
         if self.support.wants_version()
             && let Ok(version) = session.call::<String>("optimism_version", json!([])).await
         {
             self.support.version(&excerpt(version.as_bytes()));
         }
-        report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
+        report.reported.identity =
+            chain.map(|chain| Identity { chain, version: self.support.known_version().to_owned() });
         let peers = ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
         report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));
         Ok(())

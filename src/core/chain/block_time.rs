@@ -9,6 +9,7 @@ const BLOCKS: u64 = 10;
 const SPAN: u64 = 10_000;
 /// Their median is not moved by a halt, or by a voter that catches up.
 const INTERVALS: usize = 90;
+const FEWEST_INTERVALS: usize = 3;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct BlockTime {
@@ -21,6 +22,11 @@ pub(super) struct BlockTime {
 }
 
 impl BlockTime {
+    /// Whether one halt can no longer be the median.
+    pub fn is_settled(&self) -> bool {
+        self.intervals.len() >= FEWEST_INTERVALS
+    }
+
     pub fn note(&mut self, height: u64, made_at: i64) {
         let (before, then) = *self.last.get_or_insert((height, made_at));
         let (blocks, span) = (height.abs_diff(before), u64::try_from(made_at - then).unwrap_or(0));

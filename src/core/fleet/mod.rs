@@ -16,7 +16,7 @@ use crate::{
     chain::{Chain, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
     policy::{NetworkPlan, Policy, SourceKind},
-    signal::{Arrival, Mono, Poll, Signal},
+    signal::{Arrival, Mono, Poll, Signal, Unknown},
     steps::Right,
 };
 
@@ -44,6 +44,7 @@ mod pod;
 mod pod_details;
 mod pod_index;
 mod pod_json;
+mod port_search;
 mod probes;
 pub mod readiness;
 mod relay_lag;
@@ -86,6 +87,8 @@ pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use peers::Peers;
 pub use pod::{Owner, PodView};
 pub use pod_details::{ContainerView, PodDetails, PullState};
+use port_search::PolledSources;
+pub use port_search::{PortSearch, SearchedPod};
 pub use probes::Wanted;
 pub use readiness::Gate;
 use relay_lag::RelayLags;
@@ -163,9 +166,12 @@ struct PolicyEntry {
     policy: Arc<Policy>,
     /// The rank of the source whose heads are votes; kept because every poll needs it.
     voting: Option<u8>,
+    /// Whether its pods have their heads from the full nodes that they need, and so no vote of their own.
+    only_follows: bool,
     /// When it was first seen.
     since: Mono,
     answers: PolicyAnswers,
+    polled_sources: PolledSources,
     targets: BTreeMap<String, Box<TargetEntry>>,
     /// The number of its targets over time.
     sizes: Sizes,
@@ -297,6 +303,7 @@ impl Fleet {
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         target.state.file(poll, rank, asked.stale_after());
+        entry.polled_sources.note(rank, poll);
         if let Some(lag) = target.relay_lags.measure(poll, &entry.policy, &self.networks) {
             target.state.file(&lag, rank, asked.stale_after());
         }
@@ -329,7 +336,8 @@ impl Fleet {
             let network = self.networks.get_mut(&entry.policy.network);
             if let Some(network) = network.filter(|_| *target.voter.policy == entry.policy.id.uid) {
                 // The head of a node that is catching up is not the network's.
-                let vote = Seen { head: poll.reference_head(), ..seen };
+                let head = if entry.only_follows { Err(Unknown::Unsupported) } else { poll.reference_head() };
+                let vote = Seen { head, ..seen };
                 network.chain.own(&target.voter, &vote);
                 if entry.policy.serves_clients() {
                     network.chain.heed_peers(&target.voter, &vote);

@@ -140,6 +140,25 @@ impl Fleet {
         }
     }
 
+    /// Pods like Erigon's rpcdaemons stand when their node does. As votes, they would make its hang look like a halt.
+    pub(super) fn note_followers(&mut self) {
+        let follows = |entry: &PolicyEntry| {
+            let own = &entry.policy;
+            self.links(entry).iter().map(|link| &link.other.policy).any(|other| {
+                own.need_for(other) == Some(Matching::Any)
+                    && (own.role, other.role, &own.network) == (Role::FullNode, Role::FullNode, &other.network)
+                    && other.votes()
+                    && !own.drives(other)
+                    && other.need_for(own).is_none()
+            })
+        };
+        let all: Vec<_> =
+            self.policies.values().map(|entry| !entry.policy.needs.is_empty() && follows(entry)).collect();
+        for (entry, only_follows) in self.policies.values_mut().zip(all) {
+            entry.only_follows = only_follows;
+        }
+    }
+
     /// Whether the only other vote on the head of a policy's network is that of its one pod's partner, which stands with it.
     pub(super) fn is_lone_pair(&self, entry: &PolicyEntry) -> bool {
         let own = &entry.policy;

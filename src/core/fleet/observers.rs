@@ -4,7 +4,7 @@
 //! asked: their owners could get a validator restarted.
 
 use mainstay_resources::{
-    Family,
+    DEFAULT_BLOCK_TIME, Family,
     policy::{PortName, Role},
 };
 
@@ -50,19 +50,19 @@ impl Policy {
 }
 
 impl Fleet {
-    /// The plan with the measured block time, if the chain is much faster than declared. A slower one needs no correction:
-    /// a number of blocks then only takes longer. The time changes rarely, because rules that change lose their history.
-    pub fn pace(&self, mut plan: NetworkPlan) -> NetworkPlan {
+    /// The plan with the measured block time, if it has none of its own or the chain is much faster than declared. A slower
+    /// one needs no correction: a number of blocks then only takes longer. The time changes rarely, because rules that change
+    /// lose their history.
+    pub fn pace(&self, plan: NetworkPlan) -> NetworkPlan {
         let Some(known) = self.networks.get(&plan.name).filter(|known| known.plan.uid == plan.uid) else {
             return plan;
         };
+        let far_faster = known.chain.measured_block_time().filter(|measured| 3 * measured < 2 * plan.block_time);
+        let learned =
+            known.chain.settled_block_time().filter(|_| plan.block_time == DEFAULT_BLOCK_TIME.as_millis());
+        let Some(measured) = far_faster.or(learned) else { return plan };
         let used = known.plan.block_time;
-        if let Some(measured) =
-            known.chain.measured_block_time().filter(|measured| 3 * measured < 2 * plan.block_time)
-        {
-            plan.block_time = if 4 * measured.abs_diff(used) < used { used } else { measured };
-        }
-        plan
+        plan.with_block_time(if 4 * measured.abs_diff(used) < used { used } else { measured })
     }
 
     /// A Network of Solana may leave its `blockTime` at the default, which is 15 slots.
@@ -134,12 +134,18 @@ mod tests {
     };
 
     #[test]
-    fn measured_block_time_replaces_only_a_far_longer_one() {
-        for (real, used) in [(1_000, 1_000), (5_000, 6_000), (12_000, 6_000)] {
+    fn measured_block_time_replaces_the_default_and_a_far_longer_one() {
+        for (declared, real, used) in [
+            (6_000, 1_000, 1_000),
+            (6_000, 5_000, 6_000),
+            (6_000, 12_000, 12_000),
+            (5_000, 1_000, 1_000),
+            (5_000, 12_000, 5_000),
+        ] {
             let reference = Reference { name: "a".into(), url: String::new(), rest: None };
             let plan = NetworkPlan { references: vec![reference], ..testing::network("net", "CometBFT", &[]) };
-            let mut fleet = Fleet::default();
-            for at in (0..300_000).step_by(1_000).map(Mono) {
+            let (plan, mut fleet) = (plan.with_block_time(declared), Fleet::default());
+            for at in (0..600_000).step_by(1_000).map(Mono) {
                 fleet.sync(vec![fleet.pace(plan.clone())], Vec::new(), &[], at, at);
                 let values = vec![
                     (Signal::Head, Ok(Value::Whole(100 + at.0 / real))),
@@ -153,7 +159,7 @@ mod tests {
                 );
                 fleet.tick(at);
             }
-            assert_eq!(fleet.pace(plan).block_time, used, "{real}");
+            assert!(fleet.pace(plan).block_time.abs_diff(used) <= used / 50, "{declared} {real}");
         }
     }
 }

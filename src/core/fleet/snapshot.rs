@@ -100,6 +100,8 @@ pub struct NetworkSnapshot {
     pub next_fork: Option<u64>,
     /// In milliseconds: as measured, or else as declared.
     pub block_time: u64,
+    /// The same, once enough blocks have been measured.
+    pub settled_block_time: Option<u64>,
     /// The disagreement between voters about the chain.
     pub split: Option<Split>,
 }
@@ -262,6 +264,7 @@ impl Fleet {
             passed_upgrade: chain.passed_upgrade().cloned(),
             next_fork: chain.next_fork(),
             block_time: chain.block_time(),
+            settled_block_time: chain.settled_block_time(),
             split: entry.chain.split().cloned(),
             references: entry.chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
         })

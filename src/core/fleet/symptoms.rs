@@ -45,8 +45,10 @@ impl Fleet {
     }
 
     pub(super) fn nodes_of(&self, network: &str) -> impl Iterator<Item = &TargetEntry> {
-        let voting =
-            self.policies.values().filter(move |entry| entry.policy.network == network && entry.voting.is_some());
+        let voting = self
+            .policies
+            .values()
+            .filter(move |entry| entry.policy.network == network && entry.voting.is_some() && !entry.only_follows);
         voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))
     }
 

@@ -92,7 +92,7 @@ impl Fleet {
                         let ports =
                             |policy: &Policy| policy.sources.iter().map(|of| of.kind.clone()).collect::<Vec<_>>();
                         if ports(&entry.policy) != ports(policy) {
-                            entry.answers = PolicyAnswers::default();
+                            (entry.answers, entry.polled_sources) = Default::default();
                         }
                         (entry.policy, entry.voting) = (Arc::new(policy.clone()), policy.voting_rank());
                     }
@@ -103,8 +103,10 @@ impl Fleet {
                         PolicyEntry {
                             policy: Arc::new(policy.clone()),
                             voting: policy.voting_rank(),
+                            only_follows: false,
                             since: now,
                             answers: PolicyAnswers::default(),
+                            polled_sources: super::PolledSources::default(),
                             targets: BTreeMap::new(),
                             sizes: Sizes::default(),
                             history: SlotHistory::default(),
@@ -209,6 +211,7 @@ impl Fleet {
             network.chain.retain(&voters.collect());
         }
         self.note_pairs();
+        self.note_followers();
     }
 }
 

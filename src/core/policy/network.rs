@@ -38,6 +38,13 @@ pub struct NetworkPlan {
 }
 
 impl NetworkPlan {
+    #[must_use]
+    pub fn with_block_time(self, block_time: u64) -> Self {
+        // Whatever is declared, one ordinary block is no halt.
+        let least = if block_time > 12_000 { block_time.saturating_mul(5) } else { 0 };
+        Self { block_time, stalled_after: self.stalled_after.max(least), ..self }
+    }
+
     pub fn allows_host_network(&self, namespace: &str) -> bool {
         self.host_network_namespaces.iter().any(|allowed| allowed == namespace)
     }
@@ -122,12 +129,11 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
     {
         return Err(NetworkProblem::Governance);
     }
-    let is_slow = spec.block_time.as_millis() > 12_000;
     let budget = spec.budget.iter().map(|budget| {
         let actions = u32::try_from(budget.actions).map_err(|_| NetworkProblem::Budget)?;
         Ok(BudgetLimit { actions, per: budget.per.as_millis() })
     });
-    Ok(NetworkPlan {
+    let plan = NetworkPlan {
         name: network.metadata.name.clone().unwrap_or_default(),
         uid: network.metadata.uid.clone().unwrap_or_default(),
         family: spec.family,
@@ -136,15 +142,11 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         allowed_namespaces: spec.allowed_namespaces.clone(),
         host_network_namespaces: spec.host_network_namespaces.clone(),
         references,
-        // Whatever is declared, one ordinary block is no halt.
-        stalled_after: spec.stalled_after.as_millis().max(if is_slow {
-            5 * spec.block_time.as_millis()
-        } else {
-            0
-        }),
+        stalled_after: spec.stalled_after.as_millis(),
         budget: budget.collect::<Result<_, _>>()?,
         upgrades: spec.upgrades == Upgrades::FromChain,
         declared: Declared::all_of(spec),
         max_concurrent: u32::try_from(spec.max_concurrent).map_err(|_| NetworkProblem::MaxConcurrent)?,
-    })
+    };
+    Ok(plan.with_block_time(spec.block_time.as_millis()))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::{
     Duration, Family,
-    policy::{Exporter, HttpJsonSource, PortSource, Role, SignalSource, TelemetrySource, ValueUnit},
+    policy::{Exporter, FeedSource, HttpJsonSource, PortName, Role, SignalSource, TelemetrySource, ValueUnit},
 };
 
 use super::{Call, Conversion, Options, Pick, Problem, Source, SourceKind};
@@ -73,27 +73,23 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         timeout: _,
     } = source;
     let picks = || picks(signals, place);
+    // The default of `scrape`; other sources get their usual port below.
+    let port = || source.port().cloned().unwrap_or_else(|| PortName::Name("metrics".into()));
     let mut kinds = Vec::new();
     if let Some(of) = cometbft {
-        kinds.push(SourceKind::CometBft { port: of.port.clone(), rest: of.rest.clone() });
+        kinds.push(SourceKind::CometBft { port: port(), rest: of.rest.clone() });
     }
-    kinds.extend(execution.as_ref().map(|of| SourceKind::Execution(of.port.clone())));
-    kinds.extend(consensus.as_ref().map(|of| SourceKind::Consensus(of.port.clone())));
-    kinds.extend(op_node.as_ref().map(|of| op_node_kind(of, family, place)).transpose()?);
-    kinds.extend(substrate.as_ref().map(|of| SourceKind::Substrate(of.port.clone())));
+    kinds.extend(execution.as_ref().map(|_| SourceKind::Execution(port())));
+    kinds.extend(consensus.as_ref().map(|_| SourceKind::Consensus(port())));
+    kinds.extend(op_node.as_ref().map(|_| op_node_kind(port(), family, place)).transpose()?);
+    kinds.extend(substrate.as_ref().map(|_| SourceKind::Substrate(port())));
     if let Some(of) = solana {
-        kinds.push(SourceKind::Solana { port: of.port.clone(), vote_account: of.vote_account.clone() });
+        kinds.push(SourceKind::Solana { port: port(), vote_account: of.vote_account.clone() });
     }
-    kinds.extend(web3signer.as_ref().map(|of| SourceKind::Web3Signer(of.port.clone())));
-    kinds.extend(hermes.as_ref().map(|of| SourceKind::Hermes(of.port.clone())));
-    kinds.extend(chainlink.as_ref().map(|of| SourceKind::Chainlink(of.port.clone())));
-    if let Some(of) = feed {
-        let hex = of.contract.strip_prefix("0x").is_some_and(|digits| digits.len() == 40);
-        if !hex || !of.contract.bytes().skip(2).all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(Problem::new(format!("{place}.feed.contract"), "write 0x and 40 hexadecimal digits"));
-        }
-        kinds.push(SourceKind::Feed { contract: of.contract.clone(), heartbeat: of.heartbeat.as_millis() });
-    }
+    kinds.extend(web3signer.as_ref().map(|_| SourceKind::Web3Signer(port())));
+    kinds.extend(hermes.as_ref().map(|_| SourceKind::Hermes(port())));
+    kinds.extend(chainlink.as_ref().map(|_| SourceKind::Chainlink(port())));
+    kinds.extend(feed.as_ref().map(|of| feed_kind(of, place)).transpose()?);
     if let Some(of) = wallet {
         if of.address.is_empty() || !of.address.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Err(Problem::new(format!("{place}.wallet.address"), "letters and digits only"));
@@ -114,7 +110,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     if let Some(of) = scrape {
         let picks = picks()?;
         kinds.push(SourceKind::Scrape {
-            port: of.port.clone(),
+            port: port(),
             path: path(of.path.as_deref().unwrap_or("/metrics"), place)?,
             reads: of.reads.or_else(|| if picks.is_empty() { exporter(family, role) } else { None }),
             picks,
@@ -148,17 +144,28 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     }
     let mut kinds = kinds.into_iter();
     match (kinds.next(), kinds.next()) {
-        (Some(kind), None) => Ok(kind),
+        (Some(kind), None) => Ok(match (source.port(), kind.usual_ports().first()) {
+            (None, Some(usual)) if scrape.is_none() => kind.at_port(PortName::Number(*usual)),
+            _ => kind,
+        }),
         _ => Err(Problem::new(place, "name exactly one source, such as cometbft: {port: rpc}")),
     }
 }
 
-fn op_node_kind(written: &PortSource, family: Family, place: &str) -> Result<SourceKind, Problem> {
+fn feed_kind(FeedSource { contract, heartbeat }: &FeedSource, place: &str) -> Result<SourceKind, Problem> {
+    let digits = contract.strip_prefix("0x").filter(|digits| digits.len() == 40);
+    if !digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit())) {
+        return Err(Problem::new(format!("{place}.feed.contract"), "write 0x and 40 hexadecimal digits"));
+    }
+    Ok(SourceKind::Feed { contract: contract.clone(), heartbeat: heartbeat.as_millis() })
+}
+
+fn op_node_kind(port: PortName, family: Family, place: &str) -> Result<SourceKind, Problem> {
     if family != Family::EthereumExecution {
         let help = "op-node belongs to the Network of its execution client, of the family EthereumExecution";
         return Err(Problem::new(format!("{place}.opNode"), help));
     }
-    Ok(SourceKind::OpNode(written.port.clone()))
+    Ok(SourceKind::OpNode(port))
 }
 
 fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {

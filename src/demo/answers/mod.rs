@@ -142,7 +142,7 @@ impl Node {
 
     fn chain_id(&self) -> &str {
         let of_pair = self.chain.execution_id.as_deref().filter(|_| self.software.is_execution_client());
-        of_pair.or(self.chain.id.as_deref()).unwrap_or(if self.software.is_execution_client() {
+        of_pair.or(self.chain.id.as_deref()).unwrap_or(if self.software.has_evm_blocks() {
             "1337"
         } else {
             "demo-1"

@@ -9,7 +9,7 @@ use mainstay_core::{
     upgrade::image::{has_moving_tag, repository},
 };
 use mainstay_resources::{
-    Duration, FailoverGroup, Network, NetworkSpec, NodeHealthPolicy, SigningIdentity,
+    Duration, FailoverGroup, Network, NetworkSpec, NodeHealthPolicy, SigningIdentity, policy::Matching,
     reported::ConditionReason as Reason,
 };
 use mainstay_signing::split;
@@ -79,8 +79,12 @@ fn rivals(objects: &[Object]) -> Vec<Finding> {
         let others = by_namespace.entry(policy.id.namespace.as_str()).or_default();
         let overlaps =
             |other: &Policy| policy.selector.covers(&other.selector) || other.selector.covers(&policy.selector);
+        let share_pods =
+            |other: &Policy| [policy.need_for(other), other.need_for(policy)].contains(&Some(Matching::SamePod));
         // With thousands of policies in a namespace, comparing all pairs would take minutes.
-        if let Some((_, other)) = others.iter().rev().take(COMPARED).find(|(_, other)| overlaps(other)) {
+        if let Some((_, other)) =
+            others.iter().rev().take(COMPARED).find(|(_, other)| overlaps(other) && !share_pods(other))
+        {
             let (name, network) = (&other.id.name, &other.network);
             let message = if *network != policy.network {
                 Some(format!(

@@ -25,7 +25,7 @@ use mainstay_resources::{
     policy::PortName,
 };
 
-use super::{installation::Installation, queue::Queue, witnesses_and_governance::External};
+use super::{installation::Installation, ports::FoundPorts, queue::Queue, witnesses_and_governance::External};
 use crate::{
     cluster::{
         clients::Clients,
@@ -146,6 +146,7 @@ pub struct Known {
     ledgers: Mutex<BTreeMap<String, Stored>>,
     external: Mutex<BTreeMap<String, External>>,
     outages: Mutex<BTreeMap<Key, (String, Outages)>>,
+    found_ports: Mutex<FoundPorts>,
     lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,
@@ -159,6 +160,10 @@ impl Known {
     /// By policy: when the Services of its pods were read, and whether none follows their rotation.
     pub fn lacks_service(&self) -> MutexGuard<'_, BTreeMap<Key, (Mono, bool)>> {
         self.lacks_service.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn found_ports(&self) -> MutexGuard<'_, FoundPorts> {
+        self.found_ports.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// By policy, with its uid.

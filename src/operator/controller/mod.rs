@@ -23,6 +23,7 @@ mod options;
 mod own_health;
 mod peers;
 mod policy;
+mod ports;
 mod process;
 mod queries;
 mod queue;

@@ -22,7 +22,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    commits, context::Context, operator::named, queries::Queries, readiness, running::Running,
+    commits, context::Context, operator::named, ports, queries::Queries, readiness, running::Running,
     witnesses_and_governance::adapted,
 };
 use crate::server;
@@ -44,6 +44,7 @@ struct Probes {
     running: Running,
     references: Running,
     commits: Running,
+    port_searches: Running,
     queries: Queries,
     heights: Arc<ComparedHeights>,
     out: mpsc::Sender<(ProbeKey, Poll)>,
@@ -65,6 +66,7 @@ pub(super) fn start(
         running: Running::default(),
         references: Running::default(),
         commits: Running::default(),
+        port_searches: Running::default(),
         queries,
         heights: Arc::clone(&heights),
         out: polls,
@@ -136,7 +138,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
             let slashing = ctx.known.external().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
-            adapted(policy, network, slashing)
+            Some(ports::with_learned(ctx, policy, adapted(policy, network, slashing)?))
         })
         .collect();
     let now = ctx.clock.mono();
@@ -167,6 +169,11 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         commits::note_group(ctx, policy);
     }
     probes.follow(wanted, stop);
+    let searches = ctx.fleet().list_port_searches();
+    ports::forget_outdated(ctx, &stored, &searches);
+    probes.port_searches.follow(searches, stop, |search, running| {
+        tokio::spawn(running.run_until_cancelled_owned(ports::search(Arc::clone(ctx), search)));
+    });
     probes.follow_references(ctx, &networks, stop);
     let validators = policies.iter().filter(|policy| commits::is_wanted(ctx, policy));
     probes.commits.follow(validators.map(|policy| Key::of(policy)), stop, |policy, running| {

@@ -51,8 +51,7 @@ pub(super) fn client(
     access: &Access,
     more: impl FnOnce(ClientBuilder) -> ClientBuilder,
 ) -> Result<Client, SinkClientError> {
-    // Fails only if a provider is already installed, which is fine.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    mainstay_net::tls::install();
     let builder = Client::builder()
         .user_agent(concat!("mainstay/", env!("CARGO_PKG_VERSION")))
         .redirect(redirect::Policy::none())

@@ -1,4 +1,5 @@
-//! Status of a policy. It is for display, except for what a new process cannot observe again: `answeredBefore` and `signers`.
+//! Status of a policy. It is for display, except for what a new process cannot observe again: `answeredBefore`,
+//! `learnedPorts` and `signers`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
@@ -25,15 +26,29 @@ pub struct NodeHealthPolicyStatus {
     /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
+    /// The ports of sources that name none, where they are not the usual ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub learned_ports: Vec<LearnedPort>,
     /// The replicas that have ever shown voting power, validator keys or membership in a failover group. They are never moved
     /// or resynced. `*` stands for all, if there are more than 256.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<String>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
-    /// `Invalid`, `DiskWatched`; while they are true, `RepairBlocked`, `AheadOfTemplate`, `RunningOut`, `Forecast` and `Anomalous`.
+    /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
+    /// `RunningOut`, `Forecast` and `Anomalous`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
+}
+
+/// The port at which a source was found to answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LearnedPort {
+    /// Name of the source.
+    pub source: String,
+    /// A container port of the targets.
+    pub port: super::PortName,
 }
 
 /// Number of targets in each health state.

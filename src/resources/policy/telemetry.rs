@@ -85,12 +85,26 @@ pub struct TelemetrySource {
     pub timeout: Option<Duration>,
 }
 
+impl TelemetrySource {
+    /// The port as it is written.
+    pub fn port(&self) -> Option<&PortName> {
+        let Self { execution, consensus, op_node, substrate, web3signer, hermes, chainlink, .. } = self;
+        let plain =
+            [execution, consensus, op_node, substrate, web3signer, hermes, chainlink].into_iter().flatten();
+        let ports = plain.map(|of| &of.port).chain(self.cometbft.iter().map(|of| &of.port));
+        let ports =
+            ports.chain(self.solana.iter().map(|of| &of.port)).chain(self.scrape.iter().map(|of| &of.port));
+        ports.flatten().chain(self.http_json.iter().map(|of| &of.port)).next()
+    }
+}
+
 /// An endpoint that needs only a port.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PortSource {
-    /// A container port of the target, by name or number.
-    pub port: PortName,
+    /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
@@ -101,8 +115,9 @@ pub struct PortSource {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CometBftSource {
-    /// A container port of the target, by name or number.
-    pub port: PortName,
+    /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
@@ -116,8 +131,9 @@ pub struct CometBftSource {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SolanaSource {
-    /// A container port of the target, by name or number.
-    pub port: PortName,
+    /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
@@ -164,8 +180,9 @@ pub struct WalletSource {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ScrapeSource {
-    /// A container port of the target, by name or number.
-    pub port: PortName,
+    /// A container port of the target, by name or number. Default: `metrics`, or else the declared one that has the metrics
+    /// of `reads`.
+    pub port: Option<PortName>,
     /// Path of the page. Default: `/metrics`.
     #[schemars(length(max = 256))]
     #[x_kube(validation = Rule::new("self.matches('^/[^# ]*$')").message("a path begins with a slash, such as /metrics"))]
@@ -252,6 +269,15 @@ pub enum PortName {
     Number(u16),
     /// By the name in the container's ports.
     Name(String),
+}
+
+impl std::fmt::Display for PortName {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Name(name) => name.fmt(f),
+        }
+    }
 }
 
 inline_schema!(

@@ -17,7 +17,7 @@ use rustls::{
         Resumption,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature},
+    crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature},
     pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject},
     server::ParsedCertificate,
 };
@@ -25,7 +25,7 @@ use rustls::{
 /// The TLS configuration that trusts the first certificate in this PEM file.
 pub(super) fn trust_only(path: &Path) -> Result<ClientConfig, String> {
     read_certificate(path)?;
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(mainstay_net::tls::provider());
     let verifier =
         PinnedCertificate { path: path.to_owned(), algorithms: provider.signature_verification_algorithms };
     let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

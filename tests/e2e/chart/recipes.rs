@@ -35,7 +35,7 @@ fn recipe_for_argo_cd_renders() {
     assert_eq!(one(&manifests(values), "Deployment")["metadata"]["name"], "mainstay");
 }
 
-/// The chart leaves a ConfigMap empty if it is written while Mainstay runs.
+/// The chart leaves a `ConfigMap` empty if it is written while Mainstay runs.
 #[test]
 #[ignore = "needs helm"]
 fn recipe_for_flux_ignores_the_config_maps_that_change() {

@@ -3,6 +3,8 @@
 
 mod admission;
 mod chart_lifecycle;
+mod discover;
+mod dist;
 mod failover;
 mod jobs;
 mod permissions;

@@ -13,6 +13,7 @@ mod interrupted_restart;
 mod invalid_answers;
 mod jobs;
 mod leaders;
+mod learned_settings;
 mod learned_state;
 mod lease;
 mod network;

@@ -13,7 +13,6 @@ use mainstay_signing::LaunchedSigner;
 use mainstay_test_support::{repository, signing_records::Records};
 use rustls::{
     ServerConfig, SupportedProtocolVersion,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
     sign::{CertifiedKey, SingleCertAndKey},
     version::{TLS12, TLS13},
@@ -34,7 +33,7 @@ fn file(name: &str) -> PathBuf {
 /// A pod whose key manager presents a certificate and signs with a key. Its signer trusts a copy of `teku.pem`.
 async fn pod_with_tls(certificate: &str, key: &str, version: &'static SupportedProtocolVersion) -> ClientPod {
     let mut pod = ClientPod::new();
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(mainstay_net::tls::provider());
     let key = provider.key_provider.load_private_key(PrivateKeyDer::from_pem_file(file(key)).unwrap()).unwrap();
     let presented = CertifiedKey::new(vec![CertificateDer::from_pem_file(file(certificate)).unwrap()], key);
     let config = ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]).unwrap();

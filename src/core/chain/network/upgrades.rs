@@ -42,6 +42,11 @@ impl Chain {
         self.measured.measured.map(|_| self.block_time())
     }
 
+    /// The measured time, once it can be shown and compared.
+    pub fn settled_block_time(&self) -> Option<u64> {
+        self.measured.is_settled().then(|| self.block_time())
+    }
+
     /// The time for so many blocks (milliseconds).
     pub fn time_for(&self, blocks: u64) -> u64 {
         let declared = || blocks.saturating_mul(self.block_time);

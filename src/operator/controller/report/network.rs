@@ -6,7 +6,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::foresight::Findings;
 use mainstay_core::{chain::Split, fleet::NetworkSnapshot, signal::Now};
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
-use mainstay_resources::{Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus};
+use mainstay_resources::{
+    DEFAULT_BLOCK_TIME, Duration, Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
+};
 
 use super::{
     alert_texts::{self, UpgradeCare},
@@ -40,12 +42,14 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         diverged(snapshot.split.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
     ];
+    let block_time = snapshot.settled_block_time.map(Duration::about_millis).or(known.block_time);
     let upgrades = upgrades::conditions(ctx, snapshot, &known.conditions, now).await;
     let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
     let ahead =
         forecasts::conditions(Some(&Findings { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
     let conditions: Vec<_> = reported
         .into_iter()
+        .chain(block_time_mismatch(object.spec.block_time, block_time, &known.conditions))
         .map(|reported| frozen(reported, &known.conditions))
         .chain(upgrades)
         .chain(ahead)
@@ -71,6 +75,8 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
             agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
             of: i32::try_from(head.of).unwrap_or(i32::MAX),
         }),
+        // An older CRD would refuse every status with this field.
+        block_time: block_time.filter(|_| ctx.own_facts().schema_current),
         upgrade,
         last_upgrade,
         references: snapshot
@@ -133,6 +139,24 @@ fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewConditio
             ),
         },
     }
+}
+
+/// Holds from a factor of 1.5 between the two, until it is below 1.25.
+fn block_time_mismatch(
+    declared: Duration,
+    measured: Option<Duration>,
+    known: &[Condition],
+) -> Option<NewCondition> {
+    let (kind, measured) =
+        (ConditionType::BlockTimeMismatch, measured.filter(|_| declared != DEFAULT_BLOCK_TIME)?);
+    let quarters = if kind.find_true(known).is_some() { 5 } else { 6 };
+    let (longer, shorter) = (declared.max(measured).as_millis(), declared.min(measured).as_millis());
+    (4 * longer >= quarters * shorter).then(|| NewCondition {
+        kind,
+        holds: Some(true),
+        reason: if measured < declared { ConditionReason::ChainFaster } else { ConditionReason::ChainSlower },
+        message: format!("blocks come every {measured}, which is not spec.blockTime: correct it, or leave it out"),
+    })
 }
 
 /// Which nodes disagree about which block.

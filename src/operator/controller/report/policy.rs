@@ -21,7 +21,7 @@ use super::{
     conditions::{NewCondition, condition, listed, message_of, time},
     forecasts, limitations, outages, repairs, rollouts, show, try_to_show, unnoticed,
 };
-use crate::controller::context::Context;
+use crate::controller::{context::Context, ports};
 
 /// Maximum number of listed targets; the counts include the others.
 const MOST_TARGETS: usize = 32;
@@ -164,6 +164,7 @@ pub async fn policy(
     next.conditions = reported
         .into_iter()
         .chain([limited])
+        .chain(port_mismatch(ctx, object, policy))
         .chain(unnoticed::conditions(ctx, snapshot, now.mono))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
@@ -174,6 +175,7 @@ pub async fn policy(
     // An older CRD would refuse every status with this field.
     next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
     if ctx.own_facts().schema_current {
+        next.learned_ports = ports::list_learned(ctx, object, policy);
         let mut fleet = ctx.fleet();
         // The first report of a process may come before its sync has seen the status.
         fleet.restore_signers(&Key::of(policy), &known.signers);
@@ -198,7 +200,7 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
         return;
     }
     let whole = status.clone();
-    (status.outages, status.answered_before) = Default::default();
+    (status.outages, status.answered_before, status.learned_ports) = Default::default();
     status.signers = known.map(|known| known.signers.clone()).unwrap_or_default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
@@ -206,6 +208,12 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     if status != whole {
         show::<NodeHealthPolicy, _>(ctx, "policy", meta, known, &status).await;
     }
+}
+
+fn port_mismatch(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Option<NewCondition> {
+    let message = listed(ports::describe_mismatches(ctx, object, policy).into_iter())?;
+    let (kind, reason) = (ConditionType::PortMismatch, ConditionReason::OtherPortAnswers);
+    Some(NewCondition { kind, holds: Some(true), reason, message })
 }
 
 fn healthy(policy: &Policy, status: &NodeHealthPolicyStatus, had_pods: bool) -> NewCondition {

@@ -49,7 +49,7 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
     let head = status.reference_head;
     let height = live.and_then(|live| i64::try_from(live.height).ok()).or(head.as_ref().map(|head| head.height));
     let stalled = status.conditions.iter().any(|of| of.type_ == "ChainStalled" && of.status == "True");
-    let block_time = i64::try_from(network.spec.block_time.as_millis()).unwrap_or(0);
+    let block_time = i64::try_from(status.block_time.unwrap_or(network.spec.block_time).as_millis()).unwrap_or(0);
     NetworkRow {
         chain: network.spec.chain_id.clone(),
         targets: looks.into(),

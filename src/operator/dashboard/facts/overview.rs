@@ -267,6 +267,7 @@ impl Overview {
                     condition,
                     "a forecast only warns, unless a rule uses it",
                 ),
+                "PortMismatch" => self.add_condition(subject(), network, condition, "that source has no values"),
                 "TelemetryLost" | "Conflict" | "StormActive" | "Invalid" | "MemoryExhausted" => {
                     let then = "its targets get no step while this lasts";
                     self.add_condition(subject(), network, condition, then);

@@ -1,0 +1,141 @@
+//! `mainstay discover`: finds blockchain software in a cluster or in manifests, and prints Networks and policies for it.
+
+mod connections;
+mod objects;
+
+use std::process::ExitCode;
+
+use futures::{StreamExt as _, stream};
+use mainstay_discovery::{Inventory, Proposal, Workload, examine, examine_without_ports, propose};
+
+use super::{
+    api_server, files,
+    output::{self, Output},
+    progress::Progress,
+    terminal::{CliError, block_on, print, print_to_stderr, warn},
+};
+use connections::Connections;
+
+/// Each has at most four connections.
+const WORKLOADS_AT_ONCE: usize = 8;
+
+#[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools)]
+pub struct Args {
+    /// Read rendered manifests instead of a cluster: files, folders, or - for stdin
+    #[arg(value_name = "FILE", conflicts_with = "direct")]
+    files: Vec<String>,
+    /// The same, as kubectl takes it
+    #[arg(long, short, value_name = "FILE", conflicts_with = "direct")]
+    filename: Vec<String>,
+    /// Look only at these namespaces; for manifests, the namespace of those that have none
+    #[arg(long, short, value_delimiter = ',', value_parser = parse_namespace)]
+    namespace: Vec<String>,
+    /// Look at all namespaces, or fail. Without it, a user who may not list them gets that of the context
+    #[arg(long, short = 'A', conflicts_with = "namespace")]
+    all_namespaces: bool,
+    /// Look only at workloads whose pods have these labels
+    #[arg(long, short = 'l', value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label)]
+    selector: Vec<(String, String)>,
+    /// Connect to the addresses of the pods, where this machine reaches them, instead of through the API server
+    #[arg(long)]
+    direct: bool,
+    /// Connect to no pod, and only guess
+    #[arg(long, conflicts_with = "direct")]
+    no_connect: bool,
+    /// Also print the Networks and policies that exist already. Applying them would reset those to mode Observe
+    #[arg(long)]
+    include_existing: bool,
+    /// What to print: manifests with a comment on each guess, or a List of the same
+    #[arg(long, short, value_parser = output::accept(&[Output::Yaml, Output::Json]), default_value = "yaml")]
+    output: Output,
+}
+
+fn parse_namespace(text: &str) -> Result<String, &'static str> {
+    let is_name = (1..=63).contains(&text.len())
+        && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        && text.trim_matches('-') == text;
+    is_name.then(|| text.to_owned()).ok_or("write at most 63 lower-case letters, digits and dashes")
+}
+
+fn parse_label(text: &str) -> Result<(String, String), &'static str> {
+    let (key, value) = text.split_once('=').filter(|(key, _)| !key.ends_with('!')).ok_or("write KEY=VALUE")?;
+    Ok((key.trim().to_owned(), value.trim_start_matches('=').trim().to_owned()))
+}
+
+/// Exit code 0: something was found; 1: nothing.
+pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    let paths = [&args.files[..], &args.filename].concat();
+    let proposal =
+        if paths.is_empty() { block_on(discover_in_cluster(args))?? } else { discover_in_files(args, &paths)? };
+    print(&if args.output == Output::Json {
+        args.output.format(&proposal.to_list())?
+    } else {
+        proposal.format_yaml()
+    })?;
+    print_to_stderr(&proposal.format_table());
+    if !proposal.has_findings() {
+        warn(
+            "found no blockchain node, signer, relayer or oracle: check the namespace, and that the pods declare their ports",
+        );
+    }
+    Ok(ExitCode::from(u8::from(!proposal.has_findings())))
+}
+
+fn select<'a>(inventory: &'a Inventory, args: &Args) -> Vec<&'a Workload> {
+    let is_wanted = |workload: &&Workload| {
+        let namespace = &workload.namespace;
+        workload.has_labels(&args.selector)
+            && (args.namespace.contains(namespace)
+                || (args.namespace.is_empty() && !namespace.starts_with("kube-")))
+    };
+    inventory.workloads.iter().filter(is_wanted).collect()
+}
+
+fn discover_in_files(args: &Args, paths: &[String]) -> Result<Proposal, CliError> {
+    let mut objects = Vec::new();
+    for (name, text) in files::read_manifests(paths)? {
+        let (documents, error) = mainstay_manifests::rendered_documents(&text);
+        if let Some(error) = error {
+            let line = error.line.map(|line| format!(":{line}")).unwrap_or_default();
+            return Err(
+                format!("{name}{line}: {}; render charts first, with `helm template`", error.message).into()
+            );
+        }
+        objects.extend(documents.into_iter().map(|document| document.value));
+    }
+    let inventory = Inventory::of(objects, args.namespace.first().map_or("default", String::as_str));
+    // Here `-n` names the namespace of manifests without one, and hides no others.
+    let workloads = inventory.workloads.iter().filter(|workload| workload.has_labels(&args.selector));
+    Ok(propose(&inventory, workloads.map(examine_without_ports).collect(), !args.include_existing))
+}
+
+async fn discover_in_cluster(args: &Args) -> Result<Proposal, CliError> {
+    let progress = Progress::show("reading the workloads".into());
+    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
+    let cluster = api_server::connect(None).await.map_err(failed)?;
+    let inventory =
+        objects::read_inventory(&cluster, &args.namespace, args.all_namespaces).await.map_err(failed)?;
+    let workloads = select(&inventory, args);
+    if args.no_connect {
+        return Ok(propose(
+            &inventory,
+            workloads.into_iter().map(examine_without_ports).collect(),
+            !args.include_existing,
+        ));
+    }
+    let connections = Connections::new((!args.direct).then_some(cluster.client));
+    let asked = stream::iter(&workloads)
+        .map(|workload| examine(workload, &connections))
+        .buffer_unordered(WORKLOADS_AT_ONCE);
+    let asked = asked.enumerate().map(|(done, examined)| {
+        progress.update(format!("asking the pods: {} of {} workloads", done + 1, workloads.len()));
+        examined
+    });
+    let examined = asked.collect().await;
+    drop(progress);
+    if let Some(failure) = connections.into_failure() {
+        warn(&failure);
+    }
+    Ok(propose(&inventory, examined, !args.include_existing))
+}

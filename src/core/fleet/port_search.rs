@@ -1,0 +1,109 @@
+//! Sources whose port may be wrong, and the ports to try instead.
+
+use std::{net::IpAddr, sync::Arc};
+
+use mainstay_resources::{
+    Family,
+    policy::{PortName, Role},
+};
+
+use super::{Fleet, PodView, PolicyEntry, probes::why_not_polled};
+use crate::{
+    policy::{NetworkPlan, Source, SourceKind},
+    signal::{Poll, Signal},
+};
+
+/// Pods that are asked for one source: the first may still start.
+const MOST_PODS: usize = 3;
+
+/// Which sources of a policy have been polled and which have answered since its ports last changed, as bits by rank.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct PolledSources {
+    polled: u16,
+    answered: u16,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct PortSearch {
+    /// The uid of the policy.
+    pub policy: String,
+    pub source: Source,
+    pub network: Arc<NetworkPlan>,
+    pub pods: Vec<SearchedPod>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct SearchedPod {
+    pub ip: IpAddr,
+    pub declared: Vec<(Option<String>, u16)>,
+    pub to_try: Vec<PortName>,
+}
+
+const fn bit_of(rank: u8) -> u16 {
+    1 << (rank % 16)
+}
+
+impl PolledSources {
+    pub fn note(&mut self, rank: u8, poll: &Poll) {
+        self.polled |= bit_of(rank);
+        if self.answered & bit_of(rank) == 0 && poll.whole(Signal::Reachable) == Some(1) {
+            self.answered |= bit_of(rank);
+        }
+    }
+}
+
+impl Fleet {
+    pub fn list_port_searches(&self) -> Vec<PortSearch> {
+        let mut searches = Vec::new();
+        for entry in self.policies.values() {
+            let Some(network) = self.networks.get(&entry.policy.network) else { continue };
+            let doubtful = (1..).zip(&entry.policy.sources).filter(|(rank, of)| entry.doubts_port(*rank, of));
+            for (_, source) in doubtful {
+                let polled = entry.targets.values().filter(|of| why_not_polled(&of.pod, &network.plan).is_none());
+                let pods: Vec<_> = polled
+                    .filter_map(|target| SearchedPod::of(&target.pod, &source.kind))
+                    .take(MOST_PODS)
+                    .collect();
+                if !pods.is_empty() {
+                    let (policy, network) = (entry.policy.id.uid.clone(), Arc::clone(&network.plan));
+                    searches.push(PortSearch { policy, source: source.clone(), network, pods });
+                }
+            }
+        }
+        searches
+    }
+}
+
+impl PolicyEntry {
+    /// A port that has answered stays the right one while pods declare it: a hung node must not lead to another.
+    fn doubts_port(&self, rank: u8, source: &Source) -> bool {
+        let Some(port) = source.kind.port() else { return false };
+        // The `http-api` of a validator client is its key manager.
+        let may_be_a_client =
+            (self.policy.family, self.policy.role) == (Family::EthereumConsensus, Role::Validator);
+        if may_be_a_client && !matches!(source.kind, SourceKind::Scrape { .. }) {
+            return false;
+        }
+        let PolledSources { polled, answered } = self.polled_sources;
+        let has_answered = answered & bit_of(rank) != 0 || (rank == 1 && self.answers.ever);
+        let is_declared =
+            |pod: &PodView| pod.ports.is_empty() || pod.ports.iter().any(|declared| is_port(port, declared));
+        polled & bit_of(rank) != 0 && !(has_answered && self.targets.values().any(|of| is_declared(&of.pod)))
+    }
+}
+
+fn is_port(port: &PortName, (name, number): &(Option<String>, u16)) -> bool {
+    match port {
+        PortName::Number(wanted) => wanted == number,
+        PortName::Name(wanted) => Some(wanted) == name.as_ref(),
+    }
+}
+
+impl SearchedPod {
+    fn of(pod: &PodView, kind: &SourceKind) -> Option<Self> {
+        let (ip, own) = (pod.ip.as_deref()?.parse().ok()?, kind.port()?);
+        let others: Vec<_> = pod.ports.iter().filter(|declared| !is_port(own, declared)).cloned().collect();
+        let to_try = kind.list_likely_ports(&others);
+        (!to_try.is_empty()).then(|| Self { ip, declared: pod.ports.clone(), to_try })
+    }
+}

@@ -1,0 +1,147 @@
+//! Which ports of a pod may be asked for an API that no manifest has named.
+//!
+//! A request to the wrong port can do harm: a node takes any connection to its signer port for its signer, and bans peers
+//! that speak HTTP. So a port has to look like an API by its name or its usual number, and like nothing else.
+
+use mainstay_resources::policy::{Exporter, PortName};
+
+use super::SourceKind;
+
+/// Parts of the names of signer, peer, engine and key manager ports, and of those that speak no plain HTTP.
+const PRIVATE_NAMES: [&str; 19] = [
+    "p2p", "peer", "gossip", "disc", "quic", "udp", "priv", "sign", "kms", "key", "valid", "auth", "engine",
+    "admin", "raft", "grpc", "socket", "pprof", "debug",
+];
+/// The same by number: `CometBFT`'s peers, application and signer, Horcrux, engine APIs, the peers of execution clients,
+/// Substrate, op-node and Prysm, and the key managers of Lighthouse and Prysm.
+const PRIVATE_NUMBERS: [u16; 15] =
+    [26656, 26658, 26659, 2222, 8551, 9551, 30303, 30304, 30333, 30334, 9222, 12000, 13000, 5062, 7500];
+/// The peer port of beacon nodes, and the API of Web3Signer.
+const PEERS_OR_SIGNER: u16 = 9000;
+const API_NAMES: [&str; 6] = ["rpc", "http", "api", "json", "rest", "gateway"];
+const METRICS_NAMES: [&str; 4] = ["metric", "prom", "telemetry", "monitor"];
+
+pub fn is_private_port(name: Option<&str>, number: u16) -> bool {
+    let by_name = |name: &str| {
+        PRIVATE_NAMES.iter().any(|part| name.contains(part)) || name.split('-').any(|word| word == "ws")
+    };
+    PRIVATE_NUMBERS.contains(&number)
+        || (number == PEERS_OR_SIGNER && !name.is_some_and(is_metrics_name))
+        || name.is_some_and(by_name)
+}
+
+pub fn is_metrics_name(name: &str) -> bool {
+    METRICS_NAMES.iter().any(|part| name.contains(part))
+}
+
+pub fn is_api_name(name: &str) -> bool {
+    !is_metrics_name(name) && API_NAMES.iter().any(|part| name.contains(part))
+}
+
+impl SourceKind {
+    /// The same source at another port.
+    #[must_use]
+    pub fn at_port(mut self, other: PortName) -> Self {
+        match &mut self {
+            Self::CometBft { port, .. }
+            | Self::Execution(port)
+            | Self::Consensus(port)
+            | Self::OpNode(port)
+            | Self::Substrate(port)
+            | Self::Solana { port, .. }
+            | Self::Web3Signer(port)
+            | Self::Hermes(port)
+            | Self::Chainlink(port)
+            | Self::Scrape { port, .. }
+            | Self::HttpJson { port, .. } => *port = other,
+            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => {}
+        }
+        self
+    }
+
+    /// The default ports of its clients. None for a source whose answer would not show that the port is the right one.
+    pub const fn usual_ports(&self) -> &'static [u16] {
+        match self {
+            Self::CometBft { .. } => &[26657],
+            Self::Execution(_) => &[8545],
+            // Lighthouse and Nimbus, Teku, Prysm, Lodestar, Erigon.
+            Self::Consensus(_) => &[5052, 5051, 3500, 9596, 5555],
+            Self::OpNode(_) => &[9545],
+            Self::Substrate(_) => &[9944, 9933],
+            Self::Solana { .. } => &[8899],
+            Self::Web3Signer(_) => &[PEERS_OR_SIGNER],
+            Self::Hermes(_) => &[3000],
+            Self::Chainlink(_) => &[6688],
+            Self::Scrape { reads: Some(exporter), .. } => match exporter {
+                Exporter::CometBFT => &[26660],
+                Exporter::EthereumExecution => &[6060, 9001, 9545],
+                Exporter::EthereumConsensus => &[5054, 8008, 8080],
+                Exporter::EthereumValidator => &[5064, 8008, 8081, 8108],
+                Exporter::Substrate => &[9615],
+                Exporter::Solana => &[8080],
+                Exporter::Hermes => &[3001],
+                Exporter::Rly => &[5184, 5183],
+                Exporter::Hyperlane | Exporter::Pyth => &[9090],
+                Exporter::Chainlink => &[6688],
+                Exporter::Machine => &[9100],
+            },
+            Self::Scrape { .. }
+            | Self::HttpJson { .. }
+            | Self::Feed { .. }
+            | Self::Wallet { .. }
+            | Self::Prometheus { .. } => &[],
+        }
+    }
+
+    /// The declared ports at which this source may be tried, the usual ones first. By name where there is one, since the
+    /// pods of a policy may run clients with different numbers.
+    pub fn list_likely_ports(&self, declared: &[(Option<String>, u16)]) -> Vec<PortName> {
+        let usual = self.usual_ports();
+        let fits = if matches!(self, Self::Scrape { .. }) { is_metrics_name } else { is_api_name };
+        let is_likely = |(name, number): &&(Option<String>, u16)| {
+            !usual.is_empty()
+                && !is_private_port(name.as_deref(), *number)
+                && (usual.contains(number) || name.as_deref().is_some_and(fits))
+        };
+        let mut likely: Vec<_> = declared.iter().filter(is_likely).collect();
+        likely.sort_by_key(|(_, number)| !usual.contains(number));
+        likely
+            .iter()
+            .map(|(name, number)| name.clone().map_or(PortName::Number(*number), PortName::Name))
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(kind: &SourceKind, declared: &[(&str, u16)]) -> String {
+        let named = |(name, number): &(&str, u16)| ((!name.is_empty()).then(|| (*name).to_owned()), *number);
+        serde_json::json!(kind.list_likely_ports(&declared.iter().map(named).collect::<Vec<_>>())).to_string()
+    }
+
+    #[test]
+    fn signer_peer_engine_and_key_manager_ports_are_never_tried() {
+        let private = [
+            ("privvalidator", 36659),
+            ("rpc", 26659),
+            ("auth-rpc", 18551),
+            ("http-engineapi", 1),
+            ("http", 8551),
+            ("http", 9000),
+            ("keymanager-api", 2),
+            ("validator-api", 3),
+            ("p2p-rpc", 4),
+            ("ws-rpc", 8546),
+            ("", 36659),
+        ];
+        assert_eq!(list(&SourceKind::Execution(PortName::Number(1)), &private), "[]");
+    }
+
+    #[test]
+    fn usual_port_comes_first_and_metrics_are_no_api() {
+        let declared = [("http-metrics", 6060), ("api", 1), ("", 5051)];
+        assert_eq!(list(&SourceKind::Consensus(PortName::Number(5052)), &declared), r#"[5051,"api"]"#);
+    }
+}

@@ -1,0 +1,234 @@
+//! The workloads among Kubernetes objects, and the objects that say more about them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::{
+    container::{Container, Port, list_config_maps, list_containers, list_ports},
+    items,
+    selector::{Labels, contains_all, keep_stable, read_labels},
+    text,
+};
+
+const WORKLOAD_KINDS: [&str; 3] = ["StatefulSet", "Deployment", "DaemonSet"];
+
+#[derive(Debug)]
+pub struct Inventory {
+    /// By namespace and name.
+    pub workloads: Vec<Workload>,
+    /// By kind and namespace. Pods and workloads are not among them.
+    objects: BTreeMap<(String, String), Vec<Value>>,
+}
+
+/// A `StatefulSet`, Deployment or `DaemonSet`, or similar pods of another operator.
+#[derive(Debug)]
+pub struct Workload {
+    pub namespace: String,
+    pub name: String,
+    /// That of its controller; `Pod` without one.
+    pub(crate) kind: String,
+    pub(crate) replicas: u64,
+    /// Those that all its pods have.
+    pub(crate) labels: Labels,
+    /// The labels by which its controller selects it.
+    pub(crate) selected_by: Labels,
+    /// That of one of its pods, or else of its template.
+    pub(crate) pod_spec: Value,
+    pub(crate) has_claims: bool,
+    pub(crate) containers: Vec<Container>,
+    pub(crate) pods: Vec<Pod>,
+}
+
+#[derive(Debug)]
+pub struct Pod {
+    pub namespace: String,
+    pub name: String,
+    /// `None` unless it runs.
+    pub ip: Option<String>,
+    pub(crate) ports: Vec<Port>,
+}
+
+/// By namespace, name and kind; pods of other operators have their labels in place of the name.
+type Workloads = BTreeMap<(String, String, String), Workload>;
+
+impl Inventory {
+    /// Objects without a namespace get `namespace`.
+    pub fn of(objects: Vec<Value>, namespace: &str) -> Self {
+        let (mut workloads, mut pods) = (Workloads::new(), Vec::new());
+        let mut inventory = Self { workloads: Vec::new(), objects: BTreeMap::new() };
+        for mut object in objects.into_iter().filter(|object| object["metadata"].is_object()) {
+            if text(&object["metadata"]["namespace"]).is_empty() && object["kind"] != "Network" {
+                object["metadata"]["namespace"] = namespace.into();
+            }
+            if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() {
+                continue;
+            }
+            match text(&object["kind"]) {
+                "Pod" => pods.push(object),
+                kind if WORKLOAD_KINDS.contains(&kind) => {
+                    let of = Workload::of_controller(&object);
+                    workloads.insert((of.namespace.clone(), of.name.clone(), of.kind.clone()), of);
+                }
+                _ => inventory.keep(object),
+            }
+        }
+        for pod in &pods {
+            add_pod(&mut workloads, pod);
+        }
+        inventory.workloads = workloads.into_values().collect();
+        inventory.workloads.sort_by(|a, b| (&a.namespace, &a.name).cmp(&(&b.namespace, &b.name)));
+        inventory.add_config_maps(Vec::new());
+        inventory
+    }
+
+    fn keep(&mut self, object: Value) {
+        let key = (text(&object["kind"]).to_owned(), text(&object["metadata"]["namespace"]).to_owned());
+        self.objects.entry(key).or_default().push(object);
+    }
+
+    /// The `ConfigMap`s, by namespace and name, of the containers that may run blockchain software.
+    pub fn list_wanted_config_maps(&self) -> BTreeSet<(String, String)> {
+        let mut wanted = BTreeSet::new();
+        for workload in &self.workloads {
+            let containers = list_containers(&workload.pod_spec).zip(&workload.containers);
+            for (container, _) in containers.filter(|(_, read)| read.may_be_relevant()) {
+                let (mounted, with_variables) = list_config_maps(container, &workload.pod_spec);
+                let names = mounted.into_iter().chain(with_variables).filter(|name| *name != "kube-root-ca.crt");
+                wanted.extend(names.map(|name| (workload.namespace.clone(), name.to_owned())));
+            }
+        }
+        wanted
+    }
+
+    /// Reads the containers again, with these too.
+    pub fn add_config_maps(&mut self, config_maps: Vec<Value>) {
+        for config_map in config_maps {
+            self.keep(config_map);
+        }
+        let mut workloads = std::mem::take(&mut self.workloads);
+        for workload in &mut workloads {
+            let (spec, known) = (&workload.pod_spec, self.list("ConfigMap", &workload.namespace));
+            let data = |name: &str| Some(&known.iter().find(|of| of["metadata"]["name"] == name)?["data"]);
+            workload.containers = list_containers(spec).map(|of| Container::read(of, spec, data)).collect();
+            // Where a chart declares no ports, its Services still name them.
+            if workload.list_declared_ports().is_empty() {
+                let ports: BTreeSet<_> = self.list_services(workload).flat_map(list_target_ports).collect();
+                workload.containers.iter_mut().take(1).for_each(|first| first.ports.extend(ports.iter().cloned()));
+            }
+        }
+        self.workloads = workloads;
+    }
+
+    /// A Network has the namespace "".
+    pub(crate) fn list(&self, kind: &str, namespace: &str) -> &[Value] {
+        self.objects.get(&(kind.to_owned(), namespace.to_owned())).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn has_kind(&self, kind: &str) -> bool {
+        self.objects.keys().any(|(known, _)| known == kind)
+    }
+
+    /// The Services that select a workload, or one of its pods.
+    pub(crate) fn list_services<'a>(&'a self, workload: &Workload) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let selects = |service: &&Value| {
+            let mut wanted = read_labels(&service["spec"]["selector"]);
+            let pod = wanted.remove("statefulset.kubernetes.io/pod-name");
+            let is_own = pod.as_ref().map(|pod| strip_ordinal(pod) == workload.name);
+            is_own.unwrap_or(!wanted.is_empty()) && contains_all(&workload.labels, &wanted)
+        };
+        self.list("Service", &workload.namespace).iter().filter(selects).collect::<Vec<_>>().into_iter()
+    }
+}
+
+fn list_target_ports(service: &Value) -> impl Iterator<Item = Port> {
+    items(&service["spec"]["ports"]).iter().filter_map(|port| {
+        let target = if port["targetPort"].is_null() { &port["port"] } else { &port["targetPort"] };
+        Some((port["name"].as_str().map(str::to_owned), u16::try_from(target.as_u64()?).ok()?))
+    })
+}
+
+pub(crate) fn strip_ordinal(name: &str) -> &str {
+    name.rsplit_once('-').filter(|(_, end)| end.parse::<u32>().is_ok()).map_or(name, |(start, _)| start)
+}
+
+fn add_pod(workloads: &mut Workloads, pod: &Value) {
+    let (metadata, phase) = (&pod["metadata"], text(&pod["status"]["phase"]));
+    let (namespace, name) = (text(&metadata["namespace"]).to_owned(), text(&metadata["name"]));
+    let owner = items(&metadata["ownerReferences"]).iter().find(|owner| owner["controller"] == true);
+    let (mut kind, mut owner) = owner.map_or(("Pod", name), |owner| (text(&owner["kind"]), text(&owner["name"])));
+    // The owner of a static pod is its Kubernetes node.
+    if ["Succeeded", "Failed"].contains(&phase) || ["Job", "Node"].contains(&kind) {
+        return;
+    }
+    let labels = read_labels(&metadata["labels"]);
+    let deployment =
+        labels.get("pod-template-hash").and_then(|hash| owner.strip_suffix(hash.as_str())?.strip_suffix('-'));
+    if let Some(deployment) = deployment.filter(|_| kind == "ReplicaSet") {
+        (kind, owner) = ("Deployment", deployment);
+    }
+    let mut shared = keep_stable(&labels);
+    // A label with the pod's own name is all that a pod without siblings may have.
+    if shared.values().any(|value| value != name) && strip_ordinal(name) != name {
+        shared.retain(|_, value| value != name);
+    }
+    let key = if WORKLOAD_KINDS.contains(&kind) {
+        owner.to_owned()
+    } else {
+        format!("{} {shared:?}", strip_ordinal(owner))
+    };
+    let workload = workloads.entry((namespace.clone(), key, kind.to_owned())).or_insert_with(|| Workload {
+        namespace: namespace.clone(),
+        name: if owner == name { strip_ordinal(owner) } else { owner }.to_owned(),
+        kind: kind.to_owned(),
+        replicas: 0,
+        labels: Labels::new(),
+        selected_by: shared,
+        pod_spec: Value::Null,
+        has_claims: false,
+        containers: Vec::new(),
+        pods: Vec::new(),
+    });
+    if workload.pods.is_empty() {
+        (workload.pod_spec, workload.labels) = (pod["spec"].clone(), labels);
+    } else {
+        // Mainstay changes the values of its own labels.
+        workload.labels.retain(|key, value| key.starts_with("mainstay.dev/") || labels.get(key) == Some(value));
+    }
+    let runs = phase == "Running" && metadata["deletionTimestamp"].is_null();
+    let ip = pod["status"]["podIP"].as_str().filter(|_| runs).map(str::to_owned);
+    let ports = list_containers(&pod["spec"]).flat_map(list_ports).collect();
+    workload.pods.push(Pod { namespace, name: name.to_owned(), ip, ports });
+    workload.replicas = workload.replicas.max(workload.pods.len() as u64);
+}
+
+impl Workload {
+    fn of_controller(object: &Value) -> Self {
+        let spec = &object["spec"];
+        Self {
+            namespace: text(&object["metadata"]["namespace"]).to_owned(),
+            name: text(&object["metadata"]["name"]).to_owned(),
+            kind: text(&object["kind"]).to_owned(),
+            replicas: spec["replicas"].as_u64().unwrap_or(1),
+            labels: read_labels(&spec["template"]["metadata"]["labels"]),
+            selected_by: read_labels(&spec["selector"]["matchLabels"]),
+            pod_spec: spec["template"]["spec"].clone(),
+            has_claims: !items(&spec["volumeClaimTemplates"]).is_empty(),
+            containers: Vec::new(),
+            pods: Vec::new(),
+        }
+    }
+
+    /// Whether all its pods have these labels.
+    pub fn has_labels(&self, wanted: &[(String, String)]) -> bool {
+        wanted.iter().all(|(key, value)| self.labels.get(key) == Some(value))
+    }
+
+    pub(crate) fn list_declared_ports(&self) -> Vec<Port> {
+        list_containers(&self.pod_spec).flat_map(list_ports).collect()
+    }
+
+    pub(crate) fn uses_host_network(&self) -> bool {
+        self.pod_spec["hostNetwork"] == true
+    }
+}

@@ -1,0 +1,64 @@
+//! From the workloads of a cluster or of manifests to Networks and policies. It does no I/O itself:
+//!
+//! 1. [`Inventory::of`] reads Kubernetes objects.
+//! 2. [`examine`] guesses what each workload runs, and lets its [`Ports`] confirm or correct that.
+//! 3. [`propose`] finds chains and pairs, and returns the resources with what Mainstay could do for each workload.
+
+mod advice;
+mod answers;
+mod chains;
+mod clients;
+mod container;
+mod examine;
+mod inventory;
+mod pairs;
+mod ports;
+mod proposal;
+mod roles;
+mod selector;
+mod settings;
+mod software;
+mod table;
+mod yaml;
+
+pub use answers::{Ports, Question, Reply, Silence};
+pub use examine::{Examined, examine, examine_without_ports};
+pub use inventory::{Inventory, Pod, Workload};
+pub use proposal::{Proposal, propose};
+
+/// Something about a workload, and how sure it is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Fact<T> {
+    value: T,
+    /// What it was guessed from; `None` if a port has answered it.
+    guess: Option<String>,
+}
+
+impl<T> Fact<T> {
+    const fn answered(value: T) -> Self {
+        Self { value, guess: None }
+    }
+
+    fn guessed(value: T, from: impl Into<String>) -> Self {
+        Self { value, guess: Some(from.into()) }
+    }
+}
+
+/// The words of a name in lower case, joined by dashes: `--http.port` and `HTTP_PORT` are the same.
+fn slug(text: &str) -> String {
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    words.collect::<Vec<_>>().join("-").to_ascii_lowercase()
+}
+
+/// Whether a slug contains these whole words.
+fn has_words(slug: &str, words: &str) -> bool {
+    format!("-{slug}-").contains(&format!("-{words}-"))
+}
+
+fn text(value: &serde_json::Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn items(value: &serde_json::Value) -> &[serde_json::Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}

@@ -1,0 +1,125 @@
+//! Which ports of a container may be asked, and which one the policy gets if none answers.
+
+use mainstay_core::policy::{is_api_name, is_metrics_name};
+use mainstay_resources::policy::PortName;
+
+use super::{
+    Workload,
+    clients::Guess,
+    container::{Container, Port},
+    settings::Setting,
+    software::Software,
+};
+
+/// Asked for in this order: a Substrate node may also have the API of Ethereum, and not the other way round.
+const WITH_API: [Software; 7] = [
+    Software::CometBft,
+    Software::Beacon,
+    Software::Substrate,
+    Software::OpNode,
+    Software::Solana,
+    Software::Execution,
+    Software::Chainlink,
+];
+
+/// A port with the APIs to try there, the likeliest first; none for a page of metrics.
+pub(crate) type Candidate = (Port, Vec<Software>);
+
+/// The settings that name the port of an API or of metrics.
+const fn list_port_settings(software: Software, is_metrics: bool) -> &'static [&'static str] {
+    match software {
+        _ if is_metrics => &[
+            "metrics-port",
+            "monitoring-port",
+            "prometheus-port",
+            "telemetry-port",
+            "metricsport",
+            "debug-addr",
+            "debugaddr",
+            "metrics-listen-addr",
+            "instrumentation-prometheus-listen-addr",
+        ],
+        Software::CometBft => &["rpc-laddr"],
+        Software::Execution => &["http-port", "rpc-http-port", "jsonrpc-port"],
+        Software::Beacon => &["beacon-api-port", "rest-api-port", "rest-port", "grpc-gateway-port", "http-port"],
+        Software::Web3Signer => &["http-listen-port"],
+        Software::Chainlink => &["webserver-httpport", "chainlink-port"],
+        _ => &["rpc-port"],
+    }
+}
+
+impl Container {
+    /// The port that a setting names, or else the one that is usual, or else the one whose name fits.
+    pub fn guess_port(&self, guess: &Guess, is_metrics: bool, declares_ports: bool) -> Option<Port> {
+        let source = guess.software.source(is_metrics);
+        let is_metrics = is_metrics || !guess.software.has_api();
+        let own = guess.client.filter(|of| of.software == guess.software && is_metrics != of.software.has_api());
+        let own = own.map(|client| client.port);
+        let declared = |number: u16| self.ports.iter().find(|port| port.1 == number).cloned();
+        let setting = self.settings.find(list_port_settings(guess.software, is_metrics)).and_then(Setting::port);
+        if !declares_ports {
+            let number = setting.or(own).or(source.usual_ports().first().copied())?;
+            return Some(declared(number).unwrap_or((None, number)));
+        }
+        if let Some(port) =
+            setting.and_then(declared).filter(|port| !self.is_private(port)).or(own.and_then(declared))
+        {
+            return Some(port);
+        }
+
+        let open: Vec<_> = self.ports.iter().filter(|port| !self.is_private(port)).cloned().collect();
+        // The REST API of Cosmos, and the gRPC of Prysm.
+        let is_another_api = |port: &&Port| {
+            matches!((guess.software, port.1), (Software::CometBft, 1317) | (Software::Beacon, 4000))
+        };
+        let by_name = source.list_likely_ports(&open).into_iter().filter_map(|likely| {
+            open.iter().find(|(name, number)| match &likely {
+                PortName::Name(wanted) => name.as_ref() == Some(wanted),
+                PortName::Number(wanted) => number == wanted,
+            })
+        });
+        by_name.into_iter().find(|port| !is_another_api(port)).cloned()
+    }
+
+    /// Of software that is not recognised, only ports that look like those of a node: others get no POST from us.
+    pub fn list_candidates(&self, guesses: &[Guess], declares_ports: bool) -> Vec<Candidate> {
+        let mut candidates: Vec<Candidate> = Vec::new();
+        let mut add = |port: Port, apis: Vec<Software>| {
+            if !self.is_no_node()
+                && !self.is_private(&port)
+                && candidates.iter().all(|(known, _)| known.1 != port.1)
+            {
+                candidates.push((port, apis));
+            }
+        };
+        let holds_keys = |guess: &Guess| !guess.software.has_api() || guess.software == Software::Web3Signer;
+        for guess in guesses {
+            if holds_keys(guess) {
+                self.guess_port(guess, true, declares_ports).into_iter().for_each(|port| add(port, Vec::new()));
+            } else if let Some(port) = self.guess_port(guess, false, declares_ports) {
+                add(port, [&[guess.software], &WITH_API[..]].concat());
+            }
+        }
+        let is_node = self.has_peer_port() || !guesses.is_empty();
+        for port in &self.ports {
+            let name = port.0.as_deref().unwrap_or_default();
+            let is_usual = |software: &Software| software.source(false).usual_ports().contains(&port.1);
+            let is_api = name.contains("rpc") || WITH_API.iter().any(is_usual) || (is_node && is_api_name(name));
+            if is_metrics_name(name) {
+                add(port.clone(), Vec::new());
+            } else if is_api && !guesses.iter().any(holds_keys) {
+                add(port.clone(), WITH_API.into());
+            }
+        }
+        candidates
+    }
+}
+
+impl Workload {
+    /// By name where that is unambiguous: the pods may differ in their numbers.
+    pub(crate) fn name_port(&self, (name, number): &Port) -> PortName {
+        let declared = self.list_declared_ports();
+        let is_unique = |name: &&String| declared.iter().filter(|port| port.0.as_ref() == Some(name)).count() == 1;
+        name.as_ref().filter(is_unique).cloned().map_or(PortName::Number(*number), PortName::Name)
+    }
+}

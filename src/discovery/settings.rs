@@ -1,0 +1,206 @@
+//! What a container is started with: its command line, its variables, and the files of its `ConfigMap`s.
+
+use std::collections::BTreeMap;
+
+use super::slug;
+
+/// After these words, the next one is the program.
+const BEFORE_A_PROGRAM: [&str; 14] =
+    [";", "&&", "||", "&", "exec", "then", "else", "do", "--", "tini", "dumb-init", "node", "sh", "bash"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    Flag,
+    Variable,
+    File,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Setting {
+    /// As a slug.
+    pub name: String,
+    /// Empty for a flag without one.
+    pub value: String,
+    origin: Origin,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Settings {
+    /// In lower case and without their folders.
+    pub programs: Vec<String>,
+    /// The words that follow a program before its first flag.
+    pub subcommands: Vec<String>,
+    pub all: Vec<Setting>,
+}
+
+impl Settings {
+    /// `files`: by name.
+    pub fn read(
+        command: &[&str],
+        arguments: &[&str],
+        variables: &BTreeMap<&str, &str>,
+        files: &[(&str, &str)],
+    ) -> Self {
+        let mut settings = Self::default();
+        // Without a command, the first argument may be the program or a subcommand of the image's own.
+        let first = arguments.iter().take_while(|word| command.is_empty() && !word.starts_with('-'));
+        settings.subcommands.extend(first.map(|word| (*word).to_owned()));
+        let parts = command.iter().chain(arguments).map(|part| split_words(part));
+        let line: Vec<_> = parts.flatten().collect();
+        settings.read_command(&line, variables, true);
+        for (name, text) in files {
+            if text.starts_with("#!") || name.rsplit('.').next() == Some("sh") {
+                // Other scripts are those of probes and init containers.
+                let is_started = line.iter().any(|word| word.ends_with(name));
+                settings.read_command(&split_words(text), variables, is_started);
+            } else {
+                settings.read_file(name, text);
+            }
+        }
+        for (name, value) in variables {
+            settings.add(name, value, Origin::Variable);
+            if value.starts_with("--") {
+                settings.read_command(&split_words(value), variables, false);
+            }
+        }
+        settings
+    }
+
+    fn add(&mut self, name: &str, value: &str, origin: Origin) {
+        self.all.push(Setting { name: slug(name), value: value.to_owned(), origin });
+    }
+
+    fn read_command(&mut self, words: &[String], variables: &BTreeMap<&str, &str>, has_programs: bool) {
+        let (mut is_program, mut is_subcommand) = (true, false);
+        for (at, word) in words.iter().enumerate() {
+            let name = word.rsplit('/').next().unwrap_or(word);
+            if BEFORE_A_PROGRAM.contains(&name) {
+                // `node` is also a subcommand of reth and Chainlink.
+                is_program |= !(is_subcommand && name == "node");
+            } else if word.starts_with("--") {
+                let next =
+                    words.get(at + 1).filter(|next| !next.starts_with('-') && *next != ";" && *next != "&&");
+                let (name, value) = word.split_once('=').unwrap_or((word, next.map_or("", String::as_str)));
+                self.add(name, &expand(value, variables), Origin::Flag);
+                (is_program, is_subcommand) = (false, false);
+            } else if word.starts_with('-') || word.contains('=') || !has_programs {
+                // An option of the shell, or a variable that is set for the program.
+            } else if is_program {
+                self.programs.push(name.to_ascii_lowercase());
+                (is_program, is_subcommand) = (false, true);
+            } else if is_subcommand {
+                self.subcommands.push(word.clone());
+            }
+        }
+    }
+
+    /// Reads the lines `name = value` of TOML and `name: value` of YAML and JSON. A section of TOML is part of the name.
+    fn read_file(&mut self, file: &str, text: &str) {
+        let (mut section, mut last) = ("", file);
+        for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#') && line.len() < 2048) {
+            if line.starts_with('[') {
+                section = line;
+            } else if let Some((name, value)) = line.split_once(['=', ':']) {
+                // An address alone on its line is an item of the list before it.
+                let (name, value) = if value.starts_with("//") { (last, line) } else { (name, value) };
+                last = name;
+                let value = value.split(" #").next().unwrap_or(value);
+                self.add(&format!("{section}-{name}"), value.trim_matches([' ', '"', '\'', ',']), Origin::File);
+            }
+        }
+    }
+
+    /// The settings with one of these names, flags first. A variable may have a prefix.
+    pub fn find_all<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = &'a Setting> {
+        self.all.iter().filter(|setting| {
+            let has_prefix = |name| setting.name.strip_suffix(name).is_some_and(|prefix| prefix.ends_with('-'));
+            names.iter().any(|name| {
+                setting.name == *name
+                    || (setting.origin == Origin::Variable && name.contains('-') && has_prefix(*name))
+            })
+        })
+    }
+
+    /// The first of these names whose value is known.
+    pub fn find<'a>(&'a self, names: &'a [&str]) -> Option<&'a Setting> {
+        let is_known = |setting: &&Setting| !setting.value.is_empty() && !setting.value.contains('$');
+        names.chunks(1).find_map(|name| self.find_all(name).find(is_known))
+    }
+
+    /// The first one that is present and not switched off.
+    pub fn find_enabled<'a>(&'a self, names: &'a [&str]) -> Option<&'a Setting> {
+        self.find_all(names).find(|setting| {
+            let is_off = ["false", "0", "no", "[]"].contains(&setting.value.to_ascii_lowercase().as_str());
+            !is_off && (setting.origin == Origin::Flag || !setting.value.is_empty())
+        })
+    }
+
+    pub fn has_flags(&self) -> bool {
+        self.all.iter().any(|setting| setting.origin == Origin::Flag)
+    }
+
+    pub fn has_subcommand(&self, names: &[&str]) -> bool {
+        self.subcommands.iter().any(|word| names.contains(&word.as_str()))
+    }
+}
+
+impl Setting {
+    /// Of `8545`, `:8545` and `tcp://0.0.0.0:8545`.
+    pub fn port(&self) -> Option<u16> {
+        self.value.rsplit(':').next()?.parse().ok().filter(|port| *port > 0)
+    }
+
+    /// Its name for a comment. Values are never printed: they may be secrets.
+    pub fn describe(&self) -> String {
+        match self.origin {
+            Origin::Flag => format!("the flag {}", self.name),
+            Origin::Variable => format!("the variable {}", self.name.replace('-', "_").to_ascii_uppercase()),
+            Origin::File => format!("{} in a ConfigMap", self.name),
+        }
+    }
+}
+
+/// Roughly as a shell would. The end of a command is the word `;`.
+fn split_words(script: &str) -> Vec<String> {
+    let joined = script.replace("\\\r\n", " ").replace("\\\n", " ");
+    let lines = joined.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let spaced = lines.collect::<Vec<_>>().join(" ; ").replace(';', " ; ").replace(['"', '\''], "");
+    spaced.split_whitespace().map(str::to_owned).collect()
+}
+
+/// Replaces `$(NAME)`, `${NAME}` and `$NAME` where the container has that variable.
+fn expand(value: &str, variables: &BTreeMap<&str, &str>) -> String {
+    let mut parts = value.split('$');
+    let mut expanded = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let inner = part.trim_start_matches(['(', '{']);
+        let end =
+            inner.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(inner.len());
+        let (name, rest) = inner.split_at(end);
+        let rest = if inner.len() < part.len() { rest.strip_prefix([')', '}']) } else { Some(rest) };
+        match variables.get(name).zip(rest) {
+            Some((known, rest)) => expanded.extend([*known, rest]),
+            None => expanded.extend(["$", part]),
+        }
+    }
+    expanded
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_are_found_in_scripts_variables_and_files() {
+        let script =
+            "set -e\n# exec besu\nA=b exec /bin/reth node \\\n --http.port ${PORT} --chain='hoodi' --mine=false";
+        let files = [("config.toml", "[rpc]\nladdr = \"tcp://0.0.0.0:36657\" # all")];
+        let variables = BTreeMap::from([("PORT", "9"), ("OP_NODE_RPC_PORT", "7")]);
+        let settings = Settings::read(&["sh", "-ac"], &[script], &variables, &files);
+        assert_eq!(settings.programs, ["set", "reth"]);
+        let port = |name| settings.find(&[name]).and_then(Setting::port);
+        assert_eq!([port("http-port"), port("rpc-laddr"), port("rpc-port")], [Some(9), Some(36657), Some(7)]);
+        assert_eq!(settings.find(&["chain"]).unwrap().value, "hoodi");
+        assert!(settings.find_enabled(&["mine"]).is_none());
+    }
+}

@@ -1,0 +1,71 @@
+//! The table of what was found, for a person.
+
+use std::fmt::Write as _;
+
+use mainstay_core::signal::text::line;
+
+use super::{Proposal, Silence, advice::Advice, examine::Component};
+
+const HEADINGS: [&str; 9] =
+    ["NAMESPACE", "WORKLOAD", "PODS", "SOFTWARE", "NETWORK", "ROLE", "PORT", "FOUND BY", "MAINSTAY CAN"];
+
+#[derive(Debug)]
+pub(crate) struct Row {
+    cells: [String; HEADINGS.len()],
+    change: String,
+}
+
+impl Row {
+    pub fn of(component: &Component<'_>, network: &str, advice: Advice) -> Self {
+        let workload = component.workload;
+        let found_by = match (&component.answer, component.silence) {
+            (Some(_), _) => "answer",
+            (None, Some(Silence::NoAnswer | Silence::Refused)) => "guess: no answer",
+            (None, _) => "guess",
+        };
+        let cells = [
+            workload.namespace.clone(),
+            workload.name.clone(),
+            workload.replicas.to_string(),
+            component.guess.software.name().into(),
+            network.into(),
+            format!("{:?}", component.role.value),
+            component.endpoint.as_ref().map_or_else(|| "none".into(), |endpoint| endpoint.port.value.to_string()),
+            found_by.into(),
+            advice.can.into(),
+        ];
+        Self { cells: cells.map(|cell| line(&cell)), change: advice.change }
+    }
+}
+
+impl Proposal {
+    pub fn format_table(&self) -> String {
+        let headings = HEADINGS.map(str::to_owned);
+        let all = || [&headings].into_iter().chain(self.rows.iter().map(|row| &row.cells));
+        let width = |column: usize| all().map(|cells| cells[column].chars().count()).max().unwrap_or(0);
+        let widths: Vec<_> = (0..HEADINGS.len()).map(width).collect();
+        let mut table = String::new();
+        for cells in all().filter(|_| self.has_findings()) {
+            let padded: Vec<_> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+            let _ = writeln!(table, "{}", padded.join("  ").trim_end());
+        }
+        let mut changes = Vec::<(&str, Vec<String>)>::new();
+        for Row { cells: [namespace, name, ..], change } in self.rows.iter().filter(|row| !row.change.is_empty()) {
+            let workload = format!("{namespace}/{name}");
+            match changes.iter_mut().find(|(known, _)| known == change) {
+                Some((_, workloads)) => workloads.extend((!workloads.contains(&workload)).then_some(workload)),
+                None => changes.push((change, vec![workload])),
+            }
+        }
+        if !changes.is_empty() {
+            table += "\nTo let Mainstay do more:\n";
+        }
+        for (change, workloads) in changes {
+            let _ = writeln!(table, "  {}: {}", workloads.join(", "), line(change));
+        }
+        for note in &self.notes {
+            let _ = write!(table, "\n{}\n", line(note));
+        }
+        table
+    }
+}

@@ -1,0 +1,94 @@
+//! Prints resources as a person would write them, with a comment on each guess. No YAML library writes comments.
+
+use std::fmt::Write as _;
+
+use mainstay_core::signal::text::line;
+use serde_json::{Value, json};
+
+use super::Proposal;
+
+/// What YAML 1.1, and so kubectl, would not read as text.
+const NOT_TEXT: [&str; 9] = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
+
+#[derive(Debug)]
+pub(crate) struct Resource {
+    /// The comment above it.
+    pub about: String,
+    object: Value,
+    /// Those of its spec, in their order.
+    lines: Vec<String>,
+}
+
+fn format_comment(guess: Option<&str>) -> String {
+    guess.map(|from| format!("  # guess: {}", line(from))).unwrap_or_default()
+}
+
+/// In flow style. JSON is YAML, so whatever is not plainly a word is written as JSON.
+fn format_value(value: &Value) -> String {
+    match value {
+        Value::String(text) => {
+            let is_word = text.starts_with(|first: char| first.is_ascii_alphabetic())
+                && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./".contains(letter))
+                && !NOT_TEXT.contains(&text.to_ascii_lowercase().as_str());
+            let is_duration = text.parse::<mainstay_resources::Duration>().is_ok();
+            if is_word || is_duration { text.clone() } else { value.to_string() }
+        }
+        Value::Array(all) => format!("[{}]", all.iter().map(format_value).collect::<Vec<_>>().join(", ")),
+        Value::Object(fields) => {
+            let mut fields: Vec<_> = fields.iter().collect();
+            fields.sort_by_key(|(name, _)| !["name", "policy", "port", "matchLabels"].contains(&name.as_str()));
+            let field =
+                |(name, value): (&String, _)| format!("{}: {}", format_value(&json!(name)), format_value(value));
+            format!("{{{}}}", fields.into_iter().map(field).collect::<Vec<_>>().join(", "))
+        }
+        other => other.to_string(),
+    }
+}
+
+impl Resource {
+    pub fn new(kind: &str, metadata: Value) -> Self {
+        let version = format!("{}/{}", mainstay_resources::GROUP, mainstay_resources::VERSION);
+        let mut object = json!({"apiVersion": version, "kind": kind, "spec": {}});
+        object["metadata"] = metadata;
+        Self { about: String::new(), object, lines: Vec::new() }
+    }
+
+    pub fn set(&mut self, field: &str, value: Value, guess: Option<&str>) {
+        self.lines.push(format!("{field}: {}{}", format_value(&value), format_comment(guess)));
+        self.object["spec"][field] = value;
+    }
+
+    /// Adds to a list. No other field may be set between its items.
+    pub fn push(&mut self, field: &str, item: Value, guess: Option<&str>) {
+        let written = format!("- {}{}", format_value(&item), format_comment(guess));
+        if let Some(list) = self.object["spec"][field].as_array_mut() {
+            list.push(item);
+        } else {
+            self.lines.push(format!("{field}:"));
+            self.object["spec"][field] = json!([item]);
+        }
+        self.lines.push(written);
+    }
+
+    pub fn remark(&mut self, remark: &str) {
+        self.lines.push(format!("# {}", line(remark)));
+    }
+}
+
+impl Proposal {
+    pub fn format_yaml(&self) -> String {
+        let documents = self.resources.iter().map(|Resource { about, object, lines }| {
+            let mut document = if about.is_empty() { String::new() } else { format!("# {}\n", line(about)) };
+            for field in ["apiVersion", "kind", "metadata"] {
+                let _ = writeln!(document, "{field}: {}", format_value(&object[field]));
+            }
+            document + "spec:\n  " + &lines.join("\n  ") + "\n"
+        });
+        documents.collect::<Vec<_>>().join("---\n")
+    }
+
+    /// The same as a `List`, without comments.
+    pub fn to_list(&self) -> Value {
+        json!({"apiVersion": "v1", "kind": "List", "items": self.resources.iter().map(|of| &of.object).collect::<Vec<_>>()})
+    }
+}
