@@ -1,6 +1,7 @@
 //! `mainstay discover`: finds blockchain software in a cluster or in manifests, and prints Networks and policies for it.
 
 mod connections;
+mod manifests;
 mod objects;
 
 use std::process::ExitCode;
@@ -9,7 +10,7 @@ use futures::{StreamExt as _, stream};
 use mainstay_discovery::{Inventory, Proposal, Workload, examine, examine_without_ports, propose};
 
 use super::{
-    api_server, files,
+    api_server,
     output::{self, Output},
     progress::Progress,
     terminal::{CliError, block_on, print, print_to_stderr, warn},
@@ -93,17 +94,7 @@ fn select<'a>(inventory: &'a Inventory, args: &Args) -> Vec<&'a Workload> {
 }
 
 fn discover_in_files(args: &Args, paths: &[String]) -> Result<Proposal, CliError> {
-    let mut objects = Vec::new();
-    for (name, text) in files::read_manifests(paths)? {
-        let (documents, error) = mainstay_manifests::rendered_documents(&text);
-        if let Some(error) = error {
-            let line = error.line.map(|line| format!(":{line}")).unwrap_or_default();
-            return Err(
-                format!("{name}{line}: {}; render charts first, with `helm template`", error.message).into()
-            );
-        }
-        objects.extend(documents.into_iter().map(|document| document.value));
-    }
+    let objects = manifests::read_objects(paths)?;
     let inventory = Inventory::of(objects, args.namespace.first().map_or("default", String::as_str));
     // Here `-n` names the namespace of manifests without one, and hides no others.
     let workloads = inventory.workloads.iter().filter(|workload| workload.has_labels(&args.selector));

@@ -170,7 +170,9 @@ pub fn main() -> ExitCode {
 
 /// Ends the process after help or a usage error.
 fn parse_arguments() -> Cli {
-    let matches = command().color(colour::peek_choice()).get_matches();
+    let matches = command()
+        .color(colour::peek_choice())
+        .get_matches_from(namespaces::move_flags_behind_command(std::env::args_os()));
     Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
 }
 

@@ -29,3 +29,21 @@ where
         None => Api::all(client.clone()),
     }
 }
+
+/// kubectl takes `-n` and `-A` also before the command. Here they belong to the commands that have them.
+pub fn move_flags_behind_command(arguments: impl Iterator<Item = std::ffi::OsString>) -> Vec<std::ffi::OsString> {
+    let mut arguments: Vec<_> = arguments.collect();
+    let (mut moved, mut at) = (Vec::new(), 1);
+    while let Some(word) = arguments.get(at).and_then(|word| word.to_str()).filter(|word| word.starts_with('-')) {
+        let has_value = ["-n", "--namespace", "--context", "--kubeconfig", "--color"].contains(&word);
+        let end = arguments.len().min(at + 1 + usize::from(has_value));
+        if ["-n", "--namespace", "-A", "--all-namespaces"].iter().any(|flag| word.starts_with(flag)) {
+            moved.extend(arguments.drain(at..end));
+        } else {
+            at = end;
+        }
+    }
+    let behind = arguments.len().min(at + 1);
+    arguments.splice(behind..behind, moved);
+    arguments
+}

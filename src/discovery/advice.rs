@@ -150,7 +150,7 @@ impl Situation<'_> {
         let (settings, is_metrics) = (&container.settings, endpoint.as_ref().is_some_and(|of| of.is_metrics));
         let names = ADDRESS_SETTINGS.iter().find(|(clients, _)| clients.iter().any(|name| guess.is_client(name)));
         let Some(name) = names.and_then(|(_, names)| names.get(usize::from(is_metrics))) else { return false };
-        let has_file = settings.find_all(&["config", "config-file"]).next().is_some();
+        let has_file = settings.has_any(&["config", "config-file"]);
         settings.find_all(&[*name]).next().map_or_else(
             || guess.is_by_program && guess.software != Software::Beacon && settings.has_flags() && !has_file,
             |address| ["127.0.0.1", "localhost"].contains(&address.value.as_str()),

@@ -132,7 +132,8 @@ pub(crate) fn read_chains(
         Some((by_name(name)?, setting.describe()))
     });
     let by_label = || {
-        workload.labels.iter().find_map(|(key, value)| {
+        // The label of a parachain's node may name its relay chain.
+        workload.labels.iter().filter(|_| settings.find(&["chain"]).is_none()).find_map(|(key, value)| {
             let chain = match slug(key.rsplit('/').next()?).as_str() {
                 "chain-id" | "chainid" => resolve(family, value),
                 "chain" | "network" => by_name(value),
@@ -154,7 +155,13 @@ pub(crate) fn find_default(
     let mut names = workload.labels.values().chain([&workload.name, &workload.namespace]);
     let is_test = names.any(|name| name.contains("testnet") || name.contains("devnet"));
     let mut genesis = container.settings.find_all(OWN_GENESIS);
-    if is_test || genesis.any(|setting| slug(&setting.value) != "mainnet") {
+    // The `--config` of Nethermind is a chain, and that of others a file.
+    let has_own_config = container.settings.find(&["config"]).is_some_and(|of| !of.value.contains(['/', '.']));
+    if is_test
+        || has_own_config
+        || container.settings.has_any(ID_SETTINGS)
+        || genesis.any(|setting| slug(&setting.value) != "mainnet")
+    {
         return None;
     }
     let family = client.software.family();

@@ -127,7 +127,9 @@ impl Container {
                 has_words(&self.image[1], name) || image.ends_with(&format!("-{name}")) || image == *name
             };
             let is_named = client.names.iter().any(|name| runs(name) || in_image(name) || self.name == *name);
-            is_named.then(|| (client, client.names.iter().any(runs)))
+            // A fork may keep the name of its original's program.
+            let mut alike = CLIENTS.iter().filter(|other| other.software == client.software);
+            is_named.then(|| (client, alike.any(|other| other.names.iter().any(runs))))
         })
     }
 
@@ -139,13 +141,26 @@ impl Container {
             || self.settings.has_subcommand(&["boot_node", "bootnode"])
     }
 
+    /// Such as Clef and `EthSigner`, whose API looks like that of a node.
+    pub fn is_named_like_a_signer(&self) -> bool {
+        let mut names = self.settings.programs.iter().chain([&self.image[1], &self.name]);
+        self.find_client().is_none_or(|(_, is_by_program)| !is_by_program)
+            && names.any(|name| ["signer", "clef", "kms", "dirk", "vault"].iter().any(|part| name.contains(part)))
+    }
+
     pub fn may_be_relevant(&self) -> bool {
-        !self.is_no_node() && (self.find_client().is_some() || self.has_peer_port() || !self.guess().is_empty())
+        !self.is_no_node()
+            && (self.find_client().is_some()
+                || self.settings.has_subcommand(&["start"])
+                || self.has_peer_port()
+                || !self.guess().is_empty())
     }
 
     /// Erigon runs two kinds of software in one container.
     pub fn guess(&self) -> Vec<Guess> {
-        let guess = if self.is_no_node() { None } else { self.guess_by_client().or_else(|| self.guess_by_port()) };
+        let guess = self.guess_by_client().or_else(|| self.guess_by_settings()).or_else(|| self.guess_by_port());
+        let guess = guess
+            .filter(|guess| !(self.is_no_node() || (guess.software.is_node() && self.is_named_like_a_signer())));
         let has_beacon_api = self.settings.find_enabled(&["beacon-api", "beacon-api-port"]).is_some();
         let beacon = guess.clone().filter(|guess| guess.is_client("erigon") && has_beacon_api);
         guess.into_iter().chain(beacon.map(|erigon| Guess { software: Beacon, ..erigon })).collect()
@@ -162,29 +177,41 @@ impl Container {
             HyperlaneRelayer if runs_validator => HyperlaneValidator,
             software => software,
         };
-        // Other products have the names Hermes, Lighthouse and Solana in their images, too.
+        // Other products have the names Hermes, Lighthouse and Solana, too.
+        let is_by_program = is_by_program
+            && (!["hermes", "lighthouse"].contains(&client.names[0])
+                || software == ValidatorClient
+                || settings.has_subcommand(&NODE_COMMANDS));
         let usual = software.source(false).usual_ports();
         let is_plausible = is_by_program
             || !(software.is_node() || software == Hermes)
             || self.has_peer_port()
             || self.ports.iter().any(|(_, number)| *number == client.port || usual.contains(number))
             || settings.has_subcommand(&NODE_COMMANDS)
-            || settings.find_all(&["datadir", "data-dir", "base-path", "ledger"]).next().is_some()
-            || (self.ports.is_empty() && settings.has_flags());
+            || settings.has_any(&["datadir", "data-dir", "base-path", "ledger", "home"])
+            || (self.ports.is_empty() && settings.has_flags() && client.names[0] != "lighthouse");
         let from = format!("its {} is {}", if is_by_program { "program" } else { "image" }, client.names[0]);
         is_plausible.then_some(Guess { software, client: Some(client), from, is_by_program })
     }
 
+    /// By flags that only one kind of software has.
+    fn guess_by_settings(&self) -> Option<Guess> {
+        let kinds: [(&[&str], Software); 5] = [
+            (&["priv-validator-laddr", "rpc-laddr", "p2p-laddr", "minimum-gas-prices", "p2p-seeds"], CometBft),
+            (&["collator", "unsafe-rpc-external", "rpc-external", "prometheus-external"], Substrate),
+            (&["authrpc-jwtsecret", "syncmode", "gcmode", "http-vhosts"], Execution),
+            (&["beacon-nodes", "beacon-rpc-provider", "beacon-node-api-endpoint"], ValidatorClient),
+            (&["vote-account", "no-voting", "known-validator"], Solana),
+        ];
+        kinds.into_iter().find_map(|(names, software)| {
+            let from = self.settings.find_all(names).next()?.describe();
+            // Monitors name beacon nodes, too.
+            let fits = software != ValidatorClient || self.settings.has_subcommand(&VALIDATOR_COMMANDS);
+            fits.then_some(Guess { software, client: None, from, is_by_program: false })
+        })
+    }
+
     fn guess_by_port(&self) -> Option<Guess> {
-        let guess = |software, from| Guess { software, client: None, from, is_by_program: false };
-        if let Some(flag) =
-            self.settings.find_enabled(&["beacon-nodes", "beacon-rpc-provider", "beacon-node-api-endpoint"])
-        {
-            return self
-                .settings
-                .has_subcommand(&VALIDATOR_COMMANDS)
-                .then(|| guess(ValidatorClient, flag.describe()));
-        }
         let numbers = [
             (26657, CometBft),
             (26656, CometBft),
@@ -195,6 +222,6 @@ impl Container {
         ];
         let (number, software) =
             numbers.into_iter().find(|(number, _)| self.ports.iter().any(|port| port.1 == *number))?;
-        Some(guess(software, format!("it has the port {number}")))
+        Some(Guess { software, client: None, from: format!("it has the port {number}"), is_by_program: false })
     }
 }

@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use super::{has_words, items, settings::Settings, slug, text};
 
-/// Words in the names of settings whose port is not for us, whatever its name and number.
+/// Parts of the names of settings whose port is not for us, whatever its name and number.
 const PRIVATE_SETTINGS: [&str; 9] =
-    ["authrpc", "engine", "priv-validator", "keymanager", "validator-api", "p2p", "discovery", "gossip", "signer"];
+    ["auth", "engine", "priv-validator", "keymanager", "validator-api", "p2p", "discovery", "gossip", "signer"];
 
 pub(crate) type Port = (Option<String>, u16);
 
@@ -21,6 +21,12 @@ pub(crate) struct Container {
     /// Those of TCP.
     pub ports: Vec<Port>,
     pub settings: Settings,
+    /// Whether it has a `ConfigMap` that was not read, and so may have further settings.
+    pub has_unread_settings: bool,
+    /// The name of a volume that seems to hold the keys of a validator.
+    pub key_volume: Option<String>,
+    /// Those of its probes that speak HTTP.
+    pub probed_ports: Vec<Value>,
 }
 
 /// The containers that keep running.
@@ -44,7 +50,20 @@ pub(crate) fn list_config_maps<'a>(container: &'a Value, pod_spec: &'a Value) ->
     let volumes = items(&pod_spec["volumes"]).iter().filter(is_mounted);
     let sources = volumes.flat_map(|volume| items(&volume["projected"]["sources"]).iter().chain([volume]));
     let variables = items(&container["envFrom"]).iter().filter_map(|from| from["configMapRef"]["name"].as_str());
-    (sources.filter_map(|source| source["configMap"]["name"].as_str()).collect(), variables.collect())
+    let mounted = sources.filter_map(|source| source["configMap"]["name"].as_str());
+    // Every pod has this one, with the token of its account.
+    (mounted.filter(|name| *name != "kube-root-ca.crt").collect(), variables.collect())
+}
+
+fn find_key_volume(container: &Value, pod_spec: &Value) -> Option<String> {
+    let holds_keys = |mount: &&Value| {
+        let volume = items(&pod_spec["volumes"]).iter().find(|volume| volume["name"] == mount["name"]);
+        let is_secret = volume.is_some_and(|volume| volume["secret"].is_object() || volume["csi"].is_object());
+        let place = slug(&format!("{mount} {}", volume.map_or(&Value::Null, |volume| &volume["secret"]["items"])));
+        let names = |words: &[&str]| words.iter().any(|words| has_words(&place, words));
+        names(&["priv-validator-key"]) || (is_secret && names(&["validators", "keystore", "keystores"]))
+    };
+    items(&container["volumeMounts"]).iter().find(holds_keys).map(|mount| text(&mount["name"]).to_owned())
 }
 
 impl Container {
@@ -59,6 +78,9 @@ impl Container {
             data.map(|(name, value)| (name.as_str(), text(value))).collect()
         };
         let (mounted, with_variables) = list_config_maps(container, pod_spec);
+        let has_unread_settings = mounted.iter().chain(&with_variables).any(|name| config_map(name).is_none());
+        let probes = ["readinessProbe", "livenessProbe", "startupProbe"]
+            .map(|probe| container[probe]["httpGet"]["port"].clone());
         let mut variables = BTreeMap::from_iter(entries(with_variables));
         for variable in items(&container["env"]) {
             // A variable from a Secret is present, with a value that is not known.
@@ -72,6 +94,9 @@ impl Container {
             name: text(&container["name"]).to_owned(),
             image: [slug(path.next().unwrap_or_default()), repository],
             ports: list_ports(container).collect(),
+            has_unread_settings,
+            key_volume: find_key_volume(container, pod_spec),
+            probed_ports: probes.into(),
             settings: Settings::read(&command, &arguments, &variables, &entries(mounted)),
         }
     }
@@ -83,7 +108,7 @@ impl Container {
             || settings.any(|setting| {
                 ["port", "addr", "address"].iter().any(|end| setting.name.ends_with(end))
                     && !is_metrics_name(&setting.name)
-                    && PRIVATE_SETTINGS.iter().any(|words| has_words(&setting.name, words))
+                    && PRIVATE_SETTINGS.iter().any(|part| setting.name.contains(part))
             })
     }
 

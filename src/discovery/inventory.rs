@@ -94,7 +94,7 @@ impl Inventory {
             let containers = list_containers(&workload.pod_spec).zip(&workload.containers);
             for (container, _) in containers.filter(|(_, read)| read.may_be_relevant()) {
                 let (mounted, with_variables) = list_config_maps(container, &workload.pod_spec);
-                let names = mounted.into_iter().chain(with_variables).filter(|name| *name != "kube-root-ca.crt");
+                let names = mounted.into_iter().chain(with_variables);
                 wanted.extend(names.map(|name| (workload.namespace.clone(), name.to_owned())));
             }
         }

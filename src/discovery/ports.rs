@@ -40,7 +40,7 @@ const fn list_port_settings(software: Software, is_metrics: bool) -> &'static [&
             "instrumentation-prometheus-listen-addr",
         ],
         Software::CometBft => &["rpc-laddr"],
-        Software::Execution => &["http-port", "rpc-http-port", "jsonrpc-port"],
+        Software::Execution => &["http-port", "rpc-http-port", "jsonrpc-port", "node-httpport"],
         Software::Beacon => &["beacon-api-port", "rest-api-port", "rest-port", "grpc-gateway-port", "http-port"],
         Software::Web3Signer => &["http-listen-port"],
         Software::Chainlink => &["webserver-httpport", "chainlink-port"],
@@ -58,11 +58,16 @@ impl Container {
         let declared = |number: u16| self.ports.iter().find(|port| port.1 == number).cloned();
         let setting = self.settings.find(list_port_settings(guess.software, is_metrics)).and_then(Setting::port);
         if !declares_ports {
-            let number = setting.or(own).or(source.usual_ports().first().copied())?;
+            // tmkms has no metrics, and Horcrux only on request.
+            let usual = own
+                .or(source.usual_ports().first().copied())
+                .filter(|_| guess.software != Software::CometBftSigner);
+            let number = setting.or(usual)?;
             return Some(declared(number).unwrap_or((None, number)));
         }
-        if let Some(port) =
-            setting.and_then(declared).filter(|port| !self.is_private(port)).or(own.and_then(declared))
+        if let Some(port) = setting.and_then(declared).filter(|port| !self.is_private(port)).or(own
+            .and_then(declared)
+            .filter(|port| guess.software == Software::Web3Signer || !self.is_private(port)))
         {
             return Some(port);
         }
@@ -104,10 +109,14 @@ impl Container {
         for port in &self.ports {
             let name = port.0.as_deref().unwrap_or_default();
             let is_usual = |software: &Software| software.source(false).usual_ports().contains(&port.1);
-            let is_api = name.contains("rpc") || WITH_API.iter().any(is_usual) || (is_node && is_api_name(name));
+            let is_api = name.contains("rpc")
+                || WITH_API.iter().any(is_usual)
+                || (is_node
+                    && (is_api_name(name)
+                        || self.probed_ports.iter().any(|probed| *probed == port.1 || *probed == name)));
             if is_metrics_name(name) {
                 add(port.clone(), Vec::new());
-            } else if is_api && !guesses.iter().any(holds_keys) {
+            } else if is_api && !guesses.iter().any(holds_keys) && !self.is_named_like_a_signer() {
                 add(port.clone(), WITH_API.into());
             }
         }

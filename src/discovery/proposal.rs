@@ -61,6 +61,7 @@ pub(crate) struct Network<'a> {
 pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existing: bool) -> Proposal {
     let mut examined = examined;
     examined.sort_by_key(|of| (&of.workload.namespace, &of.workload.name, &of.workload.kind));
+    let notes = describe_others(&examined).into_iter().collect();
     let mut components: Vec<_> = examined.into_iter().flat_map(|of| of.components).collect();
     let pairs = find_pairs(inventory, &components);
     let existing = |kind, namespace: &str| if keeps_existing { inventory.list(kind, namespace) } else { &[] };
@@ -87,7 +88,7 @@ pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existin
             .push(policy.map_or_else(|| take_name(&wanted, taken), |of| text(&of["metadata"]["name"]).to_owned()));
     }
 
-    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), notes: Vec::new() };
+    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), notes };
     let (mut policies, mut used) = (Vec::new(), BTreeMap::<&Chain, BTreeSet<&str>>::new());
     for (at, component) in components.iter().enumerate() {
         let (workload, network) = (component.workload, &networks[&chains[at]]);
@@ -125,6 +126,23 @@ pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existin
         proposal.notes.push(format!("The pods of a {kind} are not in its manifest: run discover on the cluster."));
     }
     proposal
+}
+
+/// So that a node that was missed is noticed.
+fn describe_others(examined: &[Examined<'_>]) -> Option<String> {
+    const NAMED: usize = 12;
+    let others = examined.iter().filter(|of| of.components.is_empty());
+    let mut others: Vec<_> = others
+        .map(|of| of.workload)
+        .filter(|of| of.containers.iter().any(|of| !of.is_no_node() && !of.is_named_like_a_signer()))
+        .collect();
+    // Nodes keep data.
+    others.sort_by_key(|workload| workload.kind != "StatefulSet");
+    let names: Vec<_> = others.iter().take(NAMED).map(|of| format!("{}/{}", of.namespace, of.name)).collect();
+    let more =
+        others.len().checked_sub(NAMED + 1).map(|more| format!(" and {} more", more + 1)).unwrap_or_default();
+    (!names.is_empty())
+        .then(|| format!("Not recognised: {}{more}. If one is a node, name its API port `rpc`.", names.join(", ")))
 }
 
 /// The chain of each component: its own answer or setting, or that of a partner, or else a default.

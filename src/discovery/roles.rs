@@ -15,10 +15,15 @@ const ROLE_LABELS: [&str; 6] = ["role", "type", "node-type", "mode", "component"
 /// These make no blocks without a flag or a consensus client. Besu and Nethermind may, on a chain of authorities.
 const FOLLOWING_CLIENTS: [&str; 7] = ["geth", "reth", "erigon", "op-geth", "bsc", "bor", "nitro"];
 
+/// No file makes these sign: they have a validator client of their own, or a consensus client that decides.
+const WITHOUT_KEYS: [&str; 7] = ["geth", "reth", "erigon", "op-geth", "lighthouse", "beacon-chain", "lodestar"];
+
 const fn list_signing_settings(software: Software) -> &'static [&'static str] {
     match software {
         Software::CometBft => &["priv-validator-laddr"],
-        Software::Substrate => &["validator", "collator"],
+        Software::Substrate => {
+            &["validator", "collator", "dev", "alice", "bob", "charlie", "dave", "eve", "ferdie"]
+        }
         Software::Solana => &["vote-account"],
         Software::OpNode => &["sequencer-enabled"],
         Software::Beacon => &[
@@ -30,7 +35,17 @@ const fn list_signing_settings(software: Software) -> &'static [&'static str] {
             "validator-api-enabled",
             "keymanager",
         ],
-        _ => &["mine", "miner-enabled", "mining-enabled", "dev", "node-sequencer", "node-staker-enable"],
+        _ => &[
+            "mine",
+            "miner-enabled",
+            "miner-mine",
+            "init-ismining",
+            "keystore-blockauthoraccount",
+            "mining-enabled",
+            "dev",
+            "node-sequencer",
+            "node-staker-enable",
+        ],
     }
 }
 
@@ -62,10 +77,22 @@ pub(crate) fn choose_role(
     if let Some(setting) = settings.find_enabled(list_signing_settings(software)) {
         return Fact::guessed(Role::Validator, setting.describe());
     }
+    if let Some(volume) = container.key_volume.as_ref().filter(|_| software != Software::Execution) {
+        return Fact::guessed(Role::Validator, format!("its volume {volume} seems to hold keys"));
+    }
+    let cannot_sign = WITHOUT_KEYS.iter().any(|name| guess.is_client(name));
+    if container.has_unread_settings && !cannot_sign && heard.signs.is_none() && software != Software::CometBft {
+        return Fact::guessed(
+            Role::Validator,
+            "one of its ConfigMaps was not read, and in doubt a node is a validator",
+        );
+    }
     let never_signs = match software {
         Software::Beacon | Software::OpNode => true,
         Software::Execution => {
-            FOLLOWING_CLIENTS.iter().any(|name| guess.is_client(name) || heard.version.starts_with(name))
+            FOLLOWING_CLIENTS
+                .iter()
+                .any(|name| guess.is_client(name) || (guess.client.is_none() && heard.version.starts_with(name)))
                 || container.ports.iter().any(|port| port.1 == 8551)
                 || settings.all.iter().any(|setting| setting.name.contains("jwt"))
         }

@@ -8,6 +8,9 @@ use super::slug;
 const BEFORE_A_PROGRAM: [&str; 14] =
     [";", "&&", "||", "&", "exec", "then", "else", "do", "--", "tini", "dumb-init", "node", "sh", "bash"];
 
+/// Subcommands that are recognised also after a flag, whose value they could be.
+const NO_VALUES: [&str; 6] = ["validator_client", "validator-client", "vc", "beacon_node", "bn", "start"];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
     Flag,
@@ -28,7 +31,7 @@ pub(crate) struct Setting {
 pub(crate) struct Settings {
     /// In lower case and without their folders.
     pub programs: Vec<String>,
-    /// The words that follow a program before its first flag.
+    /// The words that follow a program, and are no flags or their values.
     pub subcommands: Vec<String>,
     pub all: Vec<Setting>,
 }
@@ -71,24 +74,29 @@ impl Settings {
     }
 
     fn read_command(&mut self, words: &[String], variables: &BTreeMap<&str, &str>, has_programs: bool) {
-        let (mut is_program, mut is_subcommand) = (true, false);
+        let (mut is_program, mut is_subcommand, mut prefix) = (true, false, "");
         for (at, word) in words.iter().enumerate() {
             let name = word.rsplit('/').next().unwrap_or(word);
-            if BEFORE_A_PROGRAM.contains(&name) {
+            let follows_flag = at > 0 && words[at - 1].starts_with("--") && !words[at - 1].contains('=');
+            if word == "--" && !is_program && !is_subcommand {
+                // What follows is for the relay chain of a parachain's node.
+                prefix = "relay";
+            } else if BEFORE_A_PROGRAM.contains(&name) {
+                prefix = "";
                 // `node` is also a subcommand of reth and Chainlink.
                 is_program |= !(is_subcommand && name == "node");
             } else if word.starts_with("--") {
                 let next =
                     words.get(at + 1).filter(|next| !next.starts_with('-') && *next != ";" && *next != "&&");
                 let (name, value) = word.split_once('=').unwrap_or((word, next.map_or("", String::as_str)));
-                self.add(name, &expand(value, variables), Origin::Flag);
+                self.add(&format!("{prefix}{name}"), &expand(value, variables), Origin::Flag);
                 (is_program, is_subcommand) = (false, false);
             } else if word.starts_with('-') || word.contains('=') || !has_programs {
                 // An option of the shell, or a variable that is set for the program.
             } else if is_program {
                 self.programs.push(name.to_ascii_lowercase());
                 (is_program, is_subcommand) = (false, true);
-            } else if is_subcommand {
+            } else if is_subcommand || !follows_flag || NO_VALUES.contains(&word.as_str()) {
                 self.subcommands.push(word.clone());
             }
         }
@@ -133,6 +141,10 @@ impl Settings {
             let is_off = ["false", "0", "no", "[]"].contains(&setting.value.to_ascii_lowercase().as_str());
             !is_off && (setting.origin == Origin::Flag || !setting.value.is_empty())
         })
+    }
+
+    pub fn has_any(&self, names: &[&str]) -> bool {
+        self.find_all(names).next().is_some()
     }
 
     pub fn has_flags(&self) -> bool {

@@ -52,8 +52,10 @@ impl Connections {
     }
 
     fn note_failure(&self, pod: &Pod, why: &str) -> Silence {
-        let help = if self.api_server.is_some() {
-            "it needs the right to get and create pods/portforward, or --direct where this machine reaches pods"
+        let help = if why.starts_with("403") {
+            "it needs the right to get and create pods/portforward"
+        } else if self.api_server.is_some() {
+            "try --direct where this machine reaches pods"
         } else {
             "leave out --direct to connect through the API server"
         };

@@ -107,7 +107,7 @@ pub(super) async fn read_inventory(
     });
     let read: Vec<_> = read.buffered(REQUESTS_AT_ONCE).collect().await;
     if let Some(error) = read.iter().filter_map(|read| read.as_ref().err()).find(|error| !has_code(error, 404)) {
-        warn(&format!("ConfigMaps were not read, so the settings in them are unknown: {}", reason(error)));
+        warn(&format!("ConfigMaps were not read, so their nodes may count as validators: {}", reason(error)));
     }
     inventory.add_config_maps(read.into_iter().flatten().collect());
     Ok(inventory)

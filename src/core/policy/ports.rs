@@ -12,10 +12,11 @@ const PRIVATE_NAMES: [&str; 19] = [
     "p2p", "peer", "gossip", "disc", "quic", "udp", "priv", "sign", "kms", "key", "valid", "auth", "engine",
     "admin", "raft", "grpc", "socket", "pprof", "debug",
 ];
-/// The same by number: `CometBFT`'s peers, application and signer, Horcrux, engine APIs, the peers of execution clients,
+/// The same by number: `CometBFT`'s peers, application and signer, Horcrux, Clef, engine APIs, the peers of execution clients,
 /// Substrate, op-node and Prysm, and the key managers of Lighthouse and Prysm.
-const PRIVATE_NUMBERS: [u16; 15] =
-    [26656, 26658, 26659, 2222, 8551, 9551, 30303, 30304, 30333, 30334, 9222, 12000, 13000, 5062, 7500];
+const PRIVATE_NUMBERS: [u16; 17] = [
+    26656, 26658, 26659, 1234, 2222, 8550, 8551, 9551, 30303, 30304, 30333, 30334, 9222, 12000, 13000, 5062, 7500,
+];
 /// The peer port of beacon nodes, and the API of Web3Signer.
 const PEERS_OR_SIGNER: u16 = 9000;
 const API_NAMES: [&str; 6] = ["rpc", "http", "api", "json", "rest", "gateway"];
@@ -26,8 +27,14 @@ pub fn is_private_port(name: Option<&str>, number: u16) -> bool {
         PRIVATE_NAMES.iter().any(|part| name.contains(part)) || name.split('-').any(|word| word == "ws")
     };
     PRIVATE_NUMBERS.contains(&number)
+        || [26656, 26658, 26659, 8551].iter().any(|usual| is_shifted(number, *usual))
         || (number == PEERS_OR_SIGNER && !name.is_some_and(is_metrics_name))
         || name.is_some_and(by_name)
+}
+
+/// Several nodes on one machine often differ only in the first digit of their ports: 26657 and 36657, 8545 and 18545.
+const fn is_shifted(number: u16, usual: u16) -> bool {
+    number % 10_000 == usual % 10_000
 }
 
 pub fn is_metrics_name(name: &str) -> bool {
@@ -101,7 +108,7 @@ impl SourceKind {
         let is_likely = |(name, number): &&(Option<String>, u16)| {
             !usual.is_empty()
                 && !is_private_port(name.as_deref(), *number)
-                && (usual.contains(number) || name.as_deref().is_some_and(fits))
+                && (usual.iter().any(|usual| is_shifted(*number, *usual)) || name.as_deref().is_some_and(fits))
         };
         let mut likely: Vec<_> = declared.iter().filter(is_likely).collect();
         likely.sort_by_key(|(_, number)| !usual.contains(number));
@@ -134,14 +141,14 @@ mod tests {
             ("validator-api", 3),
             ("p2p-rpc", 4),
             ("ws-rpc", 8546),
-            ("", 36659),
+            ("rpc", 36659),
         ];
         assert_eq!(list(&SourceKind::Execution(PortName::Number(1)), &private), "[]");
     }
 
     #[test]
     fn usual_port_comes_first_and_metrics_are_no_api() {
-        let declared = [("http-metrics", 6060), ("api", 1), ("", 5051)];
-        assert_eq!(list(&SourceKind::Consensus(PortName::Number(5052)), &declared), r#"[5051,"api"]"#);
+        let declared = [("http-metrics", 6060), ("api", 1), ("", 5051), ("", 15052), ("", 7)];
+        assert_eq!(list(&SourceKind::Consensus(PortName::Number(5052)), &declared), r#"[5051,"api",15052]"#);
     }
 }

@@ -44,11 +44,14 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
         }
         if let Some(network) = &object.network {
             let twin = |other: &&Network| {
-                other.metadata.name != network.metadata.name && other.spec.chain_id == network.spec.chain_id
+                other.metadata.name != network.metadata.name
+                    && (other.spec.family, &other.spec.chain_id) == (network.spec.family, &network.spec.chain_id)
             };
             if let Some(twin) = networks.iter().find(|other| twin(other)) {
                 let name = twin.metadata.name.as_deref().unwrap_or_default();
-                let message = format!("Network/{name} has the same chainId: Mainstay acts on neither; keep one");
+                let message = format!(
+                    "Network/{name} has the same chainId, so limits and votes are split between them: keep one"
+                );
                 warn("spec.chainId", message);
             }
             let spec = &network.spec;

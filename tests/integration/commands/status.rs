@@ -25,7 +25,7 @@ async fn status_has_what_needs_attention_as_data_and_in_colour() {
     let hung = status["attention"].as_array().unwrap().iter().find(|of| of["name"] == HUNG).unwrap();
     assert_eq!((&hung["state"], &hung["action"]["state"]), (&json!("Unhealthy"), &json!("blocked")));
     cli.run_line("status -n default -o yaml").await.assert_prints(1, "\ntargets: 0\n");
-    assert_eq!(cli.run_line("status -n default -o json").await.parse_json()["networks"], json!([]));
+    assert_eq!(cli.run_line("-n default status -o json").await.parse_json()["networks"], json!([]));
     cli.run_line("status --color always").await.assert_prints(1, "\u{1b}[31mfull-nodes-1  Unhealthy");
     cli.run_line("status").await.assert_prints(1, "\nfull-nodes-1  Unhealthy");
 }

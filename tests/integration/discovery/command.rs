@@ -25,6 +25,12 @@ async fn output_for_all_fleets_passes_check_without_a_cluster() {
     let (code, findings, _) = run(&missing, &["check", file.to_str().unwrap()]).await;
     assert!(code == Some(0) && !findings.contains("select the same pods"), "{findings}");
 
+    let geth = &super::read_objects(&super::read_fleet("ethpandaops-geth"))[0];
+    let list = serde_json::json!({"kind": "StatefulSetList", "items": [{"metadata": geth["metadata"], "spec": geth["spec"]}]});
+    for text in [format!("[{geth}]"), list.to_string(), format!("{{}}\n{geth:#}")] {
+        fs::write(&file, &text).unwrap();
+        assert_eq!(run(&missing, &["discover", file.to_str().unwrap()]).await.0, Some(0), "{text}");
+    }
     // Some charts render a key twice.
     fs::write(&file, "kind: Service\nmetadata: {name: a, name: a}").unwrap();
     assert_eq!(run(&missing, &["discover", file.to_str().unwrap()]).await.0, Some(1));

@@ -103,11 +103,62 @@ fn node_is_a_validator_unless_something_shows_that_it_is_none() {
         ("node", "exec besu --genesis-file=/qbft.json", 8545, "Validator"),
         ("validator", "exec geth --http", 8545, "FullNode"),
         ("rpc", "exec geth --mine", 8545, "Validator"),
+        ("node", "exec polkadot --alice", 9944, "Validator"),
+        ("node", "exec lighthouse --network hoodi vc", 5052, "Validator"),
     ] {
         let found = summarise(&guess(
             &stateful_set(name, &json!([container("own", script, &[("rpc", port)])])).to_string(),
         ));
         assert_eq!(found[0].split(' ').nth(3), Some(role), "{name}: {script}");
+    }
+}
+
+#[test]
+fn mounted_keys_and_unread_settings_make_a_validator() {
+    for (script, port, volume, path, role) in [
+        ("exec gaiad start", 26657, json!({"secret": {}}), "/config/priv_validator_key.json", "Validator"),
+        ("exec nimbus_beacon_node --rest", 5052, json!({"secret": {}}), "/data/validators", "Validator"),
+        ("exec nimbus_beacon_node --rest", 5052, json!({"secret": {}}), "/jwt", "FullNode"),
+        ("exec teku --config-file /c/a.yaml", 5051, json!({"configMap": {"name": "unread"}}), "/c", "Validator"),
+        ("exec geth --config /c/a.toml", 8545, json!({"configMap": {"name": "unread"}}), "/c", "FullNode"),
+    ] {
+        let mut node = stateful_set("rpc", &json!([container("own", script, &[("rpc", port)])]));
+        let spec = &mut node["spec"]["template"]["spec"];
+        (spec["volumes"], spec["containers"][0]["volumeMounts"]) =
+            (json!([volume]), json!([{"name": "a", "mountPath": path}]));
+        spec["volumes"][0]["name"] = "a".into();
+        assert_eq!(summarise(&guess(&node.to_string()))[0].split(' ').nth(3), Some(role), "{script} {path}");
+    }
+}
+
+#[test]
+fn settings_show_the_port_and_leave_no_default_chain() {
+    for (image, script, expected) in [
+        ("a/bsc", "geth --http.port 7001", "EthereumExecution 56 FullNode execution:7001"),
+        (
+            "own",
+            "reth --authrpc.port 8545 --http.port 7001 --chain hoodi",
+            "EthereumExecution 560048 FullNode execution:7001",
+        ),
+        (
+            "own",
+            "server --rpc.laddr tcp://0.0.0.0:7001",
+            "CometBFT unknown-chain-cometbft Validator cometbft:7001",
+        ),
+        (
+            "own",
+            "gaiad start --chain-id $ID --rpc.laddr :7001",
+            "CometBFT unknown-chain-cometbft Validator cometbft:7001",
+        ),
+        (
+            "own",
+            "polkadot --chain a --rpc-port 7001 -- --chain polkadot",
+            "Substrate unknown-chain-substrate FullNode substrate:7001",
+        ),
+    ] {
+        let mut node = container(image, script, &[]);
+        node["ports"] = json!([{"containerPort": 7000}, {"containerPort": 7001}]);
+        assert_eq!(summarise(&guess(&stateful_set("a", &json!([node])).to_string())), [format!("a {expected}")]);
     }
 }
 
@@ -134,12 +185,18 @@ fn beacon_node_with_a_validator_client_in_its_pod_is_a_validator() {
 
 #[test]
 fn proxies_exporters_and_namesakes_are_no_nodes() {
-    for (image, port) in
-        [("erpc/erpc", 8545), ("a/geth-exporter", 9090), ("jenkins-x/lighthouse", 8080), ("a/harbor", 80)]
-    {
+    for (image, port) in [
+        ("erpc/erpc", 8545),
+        ("a/geth-exporter", 9090),
+        ("jenkins-x/lighthouse", 8080),
+        ("a/harbor", 80),
+        ("consensys/ethsigner", 8545),
+    ] {
         let manifest = stateful_set("a", &json!([container(image, "exec server", &[("http", port)])]));
         assert!(!guess(&manifest.to_string()).has_findings(), "{image}");
     }
+    let manifest = stateful_set("a", &json!([container("own", "lighthouse https://example.org --quiet", &[])]));
+    assert!(guess(&manifest.to_string()).format_table().contains("Not recognised: chain/a."));
 }
 
 #[test]
