@@ -7,3 +7,4 @@ mod chains;
 mod chart;
 mod cluster;
 mod kubectl;
+mod tutorial;
