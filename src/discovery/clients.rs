@@ -98,6 +98,8 @@ const NO_NODES: [&str; 31] = [
     "snooper",
     "bls",
 ];
+/// Other products have these names in their images too, and the first two also as their programs.
+const WITH_NAMESAKES: [&str; 5] = ["hermes", "lighthouse", "agave-validator", "nitro", "polkadot-parachain"];
 const VALIDATOR_COMMANDS: [&str; 4] = ["validator_client", "validator-client", "validator", "vc"];
 const NODE_COMMANDS: [&str; 6] = ["beacon_node", "beacon", "bn", "start", "eth2", "node"];
 
@@ -169,17 +171,20 @@ impl Container {
     fn guess_by_client(&self) -> Option<Guess> {
         let ((client, is_by_program), settings) = (self.find_client()?, &self.settings);
         let runs_validator = settings.programs.iter().any(|program| program == "validator");
+        let relays = settings.programs.iter().any(|program| program == "relayer")
+            || settings.has_any(&["hyp-relaychains", "relaychains"]);
         let software = match client.software {
             Beacon if runs_validator || settings.has_subcommand(&VALIDATOR_COMMANDS) => ValidatorClient,
             Beacon if settings.find_enabled(&["beacon-nodes", "beacon-node", "beacon-rpc-provider"]).is_some() => {
                 ValidatorClient
             }
-            HyperlaneRelayer if runs_validator => HyperlaneValidator,
+            // One image has all agents.
+            HyperlaneRelayer if runs_validator || !relays => HyperlaneValidator,
             software => software,
         };
-        // Other products have the names Hermes, Lighthouse and Solana, too.
+        let has_namesakes = WITH_NAMESAKES.contains(&client.names[0]);
         let is_by_program = is_by_program
-            && (!["hermes", "lighthouse"].contains(&client.names[0])
+            && (!WITH_NAMESAKES[..2].contains(&client.names[0])
                 || software == ValidatorClient
                 || settings.has_subcommand(&NODE_COMMANDS));
         let usual = software.source(false).usual_ports();
@@ -189,7 +194,7 @@ impl Container {
             || self.ports.iter().any(|(_, number)| *number == client.port || usual.contains(number))
             || settings.has_subcommand(&NODE_COMMANDS)
             || settings.has_any(&["datadir", "data-dir", "base-path", "ledger", "home"])
-            || (self.ports.is_empty() && settings.has_flags() && client.names[0] != "lighthouse");
+            || (self.ports.is_empty() && !has_namesakes);
         let from = format!("its {} is {}", if is_by_program { "program" } else { "image" }, client.names[0]);
         is_plausible.then_some(Guess { software, client: Some(client), from, is_by_program })
     }

@@ -11,7 +11,7 @@ use super::{has_words, items, settings::Settings, slug, text};
 const PRIVATE_SETTINGS: [&str; 9] =
     ["auth", "engine", "priv-validator", "keymanager", "validator-api", "p2p", "discovery", "gossip", "signer"];
 
-pub(crate) type Port = (Option<String>, u16);
+pub(crate) type Port = mainstay_core::policy::DeclaredPort;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Container {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mainstay_core::policy::name_port;
+use mainstay_resources::policy::PortName;
 use serde_json::Value;
 
 use super::{
@@ -226,6 +228,10 @@ impl Workload {
 
     pub(crate) fn list_declared_ports(&self) -> Vec<Port> {
         list_containers(&self.pod_spec).flat_map(list_ports).collect()
+    }
+
+    pub(crate) fn name_port(&self, port: &Port) -> PortName {
+        name_port(port, &self.list_declared_ports())
     }
 
     pub(crate) fn uses_host_network(&self) -> bool {

@@ -1,10 +1,8 @@
 //! Which ports of a container may be asked, and which one the policy gets if none answers.
 
 use mainstay_core::policy::{is_api_name, is_metrics_name};
-use mainstay_resources::policy::PortName;
 
 use super::{
-    Workload,
     clients::Guess,
     container::{Container, Port},
     settings::Setting,
@@ -77,13 +75,7 @@ impl Container {
         let is_another_api = |port: &&Port| {
             matches!((guess.software, port.1), (Software::CometBft, 1317) | (Software::Beacon, 4000))
         };
-        let by_name = source.list_likely_ports(&open).into_iter().filter_map(|likely| {
-            open.iter().find(|(name, number)| match &likely {
-                PortName::Name(wanted) => name.as_ref() == Some(wanted),
-                PortName::Number(wanted) => number == wanted,
-            })
-        });
-        by_name.into_iter().find(|port| !is_another_api(port)).cloned()
+        source.list_likely_ports(&open).into_iter().find(|port| !is_another_api(port)).cloned()
     }
 
     /// Of software that is not recognised, only ports that look like those of a node: others get no POST from us.
@@ -121,14 +113,5 @@ impl Container {
             }
         }
         candidates
-    }
-}
-
-impl Workload {
-    /// By name where that is unambiguous: the pods may differ in their numbers.
-    pub(crate) fn name_port(&self, (name, number): &Port) -> PortName {
-        let declared = self.list_declared_ports();
-        let is_unique = |name: &&String| declared.iter().filter(|port| port.0.as_ref() == Some(name)).count() == 1;
-        name.as_ref().filter(is_unique).cloned().map_or(PortName::Number(*number), PortName::Name)
     }
 }

@@ -19,7 +19,7 @@ use super::{
     selector::{choose_selector, selects},
     slug,
     software::Software,
-    table::Row,
+    table::{Row, join_names},
     text,
     yaml::Resource,
 };
@@ -130,7 +130,6 @@ pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existin
 
 /// So that a node that was missed is noticed.
 fn describe_others(examined: &[Examined<'_>]) -> Option<String> {
-    const NAMED: usize = 12;
     let others = examined.iter().filter(|of| of.components.is_empty());
     let mut others: Vec<_> = others
         .map(|of| of.workload)
@@ -138,11 +137,9 @@ fn describe_others(examined: &[Examined<'_>]) -> Option<String> {
         .collect();
     // Nodes keep data.
     others.sort_by_key(|workload| workload.kind != "StatefulSet");
-    let names: Vec<_> = others.iter().take(NAMED).map(|of| format!("{}/{}", of.namespace, of.name)).collect();
-    let more =
-        others.len().checked_sub(NAMED + 1).map(|more| format!(" and {} more", more + 1)).unwrap_or_default();
+    let names: Vec<_> = others.iter().map(|of| format!("{}/{}", of.namespace, of.name)).collect();
     (!names.is_empty())
-        .then(|| format!("Not recognised: {}{more}. If one is a node, name its API port `rpc`.", names.join(", ")))
+        .then(|| format!("Not recognised: {}. If one is a node, name its API port `rpc`.", join_names(&names)))
 }
 
 /// The chain of each component: its own answer or setting, or that of a partner, or else a default.
@@ -183,6 +180,9 @@ fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) -> Vec<Chain>
     inherit(components);
     for at in 0..components.len() {
         let own = &components[at];
+        if own.chains.is_some() || own.guess.software.is_node() {
+            continue;
+        }
         let is_neighbour = |of: &&Component<'_>| {
             of.guess.software.is_node()
                 && of.guess.software.family() == own.guess.software.family()
@@ -193,7 +193,7 @@ fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) -> Vec<Chain>
             .filter(is_neighbour)
             .filter_map(|of| of.chains.as_ref()?.value.first().cloned())
             .collect();
-        if own.chains.is_none() && !own.guess.software.is_node() && nearby.len() == 1 {
+        if nearby.len() == 1 {
             components[at].chains =
                 Some(Fact::guessed(nearby.into_iter().collect(), "the nodes of its namespace"));
         }

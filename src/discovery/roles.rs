@@ -1,6 +1,8 @@
 //! Whether a node signs. A full node gets bolder steps than a validator, so that role needs evidence.
 
+use mainstay_core::fleet::PodView;
 use mainstay_resources::policy::Role;
+use serde_json::{Value, json};
 
 use super::{Fact, Workload, clients::Guess, container::Container, has_words, items, slug, software::Software};
 
@@ -80,6 +82,9 @@ pub(crate) fn choose_role(
     if let Some(volume) = container.key_volume.as_ref().filter(|_| software != Software::Execution) {
         return Fact::guessed(Role::Validator, format!("its volume {volume} seems to hold keys"));
     }
+    if shows_keys(workload) {
+        return Fact::guessed(Role::Validator, "its pod has the arguments or mounts of one that signs");
+    }
     let cannot_sign = WITHOUT_KEYS.iter().any(|name| guess.is_client(name));
     if container.has_unread_settings && !cannot_sign && heard.signs.is_none() && software != Software::CometBft {
         return Fact::guessed(
@@ -94,13 +99,15 @@ pub(crate) fn choose_role(
                 .iter()
                 .any(|name| guess.is_client(name) || (guess.client.is_none() && heard.version.starts_with(name)))
                 || container.ports.iter().any(|port| port.1 == 8551)
-                || settings.all.iter().any(|setting| setting.name.contains("jwt"))
+                || settings.all.iter().any(|setting| {
+                    ["jwtsecret", "jwt-secret", "engine-jwt"].iter().any(|part| setting.name.contains(part))
+                })
         }
         _ => false,
     };
     let named = read_role_from_names(workload);
-    if never_signs {
-        // The beacon node in a release named `validator` holds no keys.
+    // geth in a release named `validator` holds no keys, and Nimbus may have them in its data.
+    if never_signs && (cannot_sign || named.as_ref().is_none_or(|named| named.value != Role::Validator)) {
         return Fact::guessed(Role::FullNode, "none of its settings makes it sign");
     }
     match (named, heard.signs) {
@@ -122,7 +129,8 @@ pub(crate) fn choose_role(
 fn read_role_from_names(workload: &Workload) -> Option<Fact<Role>> {
     let read = |name: &str| {
         let roles = [
-            (&SENTRY_WORDS[..], Role::Sentry),
+            (&["with-sentry", "with-sentries"][..], Role::Validator),
+            (&SENTRY_WORDS, Role::Sentry),
             (&VALIDATOR_WORDS, Role::Validator),
             (&FULL_NODE_WORDS, Role::FullNode),
         ];
@@ -147,8 +155,16 @@ fn read_role_from_names(workload: &Workload) -> Option<Fact<Role>> {
     by_label.filter(|fact| !(is_named_validator && fact.value == Role::FullNode)).or(by_name)
 }
 
+/// As the operator sees it, which moves and resyncs no such pod whatever its role.
+fn shows_keys(workload: &Workload) -> bool {
+    let metadata =
+        json!({"name": workload.name, "namespace": workload.namespace, "uid": "", "labels": workload.labels});
+    let pod = json!({"metadata": metadata, "spec": workload.pod_spec, "status": {}});
+    serde_json::from_value(pod).is_ok_and(|pod: PodView| pod.details.shows_keys)
+}
+
 fn can_get_keys(workload: &Workload) -> bool {
-    let is_own = |volume: &serde_json::Value| !super::text(&volume["name"]).starts_with("kube-api-access-");
+    let is_own = |volume: &Value| !super::text(&volume["name"]).starts_with("kube-api-access-");
     workload.has_claims
         || items(&workload.pod_spec["volumes"]).iter().any(is_own)
         || ["secretKeyRef", "secretRef"].iter().any(|field| workload.pod_spec.to_string().contains(field))

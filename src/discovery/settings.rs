@@ -93,7 +93,7 @@ impl Settings {
                 (is_program, is_subcommand) = (false, false);
             } else if word.starts_with('-') || word.contains('=') || !has_programs {
                 // An option of the shell, or a variable that is set for the program.
-            } else if is_program {
+            } else if is_program || (word.starts_with("./") && !follows_flag) {
                 self.programs.push(name.to_ascii_lowercase());
                 (is_program, is_subcommand) = (false, true);
             } else if is_subcommand || !follows_flag || NO_VALUES.contains(&word.as_str()) {

@@ -38,6 +38,13 @@ impl Row {
     }
 }
 
+/// The first ones, and how many follow.
+pub(crate) fn join_names(names: &[String]) -> String {
+    const NAMED: usize = 12;
+    let more = if names.len() > NAMED { format!(" and {} more", names.len() - NAMED) } else { String::new() };
+    names[..names.len().min(NAMED)].join(", ") + &more
+}
+
 impl Proposal {
     pub fn format_table(&self) -> String {
         let headings = HEADINGS.map(str::to_owned);
@@ -53,7 +60,9 @@ impl Proposal {
         for Row { cells: [namespace, name, ..], change } in self.rows.iter().filter(|row| !row.change.is_empty()) {
             let workload = format!("{namespace}/{name}");
             match changes.iter_mut().find(|(known, _)| known == change) {
-                Some((_, workloads)) => workloads.extend((!workloads.contains(&workload)).then_some(workload)),
+                Some((_, workloads)) => {
+                    workloads.extend((workloads.last() != Some(&workload)).then_some(workload));
+                }
                 None => changes.push((change, vec![workload])),
             }
         }
@@ -61,7 +70,7 @@ impl Proposal {
             table += "\nTo let Mainstay do more:\n";
         }
         for (change, workloads) in changes {
-            let _ = writeln!(table, "  {}: {}", workloads.join(", "), line(change));
+            let _ = writeln!(table, "  {}: {}", join_names(&workloads), line(change));
         }
         for note in &self.notes {
             let _ = write!(table, "\n{}\n", line(note));

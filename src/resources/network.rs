@@ -143,7 +143,7 @@ pub struct NetworkStatus {
     pub observed_generation: Option<i64>,
     /// The network's height by a quorum of votes; absent without a quorum.
     pub reference_head: Option<ReferenceHeadStatus>,
-    /// The measured time between two blocks; absent for the first 30 blocks.
+    /// The measured time between two blocks; absent for the first seven blocks, and at least 45 s.
     pub block_time: Option<Duration>,
     /// The upgrade that the chain has planned.
     pub upgrade: Option<UpgradeStatus>,

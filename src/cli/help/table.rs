@@ -21,7 +21,7 @@ pub const GROUPS: &[Group] = &[
             Topic {
                 name: "discover",
                 examples: &[
-                    ("Write Networks and policies for the whole cluster", "mainstay discover > mainstay.yaml"),
+                    ("Write Networks and policies for the whole cluster", "mainstay discover > policies.yaml"),
                     ("Begin to observe one namespace", "mainstay discover -n cosmos | kubectl apply -f -"),
                     (
                         "From a chart, without a cluster",

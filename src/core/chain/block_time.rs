@@ -4,30 +4,53 @@ use std::collections::VecDeque;
 
 use super::lower_median;
 
-/// An interval is measured over at least this many blocks and milliseconds.
-const BLOCKS: u64 = 10;
-const SPAN: u64 = 10_000;
 /// Their median is not moved by a halt, or by a voter that catches up.
 const INTERVALS: usize = 90;
+/// From so many on, one halt cannot be the median.
 const FEWEST_INTERVALS: usize = 3;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct BlockTime {
+    long: Intervals<10, 10_000>,
+    /// Less exact, and known sooner: ten blocks of Ethereum take two minutes.
+    short: Intervals<2, 15_000>,
+}
+
+/// Each is measured over at least so many blocks and milliseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Intervals<const BLOCKS: u64, const SPAN: u64> {
     /// A height, and when its block was made (milliseconds on any clock).
     last: Option<(u64, i64)>,
-    /// In microseconds, the newest last.
-    intervals: VecDeque<u64>,
-    /// In microseconds.
-    pub measured: Option<u64>,
+    /// In microseconds for each block, the newest last.
+    all: VecDeque<u64>,
+    median: Option<u64>,
 }
 
 impl BlockTime {
-    /// Whether one halt can no longer be the median.
-    pub fn is_settled(&self) -> bool {
-        self.intervals.len() >= FEWEST_INTERVALS
+    pub fn note(&mut self, height: u64, made_at: i64) {
+        self.long.note(height, made_at);
+        if self.long.settled().is_none() {
+            self.short.note(height, made_at);
+        }
     }
 
-    pub fn note(&mut self, height: u64, made_at: i64) {
+    /// In microseconds.
+    pub const fn measured(&self) -> Option<u64> {
+        self.long.median
+    }
+
+    /// The same, if it can be shown and compared.
+    pub fn settled(&self) -> Option<u64> {
+        self.long.settled().or_else(|| self.short.settled())
+    }
+}
+
+impl<const BLOCKS: u64, const SPAN: u64> Intervals<BLOCKS, SPAN> {
+    fn settled(&self) -> Option<u64> {
+        self.median.filter(|_| self.all.len() >= FEWEST_INTERVALS)
+    }
+
+    fn note(&mut self, height: u64, made_at: i64) {
         let (before, then) = *self.last.get_or_insert((height, made_at));
         let (blocks, span) = (height.abs_diff(before), u64::try_from(made_at - then).unwrap_or(0));
         if blocks < BLOCKS || span < SPAN {
@@ -35,9 +58,9 @@ impl BlockTime {
         }
         self.last = Some((height, made_at));
         if height > before {
-            self.intervals.push_back(span.saturating_mul(1000) / blocks);
-            self.intervals.drain(..self.intervals.len().saturating_sub(INTERVALS));
-            self.measured = lower_median(&mut Vec::from(self.intervals.clone()));
+            self.all.push_back(span.saturating_mul(1000) / blocks);
+            self.all.drain(..self.all.len().saturating_sub(INTERVALS));
+            self.median = lower_median(&mut Vec::from(self.all.clone()));
         }
     }
 }
@@ -47,6 +70,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn slow_chain_is_measured_after_seven_blocks_although_it_halts_once() {
+        let mut time = BlockTime::default();
+        for (height, second) in (1..).zip([0, 12, 24, 36, 3_600, 3_612, 3_624]) {
+            assert_eq!(time.settled(), None);
+            time.note(height, second * 1_000);
+        }
+        assert_eq!(time.settled(), Some(12_000_000));
+    }
+
+    #[test]
     fn halt_does_not_change_the_measured_time_and_a_faster_chain_does() {
         let (mut time, mut height, mut now) = (BlockTime::default(), 0, 0);
         let mut make = |blocks: u64, millis: i64| {
@@ -54,7 +87,7 @@ mod tests {
                 (height, now) = (height + 1, now + millis);
                 time.note(height, now);
             }
-            time.measured
+            time.measured()
         };
         assert_eq!(make(10, 6_000), None);
         assert_eq!(make(50, 6_000), Some(6_000_000));

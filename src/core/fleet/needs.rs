@@ -144,8 +144,10 @@ impl Fleet {
     pub(super) fn note_followers(&mut self) {
         let follows = |entry: &PolicyEntry| {
             let own = &entry.policy;
-            self.links(entry).iter().map(|link| &link.other.policy).any(|other| {
-                own.need_for(other) == Some(Matching::Any)
+            let with_pods = self.links(entry).into_iter().filter(|link| !link.other.targets.is_empty());
+            with_pods.map(|link| &link.other.policy).any(|other| {
+                own.family == Family::EthereumExecution
+                    && own.need_for(other) == Some(Matching::Any)
                     && (own.role, other.role, &own.network) == (Role::FullNode, Role::FullNode, &other.network)
                     && other.votes()
                     && !own.drives(other)

@@ -10,12 +10,15 @@ use mainstay_resources::{
 
 use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry};
 use crate::{
+    chain::Chain,
     policy::{NetworkPlan, Policy, SourceKind},
     signal::{Mono, Signal},
 };
 
 /// The longest slot of Solana (milliseconds).
 pub const SOLANA_SLOT: u64 = 400;
+/// A longer block time (milliseconds) has to be declared: it delays the alert about a halt.
+const LONGEST_LEARNED: u64 = 30_000;
 /// A node that is further behind (milliseconds) says nothing about the present.
 const RECENT: u64 = 30_000;
 
@@ -53,15 +56,17 @@ impl Fleet {
     /// The plan with the measured block time, if it has none of its own or the chain is much faster than declared. A slower
     /// one needs no correction: a number of blocks then only takes longer. The time changes rarely, because rules that change
     /// lose their history.
-    pub fn pace(&self, plan: NetworkPlan) -> NetworkPlan {
-        let Some(known) = self.networks.get(&plan.name).filter(|known| known.plan.uid == plan.uid) else {
-            return plan;
-        };
-        let far_faster = known.chain.measured_block_time().filter(|measured| 3 * measured < 2 * plan.block_time);
-        let learned =
-            known.chain.settled_block_time().filter(|_| plan.block_time == DEFAULT_BLOCK_TIME.as_millis());
-        let Some(measured) = far_faster.or(learned) else { return plan };
-        let used = known.plan.block_time;
+    ///
+    /// `stored`: what an earlier process has measured.
+    pub fn pace(&self, plan: NetworkPlan, stored: Option<u64>) -> NetworkPlan {
+        let known = self.networks.get(&plan.name).filter(|known| known.plan.uid == plan.uid);
+        let chain = known.map(|known| &known.chain);
+        let far_faster =
+            chain.and_then(Chain::measured_block_time).filter(|measured| 3 * measured < 2 * plan.block_time);
+        let settled = chain.and_then(Chain::settled_block_time).or(stored);
+        let learned = settled.filter(|_| plan.block_time == DEFAULT_BLOCK_TIME.as_millis());
+        let Some(measured) = far_faster.or(learned.map(|time| time.min(LONGEST_LEARNED))) else { return plan };
+        let used = known.map_or(plan.block_time, |known| known.plan.block_time);
         plan.with_block_time(if 4 * measured.abs_diff(used) < used { used } else { measured })
     }
 
@@ -134,11 +139,18 @@ mod tests {
     };
 
     #[test]
+    fn new_process_goes_on_with_the_stored_block_time() {
+        let plan = Fleet::default().pace(testing::network("net", "CometBFT", &[]), Some(12_000));
+        assert_eq!(plan.block_time, 12_000);
+    }
+
+    #[test]
     fn measured_block_time_replaces_the_default_and_a_far_longer_one() {
         for (declared, real, used) in [
             (6_000, 1_000, 1_000),
             (6_000, 5_000, 6_000),
             (6_000, 12_000, 12_000),
+            (6_000, 60_000, 30_000),
             (5_000, 1_000, 1_000),
             (5_000, 12_000, 5_000),
         ] {
@@ -146,7 +158,7 @@ mod tests {
             let plan = NetworkPlan { references: vec![reference], ..testing::network("net", "CometBFT", &[]) };
             let (plan, mut fleet) = (plan.with_block_time(declared), Fleet::default());
             for at in (0..600_000).step_by(1_000).map(Mono) {
-                fleet.sync(vec![fleet.pace(plan.clone())], Vec::new(), &[], at, at);
+                fleet.sync(vec![fleet.pace(plan.clone(), None)], Vec::new(), &[], at, at);
                 let values = vec![
                     (Signal::Head, Ok(Value::Whole(100 + at.0 / real))),
                     (Signal::BlockTimeSkew, Ok(Value::Micros(0))),
@@ -159,7 +171,7 @@ mod tests {
                 );
                 fleet.tick(at);
             }
-            assert!(fleet.pace(plan).block_time.abs_diff(used) <= used / 50, "{declared} {real}");
+            assert!(fleet.pace(plan, None).block_time.abs_diff(used) <= used / 50, "{declared} {real}");
         }
     }
 }

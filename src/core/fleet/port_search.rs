@@ -2,14 +2,11 @@
 
 use std::{net::IpAddr, sync::Arc};
 
-use mainstay_resources::{
-    Family,
-    policy::{PortName, Role},
-};
+use mainstay_resources::policy::PortName;
 
 use super::{Fleet, PodView, PolicyEntry, probes::why_not_polled};
 use crate::{
-    policy::{NetworkPlan, Source, SourceKind},
+    policy::{DeclaredPort, NetworkPlan, Source, SourceKind, name_port},
     signal::{Poll, Signal},
 };
 
@@ -35,7 +32,7 @@ pub struct PortSearch {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SearchedPod {
     pub ip: IpAddr,
-    pub declared: Vec<(Option<String>, u16)>,
+    pub declared: Vec<DeclaredPort>,
     pub to_try: Vec<PortName>,
 }
 
@@ -77,13 +74,9 @@ impl Fleet {
 impl PolicyEntry {
     /// A port that has answered stays the right one while pods declare it: a hung node must not lead to another.
     fn doubts_port(&self, rank: u8, source: &Source) -> bool {
-        let Some(port) = source.kind.port() else { return false };
-        // The `http-api` of a validator client is its key manager.
-        let may_be_a_client =
-            (self.policy.family, self.policy.role) == (Family::EthereumConsensus, Role::Validator);
-        if may_be_a_client && !matches!(source.kind, SourceKind::Scrape { .. }) {
+        let Some(port) = source.kind.port().filter(|_| self.policy.may_learn_port(&source.kind)) else {
             return false;
-        }
+        };
         let PolledSources { polled, answered } = self.polled_sources;
         let has_answered = answered & bit_of(rank) != 0 || (rank == 1 && self.answers.ever);
         let is_declared =
@@ -92,7 +85,7 @@ impl PolicyEntry {
     }
 }
 
-fn is_port(port: &PortName, (name, number): &(Option<String>, u16)) -> bool {
+fn is_port(port: &PortName, (name, number): &DeclaredPort) -> bool {
     match port {
         PortName::Number(wanted) => wanted == number,
         PortName::Name(wanted) => Some(wanted) == name.as_ref(),
@@ -100,10 +93,14 @@ fn is_port(port: &PortName, (name, number): &(Option<String>, u16)) -> bool {
 }
 
 impl SearchedPod {
+    /// Only ports of one container are tried: a proxy beside the node may answer while the node starts.
     fn of(pod: &PodView, kind: &SourceKind) -> Option<Self> {
         let (ip, own) = (pod.ip.as_deref()?.parse().ok()?, kind.port()?);
-        let others: Vec<_> = pod.ports.iter().filter(|declared| !is_port(own, declared)).cloned().collect();
-        let to_try = kind.list_likely_ports(&others);
+        let likely = kind.list_likely_ports(&pod.ports);
+        let (_, of_node) = pod.ports.iter().find(|declared| is_port(own, declared)).or(likely.first().copied())?;
+        let node = pod.details.containers.iter().find(|container| container.ports.contains(of_node))?;
+        let others = likely.into_iter().filter(|port| node.ports.contains(&port.1) && !is_port(own, port));
+        let to_try: Vec<_> = others.map(|port| name_port(port, &pod.ports)).collect();
         (!to_try.is_empty()).then(|| Self { ip, declared: pod.ports.clone(), to_try })
     }
 }

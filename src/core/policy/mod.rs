@@ -16,7 +16,7 @@ pub mod words;
 pub use duties::DutyLimits;
 pub use escalation::*;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
-pub use ports::{is_api_name, is_metrics_name, is_private_port};
+pub use ports::{DeclaredPort, is_api_name, is_metrics_name, is_private_port, name_port};
 pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
 pub use selector::Selector;
 pub use share::required_healthy;

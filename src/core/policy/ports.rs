@@ -3,9 +3,15 @@
 //! A request to the wrong port can do harm: a node takes any connection to its signer port for its signer, and bans peers
 //! that speak HTTP. So a port has to look like an API by its name or its usual number, and like nothing else.
 
-use mainstay_resources::policy::{Exporter, PortName};
+use mainstay_resources::{
+    Family,
+    policy::{Exporter, PortName, Role},
+};
 
-use super::SourceKind;
+use super::{Policy, SourceKind};
+
+/// The name and the number of a container port.
+pub type DeclaredPort = (Option<String>, u16);
 
 /// Parts of the names of signer, peer, engine and key manager ports, and of those that speak no plain HTTP.
 const PRIVATE_NAMES: [&str; 19] = [
@@ -100,23 +106,34 @@ impl SourceKind {
         }
     }
 
-    /// The declared ports at which this source may be tried, the usual ones first. By name where there is one, since the
-    /// pods of a policy may run clients with different numbers.
-    pub fn list_likely_ports(&self, declared: &[(Option<String>, u16)]) -> Vec<PortName> {
+    /// The declared ports at which this source may be tried: first the usual ones, and last those with only a fitting name.
+    pub fn list_likely_ports<'a>(&self, declared: &'a [DeclaredPort]) -> Vec<&'a DeclaredPort> {
         let usual = self.usual_ports();
         let fits = if matches!(self, Self::Scrape { .. }) { is_metrics_name } else { is_api_name };
-        let is_likely = |(name, number): &&(Option<String>, u16)| {
+        let has_number = |number: u16| usual.iter().any(|usual| is_shifted(number, *usual));
+        let is_likely = |(name, number): &&DeclaredPort| {
             !usual.is_empty()
                 && !is_private_port(name.as_deref(), *number)
-                && (usual.iter().any(|usual| is_shifted(*number, *usual)) || name.as_deref().is_some_and(fits))
+                && (has_number(*number) || name.as_deref().is_some_and(fits))
         };
         let mut likely: Vec<_> = declared.iter().filter(is_likely).collect();
-        likely.sort_by_key(|(_, number)| !usual.contains(number));
+        likely.sort_by_key(|(_, number)| (!usual.contains(number), !has_number(*number)));
         likely
-            .iter()
-            .map(|(name, number)| name.clone().map_or(PortName::Number(*number), PortName::Name))
-            .collect()
     }
+}
+
+impl Policy {
+    /// The `http-api` of a validator client is its key manager.
+    pub fn may_learn_port(&self, source: &SourceKind) -> bool {
+        (self.family, self.role) != (Family::EthereumConsensus, Role::Validator)
+            || matches!(source, SourceKind::Scrape { .. })
+    }
+}
+
+/// By name, since the pods of a policy may differ in their numbers; unless another container has a port of that name.
+pub fn name_port((name, number): &DeclaredPort, declared: &[DeclaredPort]) -> PortName {
+    let is_unique = |name: &&String| declared.iter().filter(|port| port.0.as_ref() == Some(name)).count() == 1;
+    name.as_ref().filter(is_unique).cloned().map_or(PortName::Number(*number), PortName::Name)
 }
 
 #[cfg(test)]
@@ -125,7 +142,9 @@ mod tests {
 
     fn list(kind: &SourceKind, declared: &[(&str, u16)]) -> String {
         let named = |(name, number): &(&str, u16)| ((!name.is_empty()).then(|| (*name).to_owned()), *number);
-        serde_json::json!(kind.list_likely_ports(&declared.iter().map(named).collect::<Vec<_>>())).to_string()
+        let declared: Vec<_> = declared.iter().map(named).collect();
+        let likely = kind.list_likely_ports(&declared).into_iter().map(|port| name_port(port, &declared));
+        serde_json::json!(likely.collect::<Vec<_>>()).to_string()
     }
 
     #[test]
@@ -147,8 +166,16 @@ mod tests {
     }
 
     #[test]
+    fn name_that_a_signer_has_too_is_not_used() {
+        assert_eq!(
+            list(&SourceKind::Execution(PortName::Number(1)), &[("http", 9000), ("http", 18545)]),
+            "[18545]"
+        );
+    }
+
+    #[test]
     fn usual_port_comes_first_and_metrics_are_no_api() {
         let declared = [("http-metrics", 6060), ("api", 1), ("", 5051), ("", 15052), ("", 7)];
-        assert_eq!(list(&SourceKind::Consensus(PortName::Number(5052)), &declared), r#"[5051,"api",15052]"#);
+        assert_eq!(list(&SourceKind::Consensus(PortName::Number(5052)), &declared), r#"[5051,15052,"api"]"#);
     }
 }

@@ -14,7 +14,9 @@ use mainstay_core::{
     signal::{Mono, Poll, Signal, Upgrade},
 };
 use mainstay_net::Client;
-use mainstay_resources::{FailoverGroup, FailoverMember, NodeHealthPolicy, UpgradeStatus, reported::GroupPhase};
+use mainstay_resources::{
+    FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus, reported::GroupPhase,
+};
 use mainstay_telemetry::{
     AnySource, ComparedHeights, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every,
 };
@@ -128,9 +130,9 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .networks
         .list()
         .iter()
-        .filter_map(|network| validate_network(network).ok())
-        .filter(|plan| !ctx.is_of_another_shard(&plan.name))
-        .map(|plan| ctx.fleet().pace(plan))
+        .filter_map(|network| Some((validate_network(network).ok()?, read_block_time(network))))
+        .filter(|(plan, _)| !ctx.is_of_another_shard(&plan.name))
+        .map(|(plan, stored)| ctx.fleet().pace(plan, stored))
         .collect();
     let stored = ctx.stores.policies.list();
     let policies: Vec<Policy> = stored
@@ -208,6 +210,13 @@ fn list_standbys(ctx: &Context) -> BTreeSet<Key> {
 pub(super) fn pod_of(group: &FailoverGroup, member: &FailoverMember) -> Option<Key> {
     let name = member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))?;
     Some(Key { namespace: group.namespace().unwrap_or_default(), name })
+}
+
+/// An edit may have changed the chain.
+fn read_block_time(network: &Network) -> Option<u64> {
+    let status =
+        network.status.as_ref().filter(|status| status.observed_generation == network.metadata.generation)?;
+    Some(status.block_time?.as_millis())
 }
 
 fn read_upgrade(status: &UpgradeStatus) -> Upgrade {

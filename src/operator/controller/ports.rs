@@ -81,13 +81,19 @@ fn has_written_port(object: &NodeHealthPolicy, source: &str) -> bool {
     object.spec.telemetry.iter().any(|written| written.name == source && written.port().is_some())
 }
 
-/// What this process has found, or else an earlier one: it cannot be found again while the pods hang.
+/// The stored ports count, so that all replicas poll the same, and because none can be found while the pods hang. Those of
+/// this process count where none is stored, or where the stored one has failed.
 pub(super) fn list_learned(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Vec<LearnedPort> {
     let (found, stored) = (ctx.known.found_ports(), object.status.as_ref().map(|status| &status.learned_ports));
-    let left_out = policy.sources.iter().filter(|source| !has_written_port(object, &source.name));
+    let left_out = policy
+        .sources
+        .iter()
+        .filter(|source| !has_written_port(object, &source.name) && policy.may_learn_port(&source.kind));
     let learned = left_out.filter_map(|source| {
-        let own = found.get(&(policy.id.uid.clone(), source.name.clone())).map(|found| &found.port);
-        let port = own.or_else(|| Some(&stored?.iter().find(|of| of.source == source.name)?.port))?;
+        let stored = stored.into_iter().flatten().find(|of| of.source == source.name).map(|of| &of.port);
+        let own = found.get(&(policy.id.uid.clone(), source.name.clone()));
+        let own = own.filter(|own| stored.is_none_or(|stored| *stored == own.instead_of));
+        let port = own.map(|own| &own.port).or(stored)?;
         Some(LearnedPort { source: source.name.clone(), port: port.clone() })
     });
     learned.collect()

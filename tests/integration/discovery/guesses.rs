@@ -104,6 +104,9 @@ fn node_is_a_validator_unless_something_shows_that_it_is_none() {
         ("validator", "exec geth --http", 8545, "FullNode"),
         ("rpc", "exec geth --mine", 8545, "Validator"),
         ("node", "exec polkadot --alice", 9944, "Validator"),
+        ("rpc", "exec grandine --wallet-dir /w", 5052, "Validator"),
+        ("validator", "exec nimbus_beacon_node --data-dir=/data", 5052, "Validator"),
+        ("validator-with-sentry", "exec chaind start", 26657, "Validator"),
         ("node", "exec lighthouse --network hoodi vc", 5052, "Validator"),
     ] {
         let found = summarise(&guess(
@@ -159,6 +162,14 @@ fn settings_show_the_port_and_leave_no_default_chain() {
         let mut node = container(image, script, &[]);
         node["ports"] = json!([{"containerPort": 7000}, {"containerPort": 7001}]);
         assert_eq!(summarise(&guess(&stateful_set("a", &json!([node])).to_string())), [format!("a {expected}")]);
+    }
+}
+
+#[test]
+fn agent_of_hyperlane_is_a_relayer_only_if_it_says_so() {
+    for (script, role) in [("env $(cat /a.env | xargs) ./relayer", "Relayer"), ("exec $AGENT", "Validator")] {
+        let agent = stateful_set("a", &json!([container("a/hyperlane-agent", script, &[("metrics", 9090)])]));
+        assert_eq!(summarise(&guess(&agent.to_string()))[0].split(' ').nth(3), Some(role));
     }
 }
 

@@ -69,6 +69,19 @@ async fn learned_port_outlasts_a_restart_of_mainstay_while_all_pods_hang() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn proxy_beside_a_node_that_starts_is_not_learned() {
+    let (mut scenario, mut nodes) = (Scenario::empty(), stateful_set(FULL_NODES, 1));
+    let proxy = json!({"name": "proxy", "image": "simulated", "ports": [{"name": "http", "containerPort": RPC}]});
+    nodes["spec"]["template"]["spec"]["containers"].as_array_mut().expect("containers").push(proxy);
+    scenario.fleet.create(nodes);
+    scenario.fleet.create(policy_with(FULL_NODES, "FullNode", &json!({})));
+    start_operator(&mut scenario);
+    sleep(SEVERAL_EVALUATIONS).await;
+    let status = &policy(&scenario)["status"];
+    assert_eq!((&status["learnedPorts"], &status["counts"]["targets"]), (&Value::Null, &json!(1)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn wrong_port_is_a_condition_and_restarts_nothing() {
     let source = |port| json!({"telemetry": [{"name": "rpc", "cometbft": {"port": port}}]});
     let scenario = start_at_unusual_port(&source("api"));

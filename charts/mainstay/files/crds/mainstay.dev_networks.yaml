@@ -319,7 +319,7 @@ spec:
             description: Observed state of the network. Updated at most once a minute, and whenever a condition changes.
             properties:
               blockTime:
-                description: The measured time between two blocks; absent for the first 30 blocks.
+                description: The measured time between two blocks; absent for the first seven blocks, and at least 45 s.
                 maxLength: 10
                 type: string
                 x-kubernetes-validations:

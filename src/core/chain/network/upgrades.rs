@@ -39,18 +39,18 @@ impl Chain {
     }
 
     pub fn measured_block_time(&self) -> Option<u64> {
-        self.measured.measured.map(|_| self.block_time())
+        self.measured.measured().map(|_| self.block_time())
     }
 
     /// The measured time, once it can be shown and compared.
     pub fn settled_block_time(&self) -> Option<u64> {
-        self.measured.is_settled().then(|| self.block_time())
+        self.measured.settled().map(|micros| (micros / 1000).max(1))
     }
 
     /// The time for so many blocks (milliseconds).
     pub fn time_for(&self, blocks: u64) -> u64 {
         let declared = || blocks.saturating_mul(self.block_time);
-        self.measured.measured.map_or_else(declared, |micros| blocks.saturating_mul(micros) / 1000)
+        self.measured.measured().map_or_else(declared, |micros| blocks.saturating_mul(micros) / 1000)
     }
 
     /// The next upgrade by height, as of the last refresh.

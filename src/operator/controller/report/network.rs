@@ -42,7 +42,10 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         diverged(snapshot.split.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
     ];
-    let block_time = snapshot.settled_block_time.map(Duration::about_millis).or(known.block_time);
+    let block_time = snapshot
+        .settled_block_time
+        .map(Duration::about_millis)
+        .or(known.block_time.filter(|_| known.observed_generation == object.metadata.generation));
     let upgrades = upgrades::conditions(ctx, snapshot, &known.conditions, now).await;
     let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
     let ahead =
