@@ -14,9 +14,10 @@ use super::{
 };
 
 /// The settings with the address at which a client listens. Without one, these clients listen on loopback.
-const ADDRESS_SETTINGS: [(&[&str], &[&str]); 3] = [
+const ADDRESS_SETTINGS: [(&[&str], &[&str]); 4] = [
     (&["geth", "op-geth", "reth", "erigon"], &["http-addr"]),
     (&["besu"], &["rpc-http-host"]),
+    (&["beacon-chain", "prysm-validator"], &["http-host", "monitoring-host"]),
     (&["lighthouse"], &["http-address", "metrics-address"]),
 ];
 
@@ -83,6 +84,7 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
             "restart",
             "name some of its keys in `validators` of its source, so that it is judged by the chain",
         ),
+        (_, Software::CometBftSigner) => advice("restart", ""),
         (Role::Validator | Role::Signer, _) => {
             advice("restart", "to fail over, give it a standby in a FailoverGroup")
         }
@@ -152,7 +154,7 @@ impl Situation<'_> {
         let Some(name) = names.and_then(|(_, names)| names.get(usize::from(is_metrics))) else { return false };
         let has_file = settings.has_any(&["config", "config-file"]);
         settings.find_all(&[*name]).next().map_or_else(
-            || guess.is_by_program && guess.software != Software::Beacon && settings.has_flags() && !has_file,
+            || guess.software != Software::Beacon && settings.has_flags() && !has_file,
             |address| ["127.0.0.1", "localhost"].contains(&address.value.as_str()),
         )
     }

@@ -56,7 +56,7 @@ const CLIENTS: &[Client] = &[
     client(&["rly", "cosmos-relayer"], Rly, 5184, ""),
     client(&["hyperlane-agent"], HyperlaneRelayer, 9090, "1"),
     client(&["chainlink"], Chainlink, 6688, "1"),
-    client(&["price-pusher", "xc-price-pusher"], Pyth, 9090, "1"),
+    client(&["price-pusher", "xc-price-pusher"], Pyth, 9090, ""),
     client(&["gaiad", "gaia"], CometBft, 26657, "cosmoshub-4"),
     client(&["osmosisd", "osmosis"], CometBft, 26657, "osmosis-1"),
     client(&["celestia-appd", "celestia-app"], CometBft, 26657, "celestia"),
@@ -194,8 +194,13 @@ impl Container {
             || self.ports.iter().any(|(_, number)| *number == client.port || usual.contains(number))
             || settings.has_subcommand(&NODE_COMMANDS)
             || settings.has_any(&["datadir", "data-dir", "base-path", "ledger", "home"])
-            || (self.ports.is_empty() && !has_namesakes);
-        let from = format!("its {} is {}", if is_by_program { "program" } else { "image" }, client.names[0]);
+            || (!has_namesakes
+                && self.ports.iter().filter_map(|port| port.0.as_ref()).any(|name| name.contains("rpc")))
+            || (!has_namesakes && self.ports.is_empty());
+        let is_its = |name: &&&str| {
+            has_words(&self.image[1], name) || settings.programs.iter().any(|program| program == *name)
+        };
+        let from = format!("it seems to run {}", client.names.iter().find(is_its).unwrap_or(&client.names[0]));
         is_plausible.then_some(Guess { software, client: Some(client), from, is_by_program })
     }
 

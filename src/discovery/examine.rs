@@ -1,7 +1,10 @@
 //! What one workload runs: guessed from its containers, and confirmed or corrected by its ports.
 
 use futures::{StreamExt as _, stream};
-use mainstay_resources::policy::{PortName, Role};
+use mainstay_resources::{
+    Family,
+    policy::{PortName, Role},
+};
 
 use super::{
     Fact, Pod, Ports, Silence, Workload,
@@ -120,7 +123,6 @@ async fn ask_pods(
 fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[PortResult]) -> Vec<Component<'a>> {
     let (guesses, declares_ports) = (container.guess(), !workload.list_declared_ports().is_empty());
     let new = |guess: Guess, answer: Option<&Answer>| {
-        let heard = answer.map_or_else(Heard::default, |of| Heard { signs: of.signs, version: &of.version });
         let family = guess.software.family();
         let of_answer = answer.map(|answer| {
             let is_named = matches!(guess.software, Software::HyperlaneRelayer | Software::HyperlaneValidator);
@@ -129,9 +131,19 @@ fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[Por
             Fact::answered(answer.chains.iter().filter_map(resolve).collect::<Vec<_>>())
         });
         let chains = of_answer.filter(|chains| !chains.value.is_empty());
+        let chains = chains.or_else(|| chains::read_chains(workload, container, guess.software));
+        let is_on_ethereum = chains
+            .iter()
+            .flat_map(|of| &of.value)
+            .any(|id| chains::translate(family, id, Family::EthereumConsensus).is_some());
+        let heard = Heard {
+            signs: answer.and_then(|of| of.signs),
+            version: answer.map_or("", |of| &of.version),
+            is_on_ethereum,
+        };
         Component {
             role: choose_role(workload, container, &guess, heard),
-            chains: chains.or_else(|| chains::read_chains(workload, container, guess.software)),
+            chains,
             answer: answer.cloned(),
             workload,
             container,

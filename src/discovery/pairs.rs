@@ -29,6 +29,7 @@ fn may_need(user: &Component<'_>, setting: &Setting, needed: &Component<'_>) -> 
         (Beacon | OpNode, Execution) | (ValidatorClient, Beacon | Web3Signer) | (Beacon, Web3Signer) => true,
         // Erigon's rpcdaemon.
         (Execution, Execution) => setting.name == "private-api-addr",
+        (Execution, CometBft) => setting.name.contains("heimdall"),
         (CometBft, CometBft) => {
             (user.role.value, needed.role.value) == (Role::Validator, Role::Sentry)
                 && setting.name.contains("peers")

@@ -1,6 +1,7 @@
 //! Which ports of a container may be asked, and which one the policy gets if none answers.
 
 use mainstay_core::policy::{is_api_name, is_metrics_name};
+use mainstay_resources::policy::Role;
 
 use super::{
     clients::Guess,
@@ -65,7 +66,7 @@ impl Container {
         }
         if let Some(port) = setting.and_then(declared).filter(|port| !self.is_private(port)).or(own
             .and_then(declared)
-            .filter(|port| guess.software == Software::Web3Signer || !self.is_private(port)))
+            .filter(|port| guess.software.role() == Some(Role::Signer) || !self.is_private(port)))
         {
             return Some(port);
         }

@@ -208,11 +208,17 @@ fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) -> Vec<Chain>
             (component.guess.software.family(), component.chains.as_ref().map_or(&[][..], |of| &of.value));
         // A relayer is judged best on a chain whose head is known.
         let chain = named.iter().find(|chain| with_nodes.contains(&(family, *chain))).or(named.first());
-        let unknown =
-            || format!("{UNKNOWN_CHAIN}{}", slug(&format!("{:.40}-{family:?}", component.workload.namespace)));
-        (family, chain.cloned().unwrap_or_else(unknown))
+
+        (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(component)))
     };
     components.iter().map(choose).collect()
+}
+
+/// Workloads share it only if they seem to be on one chain: a person writes one id for all of them.
+fn name_unknown_chain(Component { workload, container, .. }: &Component<'_>) -> String {
+    let named = container.settings.find(&["chain", "network"]).map(|setting| &setting.value);
+    let hint = named.filter(|name| !name.contains(['/', ':'])).unwrap_or(&container.image[1]);
+    slug(&format!("{UNKNOWN_CHAIN}{:.32}-{hint:.32}", workload.namespace))
 }
 
 fn name_networks<'a>(
@@ -399,7 +405,9 @@ impl Proposal {
         let guesses: Option<Vec<_>> =
             members.iter().map(|of| of.chains.as_ref().map_or(Some(""), |of| of.guess.as_deref())).collect();
         let guess = guesses.map(|all| {
-            all.into_iter().find(|from| !from.is_empty()).unwrap_or("nothing names it: write the chain's id")
+            all.into_iter()
+                .find(|from| !from.is_empty())
+                .unwrap_or("none; write the id that the chain's nodes report")
         });
         resource.set("chainId", id.as_str().into(), guess);
         // Slots without a block would make a measured time a little longer than the well-known one.

@@ -51,12 +51,14 @@ const fn list_signing_settings(software: Software) -> &'static [&'static str] {
     }
 }
 
-/// What the pods of a workload have answered.
-#[derive(Clone, Copy, Debug, Default)]
+/// What is known of a node besides its manifest.
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Heard<'a> {
     /// True if one signs, and false if all have said that they do not.
     pub signs: Option<bool>,
     pub version: &'a str,
+    /// Whether it is on a chain of Ethereum itself, where only validator clients sign.
+    pub is_on_ethereum: bool,
 }
 
 pub(crate) fn choose_role(
@@ -98,6 +100,7 @@ pub(crate) fn choose_role(
             FOLLOWING_CLIENTS
                 .iter()
                 .any(|name| guess.is_client(name) || (guess.client.is_none() && heard.version.starts_with(name)))
+                || heard.is_on_ethereum
                 || container.ports.iter().any(|port| port.1 == 8551)
                 || settings.all.iter().any(|setting| {
                     ["jwtsecret", "jwt-secret", "engine-jwt"].iter().any(|part| setting.name.contains(part))

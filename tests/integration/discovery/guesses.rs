@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{guess, read_fleet, read_objects, summarise};
 
 const FLEETS: [(&str, &[&str]); 15] = [
-    ("astria-hermes", &["hermes CometBFT unknown-chain-cometbft Relayer scrape:telemetry"]),
+    ("astria-hermes", &["hermes CometBFT unknown-chain-hermes Relayer scrape:telemetry"]),
     (
         "cosmopilot",
         &[
@@ -104,6 +104,7 @@ fn node_is_a_validator_unless_something_shows_that_it_is_none() {
         ("validator", "exec geth --http", 8545, "FullNode"),
         ("rpc", "exec geth --mine", 8545, "Validator"),
         ("node", "exec polkadot --alice", 9944, "Validator"),
+        ("node", "exec nethermind --config sepolia", 8645, "FullNode"),
         ("rpc", "exec grandine --wallet-dir /w", 5052, "Validator"),
         ("validator", "exec nimbus_beacon_node --data-dir=/data", 5052, "Validator"),
         ("validator-with-sentry", "exec chaind start", 26657, "Validator"),
@@ -143,20 +144,16 @@ fn settings_show_the_port_and_leave_no_default_chain() {
             "reth --authrpc.port 8545 --http.port 7001 --chain hoodi",
             "EthereumExecution 560048 FullNode execution:7001",
         ),
-        (
-            "own",
-            "server --rpc.laddr tcp://0.0.0.0:7001",
-            "CometBFT unknown-chain-cometbft Validator cometbft:7001",
-        ),
+        ("own", "server --rpc.laddr tcp://0.0.0.0:7001", "CometBFT unknown-chain-own Validator cometbft:7001"),
         (
             "own",
             "gaiad start --chain-id $ID --rpc.laddr :7001",
-            "CometBFT unknown-chain-cometbft Validator cometbft:7001",
+            "CometBFT unknown-chain-own Validator cometbft:7001",
         ),
         (
             "own",
             "polkadot --chain a --rpc-port 7001 -- --chain polkadot",
-            "Substrate unknown-chain-substrate FullNode substrate:7001",
+            "Substrate unknown-chain-a FullNode substrate:7001",
         ),
     ] {
         let mut node = container(image, script, &[]);
@@ -171,6 +168,18 @@ fn agent_of_hyperlane_is_a_relayer_only_if_it_says_so() {
         let agent = stateful_set("a", &json!([container("a/hyperlane-agent", script, &[("metrics", 9090)])]));
         assert_eq!(summarise(&guess(&agent.to_string()))[0].split(' ').nth(3), Some(role));
     }
+}
+
+#[test]
+fn bor_needs_heimdall_and_horcrux_has_its_metrics_at_its_debug_port() {
+    let objects = [
+        ("bor", container("own", "bor server --bor.heimdall=http://heimdall:1317", &[("rpc", 8545)])),
+        ("heimdall", container("own", "heimdalld start", &[("rpc", 26657)])),
+        ("horcrux", container("a/horcrux", "horcrux start", &[("signer", 2222), ("debug", 6001)])),
+    ];
+    let found =
+        summarise(&guess(&join(&objects.map(|(name, container)| stateful_set(name, &json!([container]))))));
+    assert!(found[0].ends_with("needs heimdall:Any") && found[2].ends_with("Signer scrape:debug"), "{found:?}");
 }
 
 #[test]
