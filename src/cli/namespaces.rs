@@ -1,4 +1,4 @@
-//! `--namespace` and `--all-namespaces` of the commands that look at the whole cluster unless told otherwise.
+//! `--namespace` and `--all-namespaces` of the commands that look at the whole cluster by default.
 
 use kube::{Api, Client, Resource, core::NamespaceResourceScope};
 

@@ -4,13 +4,8 @@ use mainstay_resources::{IGNORE, IN_ROTATION, policy::Role};
 use serde_json::Value;
 
 use super::{
-    Inventory, Silence,
-    examine::Component,
-    items,
-    proposal::{Network, UNKNOWN_CHAIN},
-    selector::selects,
-    software::Software,
-    text,
+    Inventory, Silence, examine::Component, items, membership::UNKNOWN_CHAIN, proposal::Network,
+    selector::selects, software::Software, text,
 };
 
 /// The settings with the address at which a client listens. Without one, these clients listen on loopback.
@@ -62,7 +57,7 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     let own_votes = u64::from(component.guess.software.is_node() && !component.is_follower());
     if network.nodes <= own_votes && !has_references {
         let change = format!(
-            "add references to Network/{}, so that a stall can be told from a halt of the chain",
+            "add references to Network/{}, which show whether a node stalls or the chain halts",
             network.name
         );
         return advice("restart if hung", &change);

@@ -1,21 +1,19 @@
-//! Puts the components on their chains, and writes a Network for each chain and a policy for each component.
+//! Names a Network for each chain and a policy for each component, beside those that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_core::policy::preset;
-use mainstay_resources::{
-    Duration, Family,
-    policy::{Matching, Role},
-};
+use mainstay_resources::Duration;
 use serde_json::{Value, json};
 
 use super::{
-    Examined, Fact, Inventory,
+    Examined, Inventory,
     advice::{Situation, advise},
     chains,
-    examine::{Component, Endpoint},
+    examine::Component,
     items,
-    pairs::{Pair, find_pairs, is_client_of_many},
+    membership::{Chain, UNKNOWN_CHAIN, settle_chains},
+    pairs::{find_pairs, is_client_of_many},
+    policy::{MOST_PARTNERS, write_needs, write_policy},
     selector::{choose_selector, selects},
     slug,
     software::Software,
@@ -24,14 +22,10 @@ use super::{
     yaml::Resource,
 };
 
-/// The limit of `needs` and of `joins`.
-const MOST_PARTNERS: usize = 8;
 /// The limit of `allowedNamespaces`.
 const MOST_NAMESPACES: usize = 64;
 /// Names become the values of labels, and some get a suffix.
 const LONGEST_NAME: usize = 56;
-/// The beginning of the id of a chain that nothing names.
-pub(crate) const UNKNOWN_CHAIN: &str = "unknown-";
 /// Resources from which an operator creates pods.
 const KINDS_WITH_PODS: [&str; 3] = ["CosmosFullNode", "ChainNode", "ChainNodeSet"];
 
@@ -42,8 +36,6 @@ pub struct Proposal {
     /// What concerns no single workload.
     pub(crate) notes: Vec<String>,
 }
-
-type Chain = (Family, String);
 
 #[derive(Debug)]
 pub(crate) struct Network<'a> {
@@ -142,85 +134,6 @@ fn describe_others(examined: &[Examined<'_>]) -> Option<String> {
         .then(|| format!("Not recognised: {}. If one is a node, name its API port `rpc`.", join_names(&names)))
 }
 
-/// The chain of each component: its own answer or setting, or that of a partner, or else a default.
-fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) -> Vec<Chain> {
-    let inherit = |components: &mut [Component<'_>]| {
-        // Twice: from an execution client to its beacon node, and on to the validator client.
-        for pair in pairs.iter().chain(pairs) {
-            let both = [(pair.user, pair.needed), (pair.needed, pair.user)];
-            let is_upstream = is_client_of_many(components[pair.user].guess.software);
-            for (to, from) in both.into_iter().take(if pair.shares_chain { 2 } else { is_upstream.into() }) {
-                let (giver, taker) = (&components[from], &components[to]);
-                let Some(known) = &giver.chains else { continue };
-                let is_surer = taker
-                    .chains
-                    .as_ref()
-                    .is_none_or(|own| pair.shares_chain && own.guess.is_some() && known.guess.is_none());
-                let chain = chains::translate(
-                    giver.guess.software.family(),
-                    &known.value[0],
-                    taker.guess.software.family(),
-                );
-                if let Some(chain) = chain.filter(|_| is_surer) {
-                    components[to].chains =
-                        Some(Fact::guessed(vec![chain], format!("it works with {}", giver.workload.name)));
-                }
-            }
-        }
-    };
-    let use_defaults = |components: &mut [Component<'_>], are_nodes: bool| {
-        for of in
-            components.iter_mut().filter(|of| of.chains.is_none() && of.guess.software.is_node() == are_nodes)
-        {
-            of.chains = chains::find_default(of.workload, of.container, &of.guess);
-        }
-    };
-    inherit(components);
-    use_defaults(components, true);
-    inherit(components);
-    for at in 0..components.len() {
-        let own = &components[at];
-        if own.chains.is_some() || own.guess.software.is_node() {
-            continue;
-        }
-        let is_neighbour = |of: &&Component<'_>| {
-            of.guess.software.is_node()
-                && of.guess.software.family() == own.guess.software.family()
-                && of.workload.namespace == own.workload.namespace
-        };
-        let nearby: BTreeSet<_> = components
-            .iter()
-            .filter(is_neighbour)
-            .filter_map(|of| of.chains.as_ref()?.value.first().cloned())
-            .collect();
-        if nearby.len() == 1 {
-            components[at].chains =
-                Some(Fact::guessed(nearby.into_iter().collect(), "the nodes of its namespace"));
-        }
-    }
-    use_defaults(components, false);
-
-    let of_nodes = components.iter().filter(|of| of.guess.software.is_node());
-    let with_nodes: BTreeSet<_> =
-        of_nodes.filter_map(|of| Some((of.guess.software.family(), of.chains.as_ref()?.value.first()?))).collect();
-    let choose = |component: &Component<'_>| {
-        let (family, named) =
-            (component.guess.software.family(), component.chains.as_ref().map_or(&[][..], |of| &of.value));
-        // A relayer is judged best on a chain whose head is known.
-        let chain = named.iter().find(|chain| with_nodes.contains(&(family, *chain))).or(named.first());
-
-        (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(component)))
-    };
-    components.iter().map(choose).collect()
-}
-
-/// Workloads share it only if they seem to be on one chain: a person writes one id for all of them.
-fn name_unknown_chain(Component { workload, container, .. }: &Component<'_>) -> String {
-    let named = container.settings.find(&["chain", "network"]).map(|setting| &setting.value);
-    let hint = named.filter(|name| !name.contains(['/', ':'])).unwrap_or(&container.image[1]);
-    slug(&format!("{UNKNOWN_CHAIN}{:.32}-{hint:.32}", workload.namespace))
-}
-
 fn name_networks<'a>(
     components: &[Component<'_>],
     chains: &[Chain],
@@ -300,82 +213,6 @@ fn list_joined<'a>(
         .map(|(chain, _)| chain)
         .take(MOST_PARTNERS)
         .collect()
-}
-
-fn write_policy(component: &Component<'_>, name: &str, network: &str, selector: Value) -> Resource {
-    let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
-    let metadata = json!({"name": name, "namespace": workload.namespace});
-    let mut policy = Resource::new("NodeHealthPolicy", metadata);
-    policy.about = format!("{} {}: {}", workload.kind, workload.name, software.name());
-    policy.set("network", network.into(), component.chains.as_ref().and_then(|chains| chains.guess.as_deref()));
-    policy.set("role", json!(role), component.role.guess.as_deref());
-    policy.set("selector", selector, None);
-    policy.set("mode", "Observe".into(), None);
-    // By this name it replaces the source of the preset.
-    let main =
-        preset(software.family(), role).sources.first().map_or_else(|| "metrics".into(), |of| of.name.clone());
-    let write = |software: Software, name: &str, of: &Endpoint| {
-        software.write_source(name, &of.port.value, of.is_metrics, of.path)
-    };
-    if let Some(endpoint) = &component.endpoint {
-        let mut source = write(software, &main, endpoint);
-        let answered = component.answer.as_ref().and_then(|answer| answer.vote_account.as_deref());
-        let account = answered.or_else(|| Some(&component.container.settings.find(&["vote-account"])?.value));
-        let is_address = |text: &&str| {
-            (32..=44).contains(&text.len())
-                && text.chars().all(|of| of.is_ascii_alphanumeric() && !"0OIl".contains(of))
-        };
-        // Replicas have different accounts.
-        if let Some(account) =
-            account.filter(is_address).filter(|_| role == Role::Validator && workload.replicas == 1)
-            && source["solana"].is_object()
-        {
-            source["solana"]["voteAccount"] = account.into();
-        }
-        policy.push("telemetry", source, endpoint.port.guess.as_deref());
-    }
-    if let Some(endpoint) = &component.validator_client {
-        policy.push(
-            "telemetry",
-            write(Software::ValidatorClient, "validator-client", endpoint),
-            endpoint.port.guess.as_deref(),
-        );
-    }
-    policy
-}
-
-fn write_needs(
-    policy: &mut Resource,
-    pairs: &[Pair],
-    user: usize,
-    components: &[Component<'_>],
-    chains: &[Chain],
-    names: &[String],
-) {
-    let own: Vec<_> = pairs.iter().filter(|pair| pair.user == user).collect();
-    let mut written = BTreeSet::from([&names[user]]);
-    for pair in &own {
-        let (needed, name) = (&components[pair.needed], &names[pair.needed]);
-        let is_alike = |other: &&&Pair| {
-            (components[other.needed].guess.software, &chains[other.needed])
-                == (needed.guess.software, &chains[pair.needed])
-        };
-        // With a fallback, the failure of one of them explains nothing.
-        if own.iter().filter(is_alike).count() > 1 && pair.matching.value != Matching::SamePod {
-            policy.remark(&format!("it uses {name} among others, so that is no need"));
-        } else if needed.workload.namespace != components[user].workload.namespace {
-            policy.remark(&format!(
-                "it uses {}/{name}, and needs reach no other namespace",
-                needed.workload.namespace
-            ));
-        } else if written.len() <= MOST_PARTNERS && written.insert(name) {
-            policy.push(
-                "needs",
-                json!({"policy": name, "match": pair.matching.value}),
-                pair.matching.guess.as_deref(),
-            );
-        }
-    }
 }
 
 impl Proposal {

@@ -60,7 +60,7 @@ pub(crate) fn selects(selector: &Value, labels: &Labels) -> bool {
         && items(&selector["matchExpressions"]).iter().all(holds)
 }
 
-/// `None` if no label tells its pods from those of `others`, which are the labels of the other workloads of its namespace.
+/// `None` if no label distinguishes its pods from those of `others`, which are the labels of the other workloads of its namespace.
 pub(crate) fn choose_selector<'a>(workload: &Workload, others: impl Iterator<Item = &'a Labels>) -> Option<Value> {
     let mut wanted = workload.selected_by.clone();
     wanted.retain(|key, _| !key.starts_with("mainstay.dev/"));

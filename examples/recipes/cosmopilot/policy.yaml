@@ -18,7 +18,7 @@ spec:
   selector:
     matchLabels: {nodeset: cosmoshub, group: fullnodes, validator: "false"}
   telemetry:
-  - {name: rpc, cometbft: {port: rpc, rest: lcd}}    # the REST API tells of planned upgrades
+  - {name: rpc, cometbft: {port: rpc, rest: lcd}}    # the REST API shows planned upgrades
   remediation: {restart: {}, page: {}}               # the preset without reroute
 ---
 apiVersion: mainstay.dev/v1alpha1

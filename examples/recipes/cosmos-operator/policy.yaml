@@ -18,7 +18,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: hub, app.kubernetes.io/component: CosmosFullNode}
   telemetry:
-  - {name: rpc, cometbft: {port: rpc, rest: api}}    # the REST API tells of planned upgrades
+  - {name: rpc, cometbft: {port: rpc, rest: api}}    # the REST API shows planned upgrades
 ---
 # For your clients: the operator's Service hub-rpc cannot select by the label.
 apiVersion: v1

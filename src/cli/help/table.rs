@@ -388,7 +388,7 @@ pub const GROUPS: &[Group] = &[
                     "As the chart starts it",
                     "mainstay run --config /etc/mainstay/config.yaml --namespaces cosmos,ethereum",
                 )],
-                exit_codes: ["it was told to end", "", ERROR],
+                exit_codes: ["it has ended on a signal", "", ERROR],
             },
             Topic {
                 name: "signer",
@@ -398,7 +398,7 @@ pub const GROUPS: &[Group] = &[
                          /state --pod-uid \"$POD_UID\" --node \"$NODE_NAME\"",
                 )],
                 exit_codes: [
-                    "it was told to end",
+                    "it has ended on a signal",
                     "",
                     "wrong usage, or an error; with a COMMAND, the code of that command is passed on",
                 ],

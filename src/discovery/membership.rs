@@ -1,0 +1,97 @@
+//! Which chain each component is on.
+
+use std::collections::BTreeSet;
+
+use mainstay_resources::Family;
+
+use super::{
+    Fact, chains,
+    examine::Component,
+    pairs::{Pair, is_client_of_many},
+    slug,
+};
+
+/// The beginning of the id of a chain that nothing names.
+pub(crate) const UNKNOWN_CHAIN: &str = "unknown-";
+
+/// Its family and its id.
+pub(crate) type Chain = (Family, String);
+
+/// The chain of each component: its own answer or setting, or that of a partner, or else a default.
+pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) -> Vec<Chain> {
+    let inherit = |components: &mut [Component<'_>]| {
+        // Twice: from an execution client to its beacon node, and on to the validator client.
+        for pair in pairs.iter().chain(pairs) {
+            let both = [(pair.user, pair.needed), (pair.needed, pair.user)];
+            let is_upstream = is_client_of_many(components[pair.user].guess.software);
+            for (to, from) in both.into_iter().take(if pair.shares_chain { 2 } else { is_upstream.into() }) {
+                let (giver, taker) = (&components[from], &components[to]);
+                let Some(known) = &giver.chains else { continue };
+                let is_surer = taker
+                    .chains
+                    .as_ref()
+                    .is_none_or(|own| pair.shares_chain && own.guess.is_some() && known.guess.is_none());
+                let chain = chains::translate(
+                    giver.guess.software.family(),
+                    &known.value[0],
+                    taker.guess.software.family(),
+                );
+                if let Some(chain) = chain.filter(|_| is_surer) {
+                    components[to].chains =
+                        Some(Fact::guessed(vec![chain], format!("it works with {}", giver.workload.name)));
+                }
+            }
+        }
+    };
+    let use_defaults = |components: &mut [Component<'_>], are_nodes: bool| {
+        for of in
+            components.iter_mut().filter(|of| of.chains.is_none() && of.guess.software.is_node() == are_nodes)
+        {
+            of.chains = chains::find_default(of.workload, of.container, &of.guess);
+        }
+    };
+    inherit(components);
+    use_defaults(components, true);
+    inherit(components);
+    for at in 0..components.len() {
+        let own = &components[at];
+        if own.chains.is_some() || own.guess.software.is_node() {
+            continue;
+        }
+        let is_neighbour = |of: &&Component<'_>| {
+            of.guess.software.is_node()
+                && of.guess.software.family() == own.guess.software.family()
+                && of.workload.namespace == own.workload.namespace
+        };
+        let nearby: BTreeSet<_> = components
+            .iter()
+            .filter(is_neighbour)
+            .filter_map(|of| of.chains.as_ref()?.value.first().cloned())
+            .collect();
+        if nearby.len() == 1 {
+            components[at].chains =
+                Some(Fact::guessed(nearby.into_iter().collect(), "the nodes of its namespace"));
+        }
+    }
+    use_defaults(components, false);
+
+    let of_nodes = components.iter().filter(|of| of.guess.software.is_node());
+    let with_nodes: BTreeSet<_> =
+        of_nodes.filter_map(|of| Some((of.guess.software.family(), of.chains.as_ref()?.value.first()?))).collect();
+    let choose = |component: &Component<'_>| {
+        let (family, named) =
+            (component.guess.software.family(), component.chains.as_ref().map_or(&[][..], |of| &of.value));
+        // A relayer is judged best on a chain whose head is known.
+        let chain = named.iter().find(|chain| with_nodes.contains(&(family, *chain))).or(named.first());
+
+        (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(component)))
+    };
+    components.iter().map(choose).collect()
+}
+
+/// Workloads share it only if they seem to be on one chain: a person writes one id for all of them.
+fn name_unknown_chain(Component { workload, container, .. }: &Component<'_>) -> String {
+    let named = container.settings.find(&["chain", "network"]).map(|setting| &setting.value);
+    let hint = named.filter(|name| !name.contains(['/', ':'])).unwrap_or(&container.image[1]);
+    slug(&format!("{UNKNOWN_CHAIN}{:.32}-{hint:.32}", workload.namespace))
+}

@@ -1,0 +1,94 @@
+//! Writes the policy of one component.
+
+use std::collections::BTreeSet;
+
+use mainstay_core::policy::preset;
+use mainstay_resources::policy::{Matching, Role};
+use serde_json::{Value, json};
+
+use super::{
+    examine::{Component, Endpoint},
+    membership::Chain,
+    pairs::Pair,
+    software::Software,
+    yaml::Resource,
+};
+
+/// The limit of `needs` and of `joins`.
+pub(crate) const MOST_PARTNERS: usize = 8;
+
+pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str, selector: Value) -> Resource {
+    let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
+    let metadata = json!({"name": name, "namespace": workload.namespace});
+    let mut policy = Resource::new("NodeHealthPolicy", metadata);
+    policy.about = format!("{} {}: {}", workload.kind, workload.name, software.name());
+    policy.set("network", network.into(), component.chains.as_ref().and_then(|chains| chains.guess.as_deref()));
+    policy.set("role", json!(role), component.role.guess.as_deref());
+    policy.set("selector", selector, None);
+    policy.set("mode", "Observe".into(), None);
+    // By this name it replaces the source of the preset.
+    let main =
+        preset(software.family(), role).sources.first().map_or_else(|| "metrics".into(), |of| of.name.clone());
+    let write = |software: Software, name: &str, of: &Endpoint| {
+        software.write_source(name, &of.port.value, of.is_metrics, of.path)
+    };
+    if let Some(endpoint) = &component.endpoint {
+        let mut source = write(software, &main, endpoint);
+        let answered = component.answer.as_ref().and_then(|answer| answer.vote_account.as_deref());
+        let account = answered.or_else(|| Some(&component.container.settings.find(&["vote-account"])?.value));
+        let is_address = |text: &&str| {
+            (32..=44).contains(&text.len())
+                && text.chars().all(|of| of.is_ascii_alphanumeric() && !"0OIl".contains(of))
+        };
+        // Replicas have different accounts.
+        if let Some(account) =
+            account.filter(is_address).filter(|_| role == Role::Validator && workload.replicas == 1)
+            && source["solana"].is_object()
+        {
+            source["solana"]["voteAccount"] = account.into();
+        }
+        policy.push("telemetry", source, endpoint.port.guess.as_deref());
+    }
+    if let Some(endpoint) = &component.validator_client {
+        policy.push(
+            "telemetry",
+            write(Software::ValidatorClient, "validator-client", endpoint),
+            endpoint.port.guess.as_deref(),
+        );
+    }
+    policy
+}
+
+pub(crate) fn write_needs(
+    policy: &mut Resource,
+    pairs: &[Pair],
+    user: usize,
+    components: &[Component<'_>],
+    chains: &[Chain],
+    names: &[String],
+) {
+    let own: Vec<_> = pairs.iter().filter(|pair| pair.user == user).collect();
+    let mut written = BTreeSet::from([&names[user]]);
+    for pair in &own {
+        let (needed, name) = (&components[pair.needed], &names[pair.needed]);
+        let is_alike = |other: &&&Pair| {
+            (components[other.needed].guess.software, &chains[other.needed])
+                == (needed.guess.software, &chains[pair.needed])
+        };
+        // With a fallback, the failure of one of them explains nothing.
+        if own.iter().filter(is_alike).count() > 1 && pair.matching.value != Matching::SamePod {
+            policy.remark(&format!("it uses {name} among others, so that is no need"));
+        } else if needed.workload.namespace != components[user].workload.namespace {
+            policy.remark(&format!(
+                "it uses {}/{name}, and needs reach no other namespace",
+                needed.workload.namespace
+            ));
+        } else if written.len() <= MOST_PARTNERS && written.insert(name) {
+            policy.push(
+                "needs",
+                json!({"policy": name, "match": pair.matching.value}),
+                pair.matching.guess.as_deref(),
+            );
+        }
+    }
+}
