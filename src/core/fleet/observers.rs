@@ -171,7 +171,7 @@ mod tests {
                 );
                 fleet.tick(at);
             }
-            assert!(fleet.pace(plan, None).block_time.abs_diff(used) <= used / 50, "{declared} {real}");
+            assert_eq!(fleet.pace(plan, None).block_time, used, "{declared} {real}");
         }
     }
 }

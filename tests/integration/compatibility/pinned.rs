@@ -20,10 +20,11 @@ pub fn pinned(name: &str, today: &BTreeSet<String>) {
 /// The same, but a pinned line may be missing if it `is_kept_otherwise`.
 pub fn pinned_except(name: &str, today: &BTreeSet<String>, is_kept_otherwise: impl Fn(&str) -> bool) {
     let mut kept = lines(name);
-    // An object that requires no field any more has no such line.
+    // A source whose port became optional requires no field, and so has no such line.
     let requires_nothing = |line: &str| {
         let object = required_fields(line).map(|(object, _)| format!("{object} required="));
-        object.is_some_and(|start| !today.iter().any(|new| new.starts_with(&start)))
+        line.ends_with(r#" required=["port"]"#)
+            && object.is_some_and(|start| !today.iter().any(|new| new.starts_with(&start)))
     };
     let is_gone = |line: &&String| {
         !is_kept_otherwise(line) && !requires_nothing(line) && !today.iter().any(|new| allows_more(new, line))

@@ -203,6 +203,17 @@ async fn op_node_answers_are_decoded() {
 }
 
 #[tokio::test]
+async fn op_node_that_reports_only_its_head_answers() {
+    let unknown = r#"{"jsonrpc": "2.0", "id": 1, "error": {"code": -32601, "message": "method not found"}}"#;
+    let status = r#"{"jsonrpc": "2.0", "id": 1, "result": {"unsafe_l2": {"number": 7}}}"#;
+    let answers = format!(r#"{{"optimism_rollupConfig": {unknown}, "optimism_syncStatus": {status}}}"#);
+    let text = format!(r#"{{"source": "made up", "answers": {answers}}}"#);
+    let (poll, _) = polled(&text, SourceKind::OpNode(PORT), "10", 0, &[]).await;
+    assert_eq!((whole(&poll, Signal::Reachable), whole(&poll, Signal::Head)), (1, 7));
+    assert_eq!(value_of(&poll, Signal::DerivationAge), &Err(Unknown::Unsupported));
+}
+
+#[tokio::test]
 async fn substrate_answers_are_decoded() {
     let text = include_str!("substrate/polkadot.json");
     let genesis = "0x91b171bb158e2d3848fa23a9f1c25182fb8e20313b2c1eb49219da7a70ce90c3";
