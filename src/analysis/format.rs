@@ -29,19 +29,21 @@ pub fn millis(millis: i64) -> String {
 
 /// `21,440,118`.
 pub fn number(number: i64) -> String {
-    let digits = number.unsigned_abs().to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    if number < 0 { format!("-{text}") } else { text }
+    let sign = if number < 0 { "-" } else { "" };
+    format!("{sign}{}", mainstay_core::signal::words::number(number.unsigned_abs()))
 }
 
 pub fn clock(at: Timestamp) -> String {
     at.strftime("%H:%M:%S").to_string()
+}
+
+/// The time in UTC, with the day if that could be mistaken.
+pub fn moment(at: Timestamp, now: Timestamp) -> String {
+    if at.duration_until(now).abs().as_hours() < 12 {
+        clock(at)
+    } else {
+        at.strftime("%-d %b %H:%M:%S").to_string()
+    }
 }
 
 /// `19 Dec 14:02 UTC`.

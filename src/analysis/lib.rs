@@ -8,5 +8,6 @@ pub mod format;
 pub mod incidents;
 pub mod recording;
 pub mod report;
+pub mod signal_history;
 pub mod simulation;
 pub mod slashing;

@@ -3,41 +3,26 @@
 use std::{
     collections::BTreeSet,
     fmt::Debug,
-    sync::Arc,
-    time::{Duration, Instant},
+    sync::{Arc, Mutex},
 };
 
-use futures::{future::BoxFuture, join};
+use futures::join;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client, ResourceExt, api::ListParams, core::NamespaceResourceScope};
+use mainstay_analysis::incidents::History;
 use mainstay_core::signal::text;
-use mainstay_operator::{
-    cluster::STOP_ANNOTATION,
-    dashboard::{Details, Filter, Source, State, TargetRow},
-};
+use mainstay_operator::{cluster::STOP_ANNOTATION, dashboard::State};
 use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, SHARD};
 use serde::de::DeserializeOwned;
-use tokio::sync::Mutex;
 
 use super::{api_server, leaders::explain_missing_leader, namespaces::scope_api, program, stop};
-
-/// How often the objects are read while a page is open.
-const EVERY: Duration = Duration::from_secs(3);
-/// How often the pods of the operator are looked up.
-const PODS_EVERY: Duration = Duration::from_secs(60);
-const PORT: u16 = 8080;
-
-/// The namespace and the name of a pod.
-type Operator = (String, String);
 
 pub struct ClusterReader {
     client: Client,
     /// `None`: all namespaces.
     namespace: Option<String>,
-    state: Mutex<Option<(Instant, Arc<State>)>>,
-    /// The pods of the operator, each with its namespace.
-    operators: Mutex<Option<(Instant, Vec<Operator>)>>,
+    history: Arc<Mutex<History>>,
 }
 
 /// What a list of all kinds may lack.
@@ -68,7 +53,7 @@ impl Lists {
 
 impl ClusterReader {
     pub fn new(client: Client, namespace: Option<String>) -> Self {
-        Self { client, namespace, state: Mutex::default(), operators: Mutex::default() }
+        Self { client, namespace, history: Arc::default() }
     }
 
     fn api<K>(&self) -> Api<K>
@@ -136,65 +121,9 @@ impl ClusterReader {
             groups: lists.take("Failover groups", groups),
             banners,
             notes: lists.notes,
+            history: Arc::clone(&self.history),
             ..State::default()
         };
         (state, failure)
-    }
-
-    /// Asks the operator for the latest values of a target, through the API server.
-    async fn ask(&self, namespace: &str, policy: &str, pod: &str) -> Option<Details> {
-        let state = self.state().await;
-        let policy = state.policies.iter().find(|of| {
-            of.metadata.namespace.as_deref() == Some(namespace) && of.metadata.name.as_deref() == Some(policy)
-        })?;
-        let pods: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        let uid = pods.get_metadata(pod).await.ok()?.metadata.uid?;
-        let policy = policy.metadata.uid.as_deref()?;
-        for (namespace, operator) in self.operators().await {
-            let path =
-                format!("/api/v1/namespaces/{namespace}/pods/{operator}:{PORT}/proxy/details/{policy}/{uid}");
-            let request = http::Request::get(path).body(Vec::new()).ok()?;
-            if let Ok(details) = self.client.request::<Details>(request).await {
-                return Some(details);
-            }
-        }
-        None
-    }
-
-    async fn operators(&self) -> Vec<Operator> {
-        let mut known = self.operators.lock().await;
-        if let Some((at, pods)) = known.as_ref().filter(|(at, _)| at.elapsed() < PODS_EVERY) {
-            let _ = at;
-            return pods.clone();
-        }
-        let pods = Api::<Pod>::all(self.client.clone())
-            .list_metadata(&ListParams::default().labels(stop::OPERATOR_SELECTOR))
-            .await;
-        let pods = pods.map(|list| list.items).unwrap_or_default();
-        let pods: Vec<_> = pods.iter().filter_map(|pod| Some((pod.namespace()?, pod.name_any()))).collect();
-        *known = Some((Instant::now(), pods.clone()));
-        pods
-    }
-}
-
-impl Source for ClusterReader {
-    fn state(&self) -> BoxFuture<'_, Arc<State>> {
-        Box::pin(async move {
-            let mut known = self.state.lock().await;
-            if let Some((_, state)) = known.as_ref().filter(|(at, _)| at.elapsed() < EVERY) {
-                return Arc::clone(state);
-            }
-            let state = Arc::new(self.read().await.0);
-            *known = Some((Instant::now(), Arc::clone(&state)));
-            state
-        })
-    }
-
-    fn targets(&self, _filter: &Filter, _most: usize) -> Option<(Vec<TargetRow>, usize)> {
-        None
-    }
-
-    fn details<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Option<Details>> {
-        Box::pin(self.ask(namespace, policy, pod))
     }
 }

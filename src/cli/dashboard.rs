@@ -1,14 +1,15 @@
 //! `mainstay dashboard`: serves the dashboard on this machine, with the rights of the current context.
 
+mod source;
+
 use std::{net::Ipv4Addr, process::ExitCode, sync::Arc};
 
 use mainstay_net::ServeError;
-use mainstay_operator::dashboard::{router, serve};
+use mainstay_operator::dashboard::{Source, router, serve};
 use tokio::net::TcpListener;
 
 use super::{
     api_server,
-    cluster_reader::ClusterReader,
     namespaces::NamespaceFilter,
     status::StatusError,
     terminal::{CliError, block_on, print},
@@ -24,10 +25,10 @@ pub struct Args {
 }
 
 #[derive(Debug, thiserror::Error)]
-enum DashboardError {
+pub enum DashboardError {
     #[error(transparent)]
     Cluster(#[from] StatusError),
-    #[error("failed to listen on port {0}: {1}; choose another one with --port")]
+    #[error("failed to listen on port {0}: {1}; choose another one")]
     Listen(u16, std::io::Error),
     #[error(transparent)]
     Serve(#[from] ServeError),
@@ -37,18 +38,27 @@ enum DashboardError {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     block_on(async {
         let cluster = api_server::connect(None).await.map_err(StatusError::new)?;
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port));
-        let listener = listener.await.map_err(|error| DashboardError::Listen(args.port, error))?;
-        let port = listener.local_addr().map_or(args.port, |address| address.port());
-        let reader = Arc::new(ClusterReader::new(cluster.client, args.filter.namespace().map(str::to_owned)));
+        let source = source::UserSource::new(cluster.client, args.filter.namespace().map(str::to_owned));
+        let (port, serving) = listen(Arc::new(source), args.port).await?;
         // A page whose address was not printed cannot be opened.
         print(&format!("http://127.0.0.1:{port}  (Ctrl-C ends it)\n"))
             .map_err(|error| DashboardError::Listen(port, std::io::Error::other(error)))?;
         tokio::select! {
-            ended = serve(listener, router(reader, true)) => ended.map_err(ServeError::Serve)?,
+            ended = serving => ended.map_err(ServeError::Serve)?,
             _ = tokio::signal::ctrl_c() => {}
         }
         Ok::<_, DashboardError>(())
     })??;
     Ok(ExitCode::SUCCESS)
+}
+
+/// The port that it has got on 127.0.0.1, and the task that serves the pages there.
+pub async fn listen(
+    source: Arc<dyn Source>,
+    port: u16,
+) -> Result<(u16, impl Future<Output = std::io::Result<()>>), DashboardError> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .await
+        .map_err(|error| DashboardError::Listen(port, error))?;
+    Ok((listener.local_addr().map_or(port, |address| address.port()), serve(listener, router(source, true))))
 }

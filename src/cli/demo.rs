@@ -29,12 +29,15 @@ pub struct Args {
     /// Run the scenario `disk` or `jail` this many times in simulated time, and count timely and false alerts
     #[arg(long, conflicts_with = "node", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     runs: Option<u32>,
+    /// Also print the guards and the phases of each step
+    #[arg(long, short)]
+    verbose: bool,
 }
 
 /// Runs until the scenario or the user ends it.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if args.without_policies {
-        block_on(mainstay_demo::run_without_policies(crds::all()))??;
+        block_on(mainstay_demo::run_without_policies(crds::all(), args.verbose))??;
         return Ok(ExitCode::SUCCESS);
     }
     if let Some(runs) = args.runs {
@@ -50,7 +53,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         let telemetry = policy.sources.iter().map(mainstay_manifests::explain::defaults::source).collect();
         mainstay_demo::Described::new(network.chain_id, policy.sources, telemetry)
     });
-    block_on(mainstay_demo::run(&args.scenario, args.once, crds::all(), described.transpose()?))??;
+    let options = mainstay_demo::Options { once: args.once, verbose: args.verbose };
+    block_on(mainstay_demo::run(&args.scenario, options, crds::all(), described.transpose()?))??;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -58,7 +62,7 @@ fn show_repair(scenario: &str) -> Result<ExitCode, CliError> {
     let drill = drill::repair(scenario)?;
     print(&format!("{} This is the real operator, in simulated time.\n\n", drill.about))?;
     let report = drill::run(&drill, 1)?;
-    print(&format!("{}\n{}\n", super::drill::format_timeline(&report), report.outcome))?;
+    print(&format!("{}\n{}\n", super::drill::format_timeline(&report.timeline), report.outcome))?;
     (report.outcome == Outcome::Repaired).then_some(ExitCode::SUCCESS).ok_or("expected a repair".into())
 }
 

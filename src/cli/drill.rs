@@ -1,9 +1,11 @@
 //! `mainstay drill`: runs the operator against simulated incidents.
 
+mod play;
+
 use std::{collections::BTreeMap, fmt::Write as _, path::Path, process::ExitCode};
 
 use mainstay_core::signal::text::line;
-use mainstay_demo::drill::{self, Drill, Outcome, OwnPolicies, Report};
+use mainstay_demo::drill::{self, Drill, Entry, Outcome, OwnPolicies, Report};
 use mainstay_manifests::{check::require_valid, networks, policies};
 use serde_json::json;
 
@@ -36,6 +38,10 @@ pub struct Args {
     /// Also print what happened when; the default for a single drill
     #[arg(long, short)]
     verbose: bool,
+    /// Play one drill step by step, and serve its dashboard on this port of 127.0.0.1; 0 chooses a free one
+    #[arg(long, value_name = "PORT", num_args = 0..=1, require_equals = true, default_missing_value = "0")]
+    #[arg(conflicts_with_all = ["list", "output"], requires = "drills")]
+    dashboard: Option<u16>,
     /// Decides the order of simultaneous events, and which requests a fault hits
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -51,6 +57,12 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     if args.repairs {
         drills = drills.iter().map(Drill::with_repairs).collect();
+    }
+    if let Some(port) = args.dashboard {
+        let [drill] = <[Drill; 1]>::try_from(drills)
+            .map_err(|all| format!("--dashboard shows one drill, and these are {}: name one", all.len()))?;
+        terminal::block_on(play::play(drill, args.seed, port))??;
+        return Ok(ExitCode::SUCCESS);
     }
     let width = drills.iter().map(|drill| drill.name.len()).max().unwrap_or(0).max("DRILL".len());
     if args.list {
@@ -168,13 +180,13 @@ fn describe(report: &Report, width: usize, with_timeline: bool) -> Page {
     }
     let mut page = Page::by_line(&text, |_| if report.has_failed() { Tone::Bad } else { Tone::Plain });
     if with_timeline {
-        page.append(format_timeline(report).into());
+        page.append(format_timeline(&report.timeline).into());
     }
     page
 }
 
-pub(super) fn format_timeline(report: &Report) -> String {
-    report.timeline.iter().fold(String::new(), |text, of| text + &format!("  {:>6}s  {}\n", of.at, line(&of.text)))
+pub(super) fn format_timeline(timeline: &[Entry]) -> String {
+    timeline.iter().fold(String::new(), |text, of| text + &format!("  {:>6}s  {}\n", of.at, line(&of.text)))
 }
 
 fn summary(reports: &[Report]) -> String {

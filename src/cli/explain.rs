@@ -46,6 +46,9 @@ pub struct Args {
     /// Family of the policy's network, if no file contains that network
     #[arg(long, value_parser = super::family::family)]
     family: Option<Family>,
+    /// Of objects in the cluster, also print the rules, the attempts and every guard, by their names
+    #[arg(long, short)]
+    verbose: bool,
     /// What to print. Of files, YAML and JSON are the same policies with every value written out
     #[arg(long, short, default_value = "text", ignore_case = true)]
     #[arg(value_parser = output::accept(&[Output::Text, Output::Yaml, Output::Json]))]
@@ -95,20 +98,21 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
         api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
     let namespace = args.namespace.as_deref().unwrap_or(&cluster.namespace);
     let (client, namespace) = (&cluster.client, Some(namespace).filter(|_| !args.all_namespaces));
-    let mut explanations = Vec::new();
+    let (mut explanations, style) =
+        (Vec::new(), live::Style { now: jiff::Timestamp::now(), is_verbose: args.verbose });
     if is_pod {
         for pod in find_objects(client, namespace, name.as_deref()).await? {
-            explanations.push(pod::explain(client, &pod).await?);
+            explanations.push(pod::explain(client, &pod, style).await?);
         }
     } else if is_step {
         let found = find_objects(client, namespace, name.as_deref()).await?;
-        explanations.extend(found.iter().map(step::explain));
+        explanations.extend(found.iter().map(|object| step::explain(object, args.verbose)));
     } else {
         let policies = find_objects(client, namespace, name.as_deref()).await?;
         for found in live::gather(client, namespace, policies).await? {
             explanations.push(Explanation {
                 namespace: found.policy.metadata.namespace.clone().unwrap_or_default(),
-                text: live::explain(&found, target.as_deref())?,
+                text: live::explain(&found, target.as_deref(), style)?,
                 data: live::to_data(&found, target.as_deref()),
                 is_unwatched: false,
             });
@@ -144,7 +148,7 @@ where
 /// Headings, and the guards that block a step.
 pub fn highlight(text: &str) -> Page {
     Page::by_line(text, |line| {
-        if line.contains(" BLOCKS: ") {
+        if line.contains(" BLOCKS: ") || line.contains("  act now: ") {
             Tone::Warning
         } else if line.starts_with(char::is_whitespace) {
             Tone::Plain

@@ -3,7 +3,11 @@
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use kube::{Api, Client, ResourceExt};
-use mainstay_core::plan::{Step, record::Record};
+use mainstay_analysis::incidents::History;
+use mainstay_core::{
+    plan::{RecordedEvidence, Step},
+    signal::text::line,
+};
 use mainstay_resources::{NodeRemediation, Phase};
 
 use super::{
@@ -54,18 +58,18 @@ pub fn describe(object: &NodeRemediation) -> String {
     if let Some(details) = (Step::of(&spec.action).spec().describe)(&spec.action) {
         let _ = writeln!(text, "  {details}; network {}", spec.network);
     }
-    for evidence in list_evidence(&object) {
-        let _ = writeln!(text, "  {evidence}");
+    let account = History::describe_step(&object, []).account;
+    for (heading, part) in [("Effect", account.effect.clone()), ("Cause", account.describe_cause())] {
+        if !part.is_empty() {
+            let _ = writeln!(text, "  {heading}: {}", line(&part));
+        }
     }
     text
 }
 
 /// What the recorded decision was based on.
 pub fn list_evidence(object: &NodeRemediation) -> Vec<String> {
-    let Ok(record) = serde_json::from_str::<Record>(&object.spec.decision) else { return Vec::new() };
-    let triggers = record.target.triggers.iter().map(|trigger| trigger.evidence.clone());
-    let findings = record.target.health.firing().map(|finding| format!("{}: {}", finding.rule, finding.evidence));
-    in_lines(triggers.chain(findings).collect())
+    in_lines(RecordedEvidence::of(&object.spec.decision).list_details())
 }
 
 /// A command line about it, for the same cluster.

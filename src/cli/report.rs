@@ -7,10 +7,7 @@ mod tests;
 use std::process::ExitCode;
 
 use jiff::{Timestamp, ToSpan, civil::Date, tz::TimeZone};
-use mainstay_analysis::{
-    incidents,
-    report::{Period, Report, markdown},
-};
+use mainstay_analysis::report::{Period, Report, markdown};
 use mainstay_resources::NodeRemediation;
 
 use super::{
@@ -27,15 +24,18 @@ pub struct Args {
     /// The month in UTC, such as 2026-11; defaults to the last complete one
     #[arg(long, value_parser = month)]
     month: Option<Date>,
-    /// Write only the post mortem of the incident that has this remediation: NAME or nrem/NAME
-    #[arg(long, value_name = "NAME", num_args = 1..=2, action = clap::ArgAction::Set, conflicts_with_all = ["month", "recordings", "queries"])]
+    /// Instead of a month, the last so many days until now
+    #[arg(long, conflicts_with = "month", value_parser = clap::value_parser!(u8).range(1..=31))]
+    days: Option<u8>,
+    /// Write only the post mortem of this incident, or of the one that has this remediation: NAME or nrem/NAME
+    #[arg(long, value_name = "NAME", num_args = 1..=2, action = clap::ArgAction::Set, conflicts_with_all = ["month", "days", "recordings", "queries"])]
     incident: Option<Vec<String>>,
     /// Report only the incidents of this network
     #[arg(long)]
     network: Option<String>,
     #[command(flatten)]
     filter: NamespaceFilter,
-    /// Read the journal from files of `kubectl get nrem -A -o json` or `-o yaml` instead of the cluster
+    /// Read the journal from files of `kubectl get nrem,nhp -A -o json` or `-o yaml` instead of the cluster
     #[arg(long = "journal", value_name = "FILE", num_args = 1..)]
     journals: Vec<String>,
     /// Recorded telemetry with the signals reachable, jailed or custom/signed
@@ -43,6 +43,9 @@ pub struct Args {
     recordings: Vec<String>,
     #[command(flatten)]
     server: fetch::Server,
+    /// Also name the rules that fired
+    #[arg(long, short)]
+    verbose: bool,
     /// What to print
     #[arg(long, short, default_value = "markdown", ignore_case = true)]
     #[arg(value_parser = output::accept(&[Output::Markdown, Output::Json, Output::Yaml]))]
@@ -66,21 +69,26 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
     let incident = args.incident.as_deref().map(parse_name::<NodeRemediation>).transpose()?;
     let journal = sources::journal(args, now)?;
     if let Some(name) = &incident {
-        let (incidents, sources) = (incidents::group(&journal.entries), [journal.source]);
-        let found = incidents.iter().find(|incident| incident.steps.iter().any(|step| step.remediation == *name));
-        let incident = found.ok_or_else(|| format!("no incident has the remediation {name}: `kubectl get nrem -A` lists them; a dry run is no incident"))?;
+        let (incidents, sources) = (journal.list_incidents(), [journal.source]);
+        let found = incidents
+            .iter()
+            .find(|incident| incident.id == *name || incident.steps.iter().any(|step| step.remediation == *name));
+        let incident = found.ok_or_else(|| format!("no incident has the remediation {name}: `kubectl get nrem -A` lists them; dry runs and rollouts are no incidents"))?;
         if args.output.is_data() {
             return args
                 .output
                 .format(&serde_json::json!({"version": 1, "incident": incident, "sources": sources}));
         }
-        return Ok(markdown::post_mortem(incident, &sources));
+        return Ok(markdown::post_mortem(incident, &sources, now, args.verbose));
     }
     let first = args
         .month
         .unwrap_or_else(|| now.to_zoned(TimeZone::UTC).date().first_of_month() - 1.month())
         .to_zoned(TimeZone::UTC)?;
-    let period = Period { from: first.timestamp(), to: first.checked_add(1.month())?.timestamp().min(now) };
+    let period = match args.days {
+        Some(days) => Period { from: now.checked_sub((24 * i64::from(days)).hours())?, to: now },
+        None => Period { from: first.timestamp(), to: first.checked_add(1.month())?.timestamp().min(now) },
+    };
     if period.from >= now {
         return Err("that month has not begun: name an earlier one with --month".into());
     }
@@ -89,5 +97,5 @@ fn page(args: &Args, now: Timestamp) -> Result<String, CliError> {
     let telemetry = sources::telemetry(args, period)?;
     let _progress = Progress::show("writing the report".into());
     let report = Report::new(scope, period, journal, telemetry)?;
-    if args.output.is_data() { args.output.format(&report) } else { Ok(markdown::report(&report)) }
+    if args.output.is_data() { args.output.format(&report) } else { Ok(markdown::report(&report, args.verbose)) }
 }

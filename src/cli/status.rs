@@ -29,6 +29,9 @@ pub struct Args {
     /// Keep it current: redraws on a terminal; in a pipe, prints again when more than heights and ages have changed
     #[arg(long, short)]
     watch: bool,
+    /// Also print the evidence of each pod, and the guards that block its next step, by their names
+    #[arg(long, short)]
+    verbose: bool,
     /// What to print; with --watch, JSON has one line for each change
     #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
     output: Output,
@@ -78,15 +81,15 @@ async fn read_status(reader: &ClusterReader, args: &Args) -> Result<Status, CliE
     let is_quiet = overview.matters.is_empty() && overview.more == 0 && state.banners.is_empty();
     let is_well = is_quiet && !state.policies.is_empty();
     Ok(Status {
-        page: to_page(&state, &filter),
+        page: to_page(&state, &filter, args.verbose),
         data: data::describe(&state, &filter, &overview, is_well),
         is_well,
     })
 }
 
-fn to_page(state: &State, filter: &Filter) -> Page {
+fn to_page(state: &State, filter: &Filter, is_verbose: bool) -> Page {
     let mut page = Page::default();
-    for (look, text) in text_lines(state, filter) {
+    for (look, text) in text_lines(state, filter, is_verbose) {
         let tone = match look {
             Some(Look::Unhealthy) => Tone::Bad,
             Some(Look::Suspect | Look::Unknown | Look::Repairing) => Tone::Warning,

@@ -1,7 +1,6 @@
 //! Files, stdout and the asynchronous runtime, for all commands.
 
 use std::{
-    borrow::Cow,
     env,
     error::Error,
     fs,
@@ -11,7 +10,7 @@ use std::{
 use clap::builder::styling::Style;
 use mainstay_core::{
     decode::{self, TextError},
-    signal::text::{is_invisible, line},
+    signal::text::{escape_invisible, line},
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -81,7 +80,7 @@ pub fn print(text: &str) -> Result<(), FileError> {
 pub fn print_styled<'a>(parts: impl IntoIterator<Item = (Style, &'a str)>) -> Result<(), FileError> {
     let mut styled = String::new();
     for (style, text) in parts {
-        let text = harmless(text);
+        let text = escape_invisible(text);
         // A style ends before its line does, so that `grep` and `head` leave none open.
         let (words, line_ends) = text.split_at(text.trim_end_matches('\n').len());
         styled.extend([&style.render().to_string(), words, &style.render_reset().to_string(), line_ends]);
@@ -99,7 +98,7 @@ pub fn warn(message: &str) {
 /// The same without the name of the program, for text of several lines.
 pub fn print_to_stderr(text: &str) {
     // Where stderr is closed, nothing can be reported.
-    let _ = io::stderr().write_all(harmless(text).as_bytes());
+    let _ = io::stderr().write_all(escape_invisible(text).as_bytes());
 }
 
 /// Whether it is a terminal that knows colours and can move its cursor.
@@ -129,22 +128,6 @@ pub fn in_lines<T: Serialize + DeserializeOwned>(object: T) -> T {
     let mut value = serde_json::to_value(&object).unwrap_or_default();
     flatten(&mut value);
     serde_json::from_value(value).unwrap_or(object)
-}
-
-fn harmless(text: &str) -> Cow<'_, str> {
-    let kept = |character: char| matches!(character, '\n' | '\t');
-    let acts = |character: char| !kept(character) && is_invisible(character);
-    if !text.contains(acts) {
-        return text.into();
-    }
-    // As JSON escapes them, so that JSON stays JSON.
-    let escaped = |character: char| {
-        let units = &mut [0; 2];
-        character.encode_utf16(units).iter().fold(String::new(), |text, unit| text + &format!("\\u{unit:04x}"))
-    };
-    let printed =
-        text.chars().map(|character| if acts(character) { escaped(character) } else { String::from(character) });
-    printed.collect::<String>().into()
 }
 
 /// Writes each entry of the log as one line, so that a text from outside cannot forge another entry.
@@ -188,14 +171,14 @@ mod tests {
 
     #[test]
     fn text_from_outside_cannot_control_the_terminal() {
-        assert_eq!(harmless("plain\ttext\n"), "plain\ttext\n");
+        assert_eq!(escape_invisible("plain\ttext\n"), "plain\ttext\n");
         assert_eq!(
-            harmless("\u{1b}[2J\r\u{202e}x 👩\u{200d}🔬 e\u{301}"),
+            escape_invisible("\u{1b}[2J\r\u{202e}x 👩\u{200d}🔬 e\u{301}"),
             "\\u001b[2J\\u000d\\u202ex 👩\u{200d}🔬 e\u{301}"
         );
         assert_eq!(in_lines(vec!["a\nFORGED".to_owned()]), ["a\\nFORGED"]);
         let name = serde_json::json!("a\u{202e}b").to_string();
-        assert_eq!(serde_json::from_str::<String>(&harmless(&name)).unwrap(), "a\u{202e}b");
+        assert_eq!(serde_json::from_str::<String>(&escape_invisible(&name)).unwrap(), "a\u{202e}b");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Prints the events in the cluster. It uses only the objects that every client of the cluster can read.
+//! Prints the incidents in the cluster as they unfold. It uses only the objects that every client of the cluster can read.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -6,20 +6,45 @@ use std::{
     time::Instant,
 };
 
-use mainstay_apiserver::{ApiServer, Object};
-use serde_json::Value;
+use jiff::Timestamp;
+use mainstay_analysis::incidents::{Account, History};
+use mainstay_apiserver::ApiServer;
+use mainstay_core::{
+    plan::{Guard, Step, record::Record},
+    signal::text::line,
+};
+use mainstay_resources::{GROUP, IncidentStatus, Network, NodeHealthPolicy, NodeRemediation, Phase, VERSION};
+use serde::de::DeserializeOwned;
 
-const GROUP: &str = "mainstay.dev";
 /// Width of a line, and of the time before its text.
 const WIDTH: usize = 118;
 const MARGIN: usize = 10;
+/// A shorter doubt (seconds) is a single timeout, or the start of the demonstration.
+const SUSPECT_FOR: i64 = 2;
+const UNKNOWN_FOR: i64 = 15;
+/// These also block while a remediation is in progress.
+const PASSING: [Guard; 5] = [Guard::MaxConcurrent, Guard::Cooldown, Guard::Moved, Guard::WarmUp, Guard::Withdrawn];
 
 pub(super) struct EventLog {
     server: ApiServer,
     began: Instant,
-    /// The last message about each subject, to print only changes.
-    said: BTreeMap<String, String>,
+    /// Whether the guards of each step are printed.
+    pub is_verbose: bool,
+    shown: Vec<ShownIncident>,
+    /// By name: the last phase of each remediation.
+    phases: BTreeMap<String, Phase>,
     pub outcome: Outcome,
+}
+
+/// What was printed of an incident that lasts.
+struct ShownIncident {
+    /// Its policy, or its network with the condition.
+    owner: String,
+    replicas: BTreeSet<String>,
+    title: String,
+    /// Without their numbers, by heading.
+    parts: BTreeMap<&'static str, String>,
+    lasts: bool,
 }
 
 /// Effects of a failure so far.
@@ -39,145 +64,182 @@ pub(super) fn print(line: &str) {
     let _ = writeln!(io::stdout(), "{line}");
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
 impl EventLog {
     pub fn new(server: ApiServer) -> Self {
-        Self { server, began: Instant::now(), said: BTreeMap::new(), outcome: Outcome::default() }
+        let (shown, phases, outcome) = (Vec::new(), BTreeMap::new(), Outcome::default());
+        Self { server, began: Instant::now(), is_verbose: false, shown, phases, outcome }
     }
 
     /// Resets the clock and the outcome.
     pub fn begin(&mut self) {
         self.began = Instant::now();
         self.outcome = Outcome::default();
-        self.said.retain(|matter, _| !matter.starts_with("guard "));
     }
 
     pub fn seconds(&self) -> f64 {
         self.began.elapsed().as_secs_f64()
     }
 
-    /// Prints a message with its time, wrapped into lines.
+    /// Prints a message with its time, wrapped into lines. Its further lines are indented.
     pub fn say(&self, text: &str) {
-        let mut line = format!("{:6.1} s  ", self.seconds());
-        for word in text.split(' ') {
-            if line.chars().count() + word.chars().count() > WIDTH {
-                print(line.trim_end());
-                line = " ".repeat(MARGIN);
+        for (number, text) in text.lines().map(line).enumerate() {
+            let margin = if number == 0 { MARGIN } else { MARGIN + 2 };
+            let mut wrapped = if number == 0 { format!("{:6.1} s  ", self.seconds()) } else { " ".repeat(margin) };
+            for word in text.split(' ') {
+                if wrapped.chars().count() + word.chars().count() > WIDTH {
+                    print(wrapped.trim_end());
+                    wrapped = " ".repeat(margin + 2);
+                }
+                wrapped.extend([word, " "]);
             }
-            line += word;
-            line.push(' ');
+            print(wrapped.trim_end());
         }
-        print(line.trim_end());
     }
 
-    /// Prints a message about a subject, unless it is the same as the last one.
-    fn once(&mut self, matter: String, text: String) -> bool {
-        if self.said.get(&matter) == Some(&text) {
-            return false;
-        }
-        if !text.is_empty() {
-            self.say(&text);
-        }
-        self.said.insert(matter, text);
-        true
-    }
-
-    fn list(&self, plural: &str) -> Vec<Object> {
-        self.server.list(GROUP, "v1alpha1", plural)
+    fn list<K: DeserializeOwned>(&self, plural: &str) -> Vec<K> {
+        self.server
+            .list(GROUP, VERSION, plural)
+            .iter()
+            .filter_map(|object| K::deserialize(&**object).ok())
+            .collect()
     }
 
     /// Number of policies with targets, of healthy targets, and of all targets.
     pub fn health(&self) -> (u64, u64, u64) {
-        let policies = self.list("nodehealthpolicies");
-        let count = |policy: &Object, name: &str| policy["status"]["counts"][name].as_u64().unwrap_or(0);
+        let policies = self.server.list(GROUP, VERSION, "nodehealthpolicies");
         policies.iter().fold((0, 0, 0), |(known, healthy, all), policy| {
-            let (well, targets) = (count(policy, "healthy"), count(policy, "targets"));
-            (known + u64::from(targets > 0), healthy + well, all + targets)
+            let count = |name: &str| policy["status"]["counts"][name].as_u64().unwrap_or(0);
+            (known + u64::from(count("targets") > 0), healthy + count("healthy"), all + count("targets"))
         })
     }
 
     /// Prints what has changed.
     pub fn follow(&mut self) {
-        let mut ill = BTreeSet::new();
-        for policy in self.list("nodehealthpolicies") {
-            let name = text(&policy["metadata"]["name"]).to_owned();
-            for target in policy["status"]["targets"].as_array().into_iter().flatten() {
-                let pod = text(&target["pod"]);
-                if target["verdict"] != "Unhealthy" {
-                    continue;
-                }
-                // Several policies may select the pod, each with its own evidence.
-                if ill.insert(pod.to_owned()) {
-                    self.once(
-                        format!("health {pod}"),
-                        format!("{pod} is unhealthy: {}", text(&target["evidence"])),
-                    );
-                }
-                let (guard, why) = (text(&target["guard"]), text(&target["guardMessage"]));
-                // These guards also block while a remediation is in progress.
-                if !guard.is_empty()
-                    && !["MaxConcurrent", "Cooldown", "Moved", "WarmUp", "Withdrawn"].contains(&guard)
-                {
-                    let held = format!("{pod} is not restarted, blocked by {guard}: {why}");
-                    self.outcome.held = Some(held.clone());
-                    // Printed once per policy: its numbers change constantly, and it applies to several nodes.
-                    if !self.said.contains_key(&format!("guard {guard} {name}")) {
-                        self.once(format!("guard {guard} {name}"), held);
-                    }
-                }
+        let journal: Vec<NodeRemediation> = self.list("noderemediations");
+        self.shown.iter_mut().for_each(|shown| shown.lasts = false);
+        for policy in self.list::<NodeHealthPolicy>("nodehealthpolicies") {
+            for (incident, account) in Account::list_of_policy(&policy, &journal) {
+                self.show(policy.metadata.name.as_deref().unwrap_or_default(), incident, &account);
+            }
+            let mut unhealthy =
+                policy.status.iter().flat_map(|status| &status.targets).filter(|of| of.verdict == "Unhealthy");
+            let blocked =
+                unhealthy.find(|of| !of.guard.is_empty() && PASSING.iter().all(|guard| guard.name() != of.guard));
+            let held = blocked.map(|of| format!("{} is not restarted: {}", of.pod, of.guard_message));
+            self.outcome.held = held.or(self.outcome.held.take());
+        }
+        for network in self.list::<Network>("networks") {
+            for incident in network.status.iter().flat_map(|status| &status.incidents) {
+                let owner =
+                    format!("{} {}", network.metadata.name.as_deref().unwrap_or_default(), incident.condition);
+                self.show(&owner, incident, &Account::of_status(incident));
             }
         }
-        self.said.retain(|matter, _| matter.strip_prefix("health ").is_none_or(|pod| ill.contains(pod)));
-        for network in self.list("networks") {
-            let conditions = network["status"]["conditions"].as_array().into_iter().flatten();
-            let stalled = conditions.into_iter().find(|of| of["type"] == "ChainStalled" && of["status"] == "True");
-            let name = text(&network["metadata"]["name"]);
-            let said =
-                stalled.map_or(String::new(), |of| format!("network {name} is stalled: {}", text(&of["message"])));
-            if !said.is_empty() {
-                self.outcome.held = Some(said.clone());
-            }
-            self.once(format!("network {name}"), said);
+        for entry in &journal {
+            self.note_step(entry);
         }
-        for remediation in self.list("noderemediations") {
-            self.remediation(&remediation);
+        let ended: Vec<_> = self.shown.extract_if(.., |shown| !shown.lasts).collect();
+        for shown in &ended {
+            self.show_end(shown, &journal);
         }
     }
 
-    fn remediation(&mut self, object: &Value) {
-        let (spec, status) = (&object["spec"], &object["status"]);
-        let matter = |what: &str| format!("{what} {}", text(&object["metadata"]["uid"]));
-        let pod = text(&spec["target"]["pod"]);
-        let action =
-            spec["action"].as_object().and_then(|action| action.keys().next()).cloned().unwrap_or_default();
-        let action = if action == "failover" { "fail over".to_owned() } else { action };
-        let guards = guards(text(&spec["decision"]));
-        if !guards.is_empty() {
-            let count = guards.len();
-            let said = format!("{action} {pod}: all {count} guards pass: {}", guards.join(", "));
-            self.once(matter("guards"), said);
+    /// A new incident with all its parts, and a known one with those whose words have changed.
+    fn show(&mut self, owner: &str, incident: &IncidentStatus, account: &Account) {
+        let now = Timestamp::now();
+        let is_same = |of: &ShownIncident| {
+            of.owner == owner
+                && !of.lasts
+                && (incident.replicas.is_empty()
+                    || incident.replicas.iter().any(|replica| of.replicas.contains(replica)))
+        };
+        let lasted = account.since.map_or(0, |since| since.duration_until(now).as_secs());
+        let index = match (self.shown.iter().position(is_same), incident.health.as_str()) {
+            (Some(index), _) => index,
+            (None, "Suspect") if lasted < SUSPECT_FOR => return,
+            (None, "Unknown" | "Healthy") if lasted < UNKNOWN_FOR => return,
+            (None, _) => {
+                let (owner, title) = (owner.to_owned(), account.title());
+                self.shown.push(ShownIncident {
+                    owner,
+                    replicas: BTreeSet::new(),
+                    title,
+                    parts: BTreeMap::new(),
+                    lasts: true,
+                });
+                self.shown.len() - 1
+            }
+        };
+        let shown = &mut self.shown[index];
+        let is_new = shown.parts.is_empty();
+        shown.lasts = true;
+        shown.replicas.extend(incident.replicas.iter().cloned());
+        let mut lines = Vec::new();
+        for (heading, text) in account.list_parts(now) {
+            // The effect and the evidence change all the time during a repair, and the steps say more then.
+            let gist = match heading {
+                "Effect" => shown.replicas.len().to_string(),
+                "Cause" => incident.cause.clone(),
+                "Next" => incident.next.split(' ').filter(|word| !word.contains(char::is_numeric)).collect(),
+                "What to do" => incident.attention.clone(),
+                _ => text.clone(),
+            };
+            let is_passing = account.done.iter().any(|step| step.ended.is_none() && step.message.is_empty());
+            if (is_new || !is_passing) && shown.parts.insert(heading, gist.clone()) != Some(gist) {
+                lines.push(format!("{heading}: {text}"));
+            }
         }
-        let phase = text(&status["phase"]);
-        if phase.is_empty() || phase == "Pending" {
+        if !lines.is_empty() {
+            let subject = if is_new { account.title() } else { incident.pods.join(", ") };
+            self.say(&format!("{subject}\n{}", lines.join("\n")));
+        }
+    }
+
+    fn show_end(&self, shown: &ShownIncident, journal: &[NodeRemediation]) {
+        // It may only have joined another one.
+        if self.shown.iter().any(|of| of.owner == shown.owner && !of.replicas.is_disjoint(&shown.replicas)) {
             return;
         }
-        let said = format!("{action} {pod}: {phase}: {}", text(&status["message"]));
-        if !self.once(matter("phase"), said.clone()) {
-            return;
+        let own = journal
+            .iter()
+            .filter(|of| of.spec.policy.name == shown.owner && shown.replicas.contains(&of.spec.target.slot));
+        let has_steps = shown
+            .parts
+            .get("Done")
+            .is_some_and(|done| *done != Account::new(String::new()).describe_done(Timestamp::now()));
+        let last = History::default().group(own, []).pop().filter(|_| has_steps);
+        let done = last.map(|of| format!("\nDone: {}", of.account.describe_done(Timestamp::now())));
+        self.say(&format!("over: {}{}", shown.title, done.unwrap_or_default()));
+    }
+
+    fn note_step(&mut self, entry: &NodeRemediation) {
+        let (spec, phase) = (&entry.spec, entry.phase());
+        let before = self.phases.insert(entry.metadata.name.clone().unwrap_or_default(), phase);
+        let (step, pod) = (Step::of(&spec.action), &spec.target.pod);
+        if before.is_none()
+            && self.is_verbose
+            && let Ok(record) = serde_json::from_str::<Record>(&spec.decision)
+        {
+            let guards: Vec<_> = record.guards.iter().map(|result| result.guard.name()).collect();
+            self.say(&format!("{} {pod}: all {} guards pass: {}", step.name(), guards.len(), guards.join(", ")));
         }
-        match (phase, action.as_str()) {
-            ("Verifying", _) => self.outcome.acted = true,
-            ("Succeeded", "page") => self.outcome.paged = Some(said),
-            ("Succeeded", _) => {
-                let at = |field: &Value| field.as_i64().unwrap_or(0);
-                let since = |at: i64| seconds(at - jiff::Timestamp::now().as_millisecond()) + self.seconds();
-                let (detected, acted) = (since(at(&spec["detectedAt"])), since(at(&status["actedAt"])));
+        let Some(status) = entry.status.as_ref().filter(|_| before != Some(phase)) else { return };
+        let said = format!("{} {pod}: {phase:?}: {}", step.name(), status.message);
+        if self.is_verbose {
+            self.say(&said);
+        }
+        match (phase, step) {
+            (Phase::Verifying, _) => self.outcome.acted = true,
+            (Phase::Succeeded, Step::Page) => {
+                self.outcome.paged.get_or_insert(format!("a person was paged about {pod}"));
+            }
+            (Phase::Succeeded, _) => {
+                let since = |at: i64| seconds(at - Timestamp::now().as_millisecond()) + self.seconds();
+                let (detected, acted) = (since(spec.detected_at), since(status.acted_at.unwrap_or(0)));
                 self.outcome.healed = Some(format!(
-                    "repaired {pod} in {:.1} s (detected after {detected:.1}, {action} accepted after {acted:.1})",
-                    self.seconds()
+                    "repaired {pod} in {:.1} s (detected after {detected:.1}, {} accepted after {acted:.1})",
+                    self.seconds(),
+                    step.name()
                 ));
             }
             _ => {}
@@ -188,11 +250,4 @@ impl EventLog {
 #[expect(clippy::cast_precision_loss, reason = "minutes of milliseconds")]
 fn seconds(millis: i64) -> f64 {
     millis as f64 / 1_000.0
-}
-
-/// The evaluated guards, from the record of the decision.
-fn guards(decision: &str) -> Vec<String> {
-    let record: Value = serde_json::from_str(decision).unwrap_or_default();
-    let guards = record["guards"].as_array().into_iter().flatten();
-    guards.map(|said| text(&said["guard"]).to_owned()).collect()
 }

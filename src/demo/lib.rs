@@ -25,7 +25,9 @@ pub use chain::Condition;
 pub use described::Described;
 use event_log::{Outcome, print};
 pub use machine::{Machines, serve_node};
+use mainstay_analysis::incidents::conditions::describe_effect;
 use mainstay_apiserver::Refusal;
+use mainstay_resources::reported::ConditionType;
 use scenario::{End, HELP, SCENARIOS, Scenario, Typed};
 use serde_json::Value;
 pub use stage::{FLEET, Stage};
@@ -73,21 +75,31 @@ pub enum DemoError {
     Interrupted,
 }
 
+/// How the demonstration is shown.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// Whether it ends with its scenario.
+    pub once: bool,
+    /// Whether it prints the guards and the phases of each step.
+    pub verbose: bool,
+}
+
 /// Runs a scenario, and then, unless `once` is set, continues until the user quits. `definitions`: the custom resource
 /// definitions.
 pub async fn run(
     scenario: &str,
-    once: bool,
+    options: Options,
     definitions: Vec<Value>,
     described: Option<Described>,
 ) -> Result<(), DemoError> {
-    until_signal(report(scenario, once, definitions, described), once).await
+    until_signal(report(scenario, options, definitions, described), options.once).await
 }
 
 /// Runs nodes that Mainstay does not watch yet, until the user quits.
-pub async fn run_without_policies(definitions: Vec<Value>) -> Result<(), DemoError> {
+pub async fn run_without_policies(definitions: Vec<Value>, verbose: bool) -> Result<(), DemoError> {
     let work = async {
         let mut stage = Stage::set_without_policies(env::current_exe()?, definitions).await?;
+        stage.log.is_verbose = verbose;
         print("A simulated cluster runs blockchain nodes and Mainstay, without any policy.");
         print(&format!("\nIn a browser: http://{}", stage.addresses().await?.dashboard));
         print(&format!("\nIn a second terminal:\n  export KUBECONFIG={}", stage.kubeconfig().display()));
@@ -112,7 +124,7 @@ async fn until_signal(work: impl Future<Output = Result<(), DemoError>>, once: b
 
 async fn report(
     scenario: &str,
-    once: bool,
+    Options { once, verbose }: Options,
     definitions: Vec<Value>,
     described: Option<Described>,
 ) -> Result<(), DemoError> {
@@ -125,6 +137,7 @@ async fn report(
     let scenario = &Scenario::find(scenario)?;
     print(&shortened_waits::describe(scenario.policy())?);
     let mut stage = Stage::set(env::current_exe()?, definitions, described).await?;
+    stage.log.is_verbose = verbose;
     if !once {
         let at = stage.addresses().await?;
         print(&format!("\nIn a browser: http://{}   for Prometheus: http://{}/metrics", at.dashboard, at.http));
@@ -182,7 +195,7 @@ impl Stage {
                         return Err(DemoError::Ending("no forecast came before the fixed threshold".into()));
                     }
                     paged
-                        .filter(|alert| alert.contains(shortage.signal().name()))
+                        .filter(|alert| alert.contains(describe_effect(ConditionType::RunningOut)))
                         .map(|_| format!("announced at {used:.0} %; the fixed threshold is {threshold:.0} %"))
                 }
                 End::HandedOver => self.handed_over()?,

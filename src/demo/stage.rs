@@ -165,7 +165,7 @@ impl Stage {
         while let Ok(page) = self.pages.try_recv() {
             self.log.say(&page);
             if page.starts_with(FIRING) {
-                self.log.outcome.paged.get_or_insert(page);
+                self.log.outcome.paged = page.lines().next().map(str::to_owned);
             }
         }
         match self.operator.try_wait()? {
@@ -274,7 +274,7 @@ fn operator(program: &Path, folder: &Path) -> io::Result<Child> {
         .spawn()
 }
 
-/// Receives the alerts that an operator would get.
+/// Receives the alerts that a person would get.
 async fn receive(pages: UnboundedSender<String>) -> io::Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let url = format!("http://{}/", listener.local_addr()?);
@@ -284,10 +284,10 @@ async fn receive(pages: UnboundedSender<String>) -> io::Result<String> {
         {
             let text = |name: &str| notice[name].as_str().unwrap_or_default();
             let _ = pages.send(format!(
-                "alert {}: {}: {}",
+                "alert {}: {}\n{}",
                 text("state"),
                 text("title"),
-                text("text").replace('\n', "; ")
+                if text("state") == "firing" { text("text") } else { "" }
             ));
         }
     };

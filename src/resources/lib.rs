@@ -15,6 +15,7 @@ mod duration;
 mod failover;
 mod governance;
 mod handover;
+mod incident;
 mod ledger;
 mod network;
 mod other_fields;
@@ -41,6 +42,8 @@ pub use governance::{Governance, UpgradeImage};
 pub use handover::{
     GateHandover, Handover, JobHandover, KeymanagerHandover, LabelHandover, LauncherHandover, SolanaHandover, Way,
 };
+pub use incident::{IncidentStatus, PagedIncident};
+pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 pub use ledger::{
     ActionRecord, LedgerSeat, NetworkLedger, NetworkLedgerSpec, PolicyRef, RemediationRef, SeatStep, SlotRecord,
     StepRecord,

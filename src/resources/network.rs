@@ -152,6 +152,9 @@ pub struct NetworkStatus {
     /// The last response of each reference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
+    /// What is wrong with the chain now, the most urgent first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incidents: Vec<crate::IncidentStatus>,
     /// `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
     /// `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -19,6 +19,12 @@ macro_rules! words {
             $($(#[$doc])* $variant,)+
         }
 
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.name())
+            }
+        }
+
         impl $name {
             pub const ALL: &[Self] = &[$(Self::$variant),+];
 
@@ -283,6 +289,23 @@ words! {
         Unknown,
     }
 
+    /// `activity` of an incident: what Mainstay does about it.
+    Activity {
+        Repairing,
+        /// A step follows if the fault lasts.
+        Waiting,
+        Blocked,
+        None,
+    }
+
+    /// `attention` of an incident: when a person has to act.
+    Attention {
+        None,
+        /// Others do the work meanwhile.
+        Later,
+        Now,
+    }
+
     /// `status.phase` of a failover group.
     GroupPhase {
         Active,
@@ -350,12 +373,6 @@ impl ConditionType {
     /// The condition of this type, if it is true.
     pub fn find_true(self, conditions: &[Condition]) -> Option<&Condition> {
         self.find(conditions).filter(|condition| condition.status == "True")
-    }
-}
-
-impl Serialize for Cause {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
     }
 }
 

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { createInterface } from "node:readline";
+import { Program } from "./program.mjs";
 
 const [program] = process.argv.slice(2);
 const chart = new URL("../../charts/mainstay/files/", import.meta.url);
@@ -13,22 +13,12 @@ const chart = new URL("../../charts/mainstay/files/", import.meta.url);
 const ABSENT = /missed_ratio|jail_seconds|disk_used|wallet_runway|client_expiry|feed_overdue|clock_offset|upgrade_seconds|references|health!="Healthy"|target_blocked|reconcile_errors|refusals|remediation_open/;
 
 const sleep = (seconds) => new Promise((done) => setTimeout(done, seconds * 1000));
-const demo = spawn(program, ["demo"], { stdio: ["pipe", "pipe", "inherit"] });
-const lines = [];
-createInterface({ input: demo.stdout }).on("line", (line) => lines.push(line));
+const demo = new Program(program, ["demo"]);
 const folder = mkdtempSync(`${tmpdir()}/mainstay-boards-`);
 let prometheus;
 let faults = 0;
 try {
-  const found = async (pattern) => {
-    for (let waited = 0; waited < 600; waited += 1) {
-      const match = lines.map((line) => line.match(pattern)).find(Boolean);
-      if (match) return match[1];
-      await sleep(0.2);
-    }
-    throw new Error(`the demonstration did not print ${pattern}`);
-  };
-  const metrics = new URL(await found(/for Prometheus: (\S+)/));
+  const metrics = new URL(await demo.read(/for Prometheus: (\S+)/));
   const port = await new Promise((done) => {
     const server = createServer().listen(0, "127.0.0.1", () => {
       const { port } = server.address();
@@ -42,7 +32,7 @@ try {
     [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`],
     { stdio: "ignore" },
   );
-  await found(/(The demonstration continues)/);
+  await demo.read(/(The demonstration continues)/);
   await sleep(5);
 
   const answer = async (query, where) => {
@@ -59,7 +49,8 @@ try {
   for (const file of readdirSync(new URL("boards", chart))) {
     for (const { title, targets } of JSON.parse(readFileSync(new URL(`boards/${file}`, chart))).panels) {
       for (const { expr } of targets) {
-        await answer(expr.replaceAll("$network", ".*").replaceAll("$__rate_interval", "30s"), `${file}: ${title}`);
+        // The causes of a short demonstration do not come back, so the lists of causes are asked without their minimum.
+        await answer(expr.replace(/ > \d\)$/, ")").replaceAll("$network", ".*").replaceAll(/\$__(rate_interval|interval|range)/g, "30s"), `${file}: ${title}`);
         queries += 1;
       }
     }
@@ -73,7 +64,7 @@ try {
   console.log(`FAIL ${error}`);
 } finally {
   prometheus?.kill("SIGTERM");
-  demo.kill("SIGTERM");
+  demo.end();
   await sleep(1);
   rmSync(folder, { recursive: true, force: true });
 }

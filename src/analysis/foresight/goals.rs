@@ -51,7 +51,7 @@ impl Goal {
     pub(super) fn of(policy: &Policy) -> Vec<Self> {
         let ruled = policy.rules.iter().filter_map(|rule| {
             let Condition::Forecast(limit) = rule.condition else { return None };
-            let (name, event) = (format!("rule/{}", rule.name), words::event(rule.signal, limit));
+            let (name, event) = (format!("rule/{}", rule.name), words::describe_event(rule.signal, limit));
             Some(Self { name, signal: rule.signal, limit, event, alerts: true, reach: 6.0 })
         });
         let mut goals: Vec<_> = ruled.collect();

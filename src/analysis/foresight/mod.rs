@@ -23,7 +23,7 @@ pub use detector::{Anomaly, Detector, Tuning};
 pub use forecaster::Forecaster;
 pub use goals::{Goal, has_default_goal};
 pub use learned::{Findings, Forecast, Unusual};
-pub use numbers::{float, median, number, quantile, rounded};
+pub use numbers::{float, median, number, quantile, rounded, whole};
 pub use replicas::Replicas;
 pub use seasonal::Seasonal;
 pub use state::Foresight;

@@ -14,7 +14,7 @@ pub fn float(whole: impl TryInto<i64>) -> f64 {
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
-pub(super) fn whole(number: f64) -> i64 {
+pub fn whole(number: f64) -> i64 {
     number.round() as i64
 }
 

@@ -3,26 +3,37 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use jiff::Timestamp;
-use mainstay_core::signal::text::line;
+use mainstay_core::{cause::label, signal::text::line, steps::Step};
 
 use super::{Period, Report, Source, availability::Row};
-use crate::{format, incidents::Incident};
+use crate::{
+    foresight::whole,
+    format,
+    incidents::{Incident, Worth},
+};
 
 /// Periods in one list; the JSON has all.
 const MOST: usize = 20;
 
-pub fn report(report: &Report) -> String {
+/// `is_verbose`: with the names of the rules that fired.
+pub fn report(report: &Report, is_verbose: bool) -> String {
     let Period { from, to } = report.period;
+    let is_a_month =
+        from.strftime("%d %T").to_string() == "01 00:00:00" && from.duration_until(to).as_hours() <= 31 * 24;
     let mut page = format!(
         "# Operations report: {}, {}\n\nFrom {} to {}; all times are UTC. Mainstay monitors these blockchain nodes and\n\
-         repairs them. An incident is a fault of one node that led to a step: taking it out of service (reroute), a restart,\n\
-         a repair job, moving its signing to a standby (failover), or an alert to a person (page). A node's head is\n\
-         its latest block; a guard is a safety check that can block a step; rules named preset/… are built in.\n\n## Summary\n\n\
+         repairs them. An incident is a fault of one or several nodes that led to a step, such as a restart or a failover to a\n\
+         standby, or to an alert to a person (a page). A node's head is its latest block.\n{}\n## Summary\n\n\
          | figure | value | source |\n|---|---:|---|\n",
         escaped(&report.scope),
-        from.strftime("%B %Y"),
+        if is_a_month {
+            from.strftime("%B %Y").to_string()
+        } else {
+            format!("until {}", to.strftime("%-d %B %Y"))
+        },
         time(from),
-        time(to)
+        time(to),
+        describe_worth(&report.worth)
     );
     for figure in &report.summary {
         let value = figure.value.map_or("none".into(), |value| value.to_string());
@@ -66,9 +77,49 @@ pub fn report(report: &Report) -> String {
     page.extend(report.gaps.iter().map(|gap| format!("- {}\n", escaped(gap))));
     page += &periods("Not observed", &report.availability, |row| &row.unobserved);
     for (index, incident) in report.incidents.iter().enumerate() {
-        page += &section(incident, &format!("\n## Incident {}:", index + 1));
+        page += &section(incident, &format!("\n## Incident {}:", index + 1), to, is_verbose);
     }
     page + &sources(&report.sources)
+}
+
+fn describe_worth(worth: &Worth) -> String {
+    let mut page = String::from("\n## What Mainstay did\n\n");
+    if worth.incidents == 0 {
+        return page + "There was no incident.\n";
+    }
+    let _ = writeln!(
+        page,
+        "- It ended {} of {} by itself.",
+        worth.ended,
+        format::count(worth.incidents, "incident", "incidents")
+    );
+    if let Some((median, longest)) = worth.median_seconds_to_repair.zip(worth.longest_seconds_to_repair) {
+        let (median, longest) = (format::duration(whole(median)), format::duration(longest));
+        let _ = writeln!(
+            page,
+            "- From the first symptom to a verified repair took {median} in the median, and {longest} at most."
+        );
+    }
+    let _ = writeln!(
+        page,
+        "- Pages that it did not have to send: {}. Incidents with a page: {}.",
+        worth.pages_avoided, worth.paged
+    );
+    if !worth.recurring_causes.is_empty() {
+        page += "\n| cause that keeps coming back | policy | incidents | last | what to do |\n|---|---|---:|---|---|\n";
+    }
+    for of in &worth.recurring_causes {
+        let policy = escaped(&format!("{}/{}", of.namespace, of.policy));
+        let _ = writeln!(
+            page,
+            "| {} | {policy} | {} | {} | {} |",
+            label(of.cause),
+            of.incidents,
+            time(of.last_began),
+            of.advice
+        );
+    }
+    page
 }
 
 fn periods(title: &str, rows: &[Row], of: fn(&Row) -> &Vec<Period>) -> String {
@@ -95,42 +146,47 @@ fn periods(title: &str, rows: &[Row], of: fn(&Row) -> &Vec<Period>) -> String {
     list
 }
 
-pub fn post_mortem(incident: &Incident, from: &[Source]) -> String {
-    section(incident, "# Post mortem:") + &sources(from)
+pub fn post_mortem(incident: &Incident, from: &[Source], now: Timestamp, is_verbose: bool) -> String {
+    section(incident, "# Post mortem:", now, is_verbose) + &sources(from)
 }
 
-fn section(incident: &Incident, heading: &str) -> String {
-    let [target, network, namespace, policy, evidence] = [
-        &incident.target,
-        &incident.network,
-        &incident.namespace,
-        &incident.policy,
-        &incident.evidence.join("; "),
-    ]
-    .map(|text| escaped(text));
+fn section(incident: &Incident, heading: &str, now: Timestamp, is_verbose: bool) -> String {
+    let [title, network, namespace, policy] =
+        [&incident.account.title(), &incident.network, &incident.namespace, &incident.policy]
+            .map(|text| escaped(text));
     let [detected, acted, recovered] =
         [incident.seconds_to_detect, incident.seconds_to_act, incident.seconds_to_recover].map(|seconds| {
             seconds.map_or("not recorded".into(), |seconds| format!("after {}", format::duration(seconds)))
         });
     let mut page = format!(
-        "{heading} {target}, {}\n\n- Where: network {network}, policy {namespace}/{policy}.\n- First symptom: {} UTC.\n\
-         - Failed health rule, and its evidence at the first step: {evidence}.\n- Detection: {detected}. First action: {acted}. Recovery: {recovered}.\n\
-         - Root cause: not determined by Mainstay.\n\n| time | step | result | source |\n|---|---|---|---|\n",
-        incident.outcome.words(),
+        "{heading} {title}\n\n- Where and when: network {network}, policy {namespace}/{policy}, {} UTC.\n",
         time(incident.began)
     );
+    for (heading, text) in incident.account.list_parts(now) {
+        let _ = writeln!(page, "- {heading}: {}.", escaped(text.trim_end_matches('.')));
+    }
+    let _ = writeln!(
+        page,
+        "- Outcome: {}. Detection: {detected}. First action: {acted}. Recovery: {recovered}.",
+        incident.outcome.words()
+    );
+    if is_verbose {
+        let _ = writeln!(page, "- Rules that fired: {}.", escaped(&incident.evidence.join("; ")));
+    }
+    if !incident.steps.is_empty() {
+        page += "\n| time | pod | step | result | source |\n|---|---|---|---|---|\n";
+    }
     for step in &incident.steps {
+        let [pod, result, name] = [&step.pod, &step.result, &step.remediation].map(|text| escaped(text));
         let _ = writeln!(
             page,
-            "| {} | {} | {} | {}, {} |",
+            "| {} | {pod} | {} | {result} | {}, {name} |",
             time(step.at),
-            step.step,
-            escaped(&step.result),
-            incident.source,
-            escaped(&step.remediation)
+            step.step.name(),
+            incident.source
         );
     }
-    if incident.steps.iter().any(|step| step.step == "failover") {
+    if incident.steps.iter().any(|step| step.step == Step::Failover) {
         page += "\nA failover is done when the standby signs for the validator. This node itself may have been down for longer.\n";
     }
     page
@@ -146,12 +202,19 @@ fn time(at: Timestamp) -> String {
     at.strftime("%Y-%m-%d %H:%M:%S").to_string()
 }
 
-/// Text of nodes and users must not become a link, a tag or another cell.
+/// Text of nodes and users must not become a link, a mention, a tag or another cell.
 fn escaped(text: &str) -> String {
-    line(text)
-        .chars()
-        .flat_map(|character| "\\`*_[]<>|&~$".contains(character).then_some('\\').into_iter().chain([character]))
-        .collect()
+    let escape_word = |word: &str| {
+        // GitHub finds these in the rendered text, where no backslash is left, but not in code.
+        if word.contains(['@', '#']) || word.contains("://") || word.to_lowercase().contains("www.") {
+            return format!("`{}`", word.replace('`', "'").replace('|', "\\|"));
+        }
+        let is_markup = |character| "\\`*_[]<>|&~$".contains(character);
+        word.chars()
+            .flat_map(|character| is_markup(character).then_some('\\').into_iter().chain([character]))
+            .collect()
+    };
+    line(text).split(' ').map(escape_word).collect::<Vec<String>>().join(" ")
 }
 
 #[cfg(test)]
@@ -161,5 +224,11 @@ mod tests {
     #[test]
     fn text_stays_text() {
         assert_eq!(escaped("a|<b>[c](d)\n"), r"a\|\<b\>\[c\](d)\\n");
+    }
+
+    #[test]
+    fn addresses_and_mentions_become_code() {
+        let escaped = escaped("ask @all at https://a.example/`x|y, WWW.b.example or in #7");
+        assert_eq!(escaped, r"ask `@all` at `https://a.example/'x\|y,` `WWW.b.example` or in `#7`");
     }
 }

@@ -5,12 +5,12 @@ pub mod journal;
 pub mod markdown;
 
 use jiff::Timestamp;
-use mainstay_resources::NodeRemediation;
+use mainstay_resources::{NodeHealthPolicy, NodeRemediation};
 use serde::Serialize;
 
 use crate::{
     foresight::{float, median},
-    incidents::{self, Incident, JOURNAL, Outcome},
+    incidents::{History, Incident, JOURNAL, Outcome, Worth},
     simulation::Recording,
 };
 
@@ -27,6 +27,7 @@ pub struct Report {
     version: u32,
     scope: String,
     period: Period,
+    worth: Worth,
     summary: Vec<Figure>,
     availability: Vec<availability::Row>,
     incidents: Vec<Incident>,
@@ -54,9 +55,17 @@ struct Figure {
 /// The steps to report on.
 pub struct Journal {
     pub entries: Vec<NodeRemediation>,
+    /// Their status has the pages that were no steps.
+    pub policies: Vec<NodeHealthPolicy>,
     pub source: Source,
     /// Set if the filters match none of its steps: a misspelt name would look like a month without incidents.
     pub unmatched: Option<String>,
+}
+
+impl Journal {
+    pub fn list_incidents(&self) -> Vec<Incident> {
+        History::default().group(&self.entries, &self.policies)
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +80,7 @@ impl Report {
         journal: Journal,
         telemetry: Vec<(Recording, Source)>,
     ) -> Result<Self, NoSignalError> {
-        let mut incidents = incidents::group(&journal.entries);
+        let mut incidents = journal.list_incidents();
         incidents.retain(|incident| (period.from..period.to).contains(&incident.began));
         let (mut availability, mut sources) = (Vec::new(), vec![journal.source]);
         for (recording, source) in telemetry {
@@ -84,6 +93,9 @@ impl Report {
         }
         let mut gaps = journal::gaps(&journal.entries, period);
         gaps.extend(journal.unmatched);
+        if journal.policies.is_empty() {
+            gaps.push("No policy was given, so pages that were no step of the escalation are missing.".into());
+        }
         if availability.iter().any(|row| row.lowest_percent.is_some()) {
             gaps.push(
                 "A range of uptime is that of a pod that did not return: it failed, or was removed on purpose."
@@ -97,6 +109,7 @@ impl Report {
             version: 1,
             scope,
             period,
+            worth: Worth::of(&incidents),
             summary: summary(&incidents),
             availability,
             incidents,

@@ -1,16 +1,19 @@
-//! Explains a policy in a cluster: the health of each target, its past remediations, and the guards that block the next
-//! step.
+//! Explains a policy in a cluster: the account of each incident, and on request the attempts and guards of each target.
 
 use std::{cmp::Reverse, fmt::Write as _};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, Client, ResourceExt, api::ListParams};
-use mainstay_analysis::format::count;
+use mainstay_analysis::{
+    format::count,
+    incidents::{Account, History},
+};
 use mainstay_core::plan::{Guard, Step, guards_of};
+use mainstay_operator::dashboard::{format_account, infer_health};
 use mainstay_resources::reported::ConditionType;
 use mainstay_resources::{
     FailoverGroup, NetworkLedger, NodeHealthPolicy, NodeRemediation, SlotRecord,
-    policy::{Mode, NodeHealthPolicyStatus, OutageStatus, TargetStatus},
+    policy::{Mode, NodeHealthPolicyStatus, TargetStatus},
 };
 use serde_json::{Value, json};
 
@@ -34,6 +37,12 @@ impl LiveError {
     pub fn reading(what: &str) -> impl FnOnce(kube::Error) -> Self {
         move |error| Self::Api(what.to_owned(), error)
     }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Style {
+    pub now: jiff::Timestamp,
+    pub is_verbose: bool,
 }
 
 #[derive(Debug)]
@@ -88,21 +97,18 @@ async fn gather_one(client: &Client, policy: NodeHealthPolicy, journal: &[NodeRe
 }
 
 /// Explains the policy, or only one of its targets.
-pub fn explain(found: &Found, target: Option<&str>) -> Result<String, LiveError> {
-    let targets = list_targets(found, target);
-    if let (Some(pod), true) = (target, targets.is_empty()) {
+pub fn explain(found: &Found, target: Option<&str>, style: Style) -> Result<String, LiveError> {
+    let accounts = list_accounts(found, target);
+    if let (Some(pod), true) = (target, accounts.is_empty()) {
         return Err(LiveError::NoTarget(found.policy.name_any(), pod.to_owned()));
     }
-    let mut page = introduce(found);
-    for of in targets {
-        page.push('\n');
-        one(&mut page, found, of);
-    }
-    Ok(page)
+    Ok(accounts
+        .iter()
+        .fold(introduce(found), |page, account| page + "\n" + &describe(found, account, target, style)))
 }
 
 /// The same for a pod that the policy selects, which may be healthy.
-pub fn explain_for_pod(found: &Found, pod: &str) -> String {
+pub fn explain_for_pod(found: &Found, pod: &str, style: Style) -> String {
     let mut page = introduce(found);
     let mode = match found.policy.spec.mode {
         Mode::Observe => "it reports health, and takes no step",
@@ -111,12 +117,41 @@ pub fn explain_for_pod(found: &Found, pod: &str) -> String {
         Mode::Enforce => "it takes every step that no guard blocks",
     };
     let _ = writeln!(page, "  {mode}\n");
-    if let Some(of) = list_targets(found, Some(pod)).first() {
-        one(&mut page, found, of);
-    } else {
-        let (health, why) = judge_unlisted(&found.policy);
-        let _ = writeln!(page, "{pod}  {health}\n  {why}");
+    if let Some(account) = list_accounts(found, Some(pod)).first() {
+        return page + &describe(found, account, Some(pod), style);
+    }
+    let (health, why) = infer_health(&found.policy, pod);
+    let _ = writeln!(page, "{pod}  {health}\n  {why}");
+    if let Some(last) = History::default().group(list_attempts(found, pod), []).pop() {
+        let _ = writeln!(page, "\nIts last incident: {}", last.account.title());
+        page.extend(format_account(&last.account, style.now).into_iter().map(|line| line + "\n"));
+    }
+    if style.is_verbose {
         history(&mut page, found, pod);
+    }
+    page
+}
+
+/// One for each incident and for each other listed target, with its pods.
+fn list_accounts(found: &Found, pod: Option<&str>) -> Vec<(Account, Vec<String>)> {
+    let incidents = Account::list_of_policy(&found.policy, &found.remediations);
+    let mut accounts: Vec<_> =
+        incidents.into_iter().map(|(incident, account)| (account, incident.pods.clone())).collect();
+    for target in list_targets(found, None) {
+        if accounts.iter().all(|(_, pods)| !pods.contains(&target.pod)) {
+            accounts.push((Account::of_target(target, found.policy.spec.mode), vec![target.pod.clone()]));
+        }
+    }
+    accounts.retain(|(_, pods)| pod.is_none_or(|pod| pods.iter().any(|of| of == pod)));
+    accounts
+}
+
+/// `only`: the one pod whose details are wanted.
+fn describe(found: &Found, (account, pods): &(Account, Vec<String>), only: Option<&str>, style: Style) -> String {
+    let lines = [account.title()].into_iter().chain(format_account(account, style.now));
+    let mut page: String = lines.map(|line| line + "\n").collect();
+    for of in list_targets(found, only).into_iter().filter(|of| style.is_verbose && pods.contains(&of.pod)) {
+        one(&mut page, found, of);
     }
     page
 }
@@ -133,13 +168,14 @@ pub fn to_data(found: &Found, pod: Option<&str>) -> Value {
     let listed = list_targets(found, pod);
     let mut targets: Vec<_> = listed.iter().map(describe).collect();
     if let Some(pod) = pod.filter(|_| targets.is_empty()) {
-        let (health, why) = judge_unlisted(&found.policy);
+        let (health, why) = infer_health(&found.policy, pod);
         targets.push(json!({"pod": pod, "verdict": health, "evidence": why, "attempts": attempts(pod)}));
     }
     json!({
         "kind": "NodeHealthPolicy", "namespace": found.policy.namespace(), "name": found.policy.name_any(),
         "network": spec.network, "role": spec.role, "mode": spec.mode,
-        "counts": status.counts, "conditions": status.conditions, "outages": status.outages, "targets": targets,
+        "counts": status.counts, "conditions": status.conditions, "outages": status.outages,
+        "incidents": list_accounts(found, pod).into_iter().map(|(account, _)| account).collect::<Vec<_>>(), "targets": targets,
         "warnings": Vec::from_iter(&found.experimental),
     })
 }
@@ -147,23 +183,6 @@ pub fn to_data(found: &Found, pod: Option<&str>) -> Value {
 fn list_targets<'a>(found: &'a Found, pod: Option<&str>) -> Vec<&'a TargetStatus> {
     let targets = found.policy.status.iter().flat_map(|status| &status.targets);
     targets.filter(|of| pod.is_none_or(|pod| of.pod == pod)).collect()
-}
-
-/// The health of a pod that the status does not list, and why.
-fn judge_unlisted(policy: &NodeHealthPolicy) -> (&'static str, &'static str) {
-    let Some(status) = &policy.status else {
-        return ("Unknown", "the policy has no status: check that the operator runs, and manages this namespace");
-    };
-    let listed = status.targets.iter().filter(|of| of.verdict != "Healthy").count();
-    if status.observed_generation < policy.metadata.generation {
-        ("Unknown", "the status is older than the last change of the policy")
-    } else if status.counts.healthy == 0 {
-        ("Unknown", "the status does not list it, and has no healthy target")
-    } else if usize::try_from(status.counts.targets - status.counts.healthy).is_ok_and(|unwell| unwell > listed) {
-        ("Unknown", "the status lists only some of the targets that are not healthy")
-    } else {
-        ("Healthy", "no rule fires, so no step is needed")
-    }
 }
 
 fn introduce(found: &Found) -> String {
@@ -191,23 +210,21 @@ fn summary(page: &mut String, status: &NodeHealthPolicyStatus) {
     // Only those that are not as usual. The counts above replace `Healthy`.
     let odd = status.conditions.iter().filter(|condition| match ConditionType::parse(&condition.type_) {
         Some(ConditionType::Healthy) => counts.targets == 0,
+        // An incident says more.
+        Some(ConditionType::Down | ConditionType::Acting) if !status.incidents.is_empty() => false,
         Some(ConditionType::Ready | ConditionType::SinksReady) => condition.status != "True",
         _ => condition.status == "True",
     });
     for condition in odd {
         let _ = writeln!(page, "  {}: {} ({})", condition.type_, condition.message, condition.reason);
     }
-    for outage in status.outages.iter().filter(|outage| !outage.alert.is_empty()) {
-        let OutageStatus { pod, cause, since, alert, .. } = outage;
-        let _ = writeln!(page, "  {pod} has not worked since {}: {cause} (alert of severity {alert})", since.0);
-    }
 }
 
 fn one(page: &mut String, found: &Found, of: &TargetStatus) {
     let since = of.since.as_ref().map(|at| format!(" since {}", at.0)).unwrap_or_default();
-    let _ = writeln!(page, "{}  {}{since}", of.pod, of.verdict);
+    let _ = writeln!(page, "\n{}  {}{since}", of.pod, of.verdict);
     if !of.cause.is_empty() {
-        let _ = writeln!(page, "  {}\n  what to do: {}", of.why(), of.advice);
+        let _ = writeln!(page, "  {}: {}", of.cause, of.cause_message);
     }
     if !of.evidence.is_empty() {
         let _ = writeln!(page, "  {}", of.evidence);
@@ -303,6 +320,10 @@ fn guards(page: &mut String, of: &TargetStatus) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn explain(found: &Found, target: Option<&str>) -> Result<String, LiveError> {
+        super::explain(found, target, Style { now: "2026-11-25T10:02:00Z".parse().unwrap(), is_verbose: true })
+    }
 
     fn found() -> Found {
         let policy = serde_json::from_value(json!({

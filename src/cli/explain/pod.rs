@@ -18,7 +18,7 @@ use crate::cli::{
     terminal::CliError,
 };
 
-pub async fn explain(client: &Client, pod: &Pod) -> Result<Explanation, CliError> {
+pub async fn explain(client: &Client, pod: &Pod, style: live::Style) -> Result<Explanation, CliError> {
     let (name, namespace) = (pod.name_any(), pod.namespace().unwrap_or_default());
     let selection = selection::find_policies(client, pod).await.map_err(LiveError::reading("the policies"))?;
     let notes = list_notes(pod, &selection)?;
@@ -28,7 +28,7 @@ pub async fn explain(client: &Client, pod: &Pod) -> Result<Explanation, CliError
         let _ = writeln!(text, "  {note}");
     }
     for found in &policies {
-        let _ = write!(text, "\n{}", live::explain_for_pod(found, &name));
+        let _ = write!(text, "\n{}", live::explain_for_pod(found, &name, style));
     }
     let data = json!({
         "kind": "Pod", "namespace": namespace, "name": name, "notes": notes,

@@ -10,8 +10,11 @@ use serde_json::{Value, json};
 use super::Explanation;
 use crate::cli::remediation::{describe, format_command, list_evidence};
 
-pub fn explain(object: &NodeRemediation) -> Explanation {
+pub fn explain(object: &NodeRemediation, is_verbose: bool) -> Explanation {
     let mut text = describe(object);
+    for evidence in list_evidence(object).iter().filter(|_| is_verbose) {
+        let _ = writeln!(text, "  {evidence}");
+    }
     for change in object.status.iter().flat_map(|status| &status.timeline) {
         let _ = writeln!(text, "    {}  {:?} {}", change.at.0, change.phase, change.reason);
     }

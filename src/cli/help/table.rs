@@ -78,8 +78,8 @@ pub const GROUPS: &[Group] = &[
                 examples: &[
                     ("Why a pod is, or is not, being repaired", "mainstay explain pod/gaia-1 -n cosmos"),
                     (
-                        "A policy in the cluster, with the guards that block its next steps",
-                        "mainstay explain nhp hub-rpc -n cosmos",
+                        "A policy in the cluster, with every guard of its next steps",
+                        "mainstay explain nhp hub-rpc -n cosmos --verbose",
                     ),
                     ("Every policy of the cluster", "mainstay explain nhp -A"),
                     ("One step", "mainstay explain nrem/gaia-1-3f2a90c1d4 -n cosmos"),
@@ -183,6 +183,7 @@ pub const GROUPS: &[Group] = &[
                 examples: &[
                     ("Which incidents would your policies survive?", "mainstay drill --policy deploy/"),
                     ("One incident, with its timeline", "mainstay drill hung-only-node"),
+                    ("The same in the dashboard, step by step", "mainstay drill hung-only-node --dashboard"),
                     ("The catalogue", "mainstay drill --list"),
                 ],
                 exit_codes: ["every drill passed", "a drill failed", UNREADABLE_INPUT],
@@ -239,6 +240,7 @@ pub const GROUPS: &[Group] = &[
                 name: "report",
                 examples: &[
                     ("The last complete month", "mainstay report"),
+                    ("What Mainstay did in the last week", "mainstay report --days 7"),
                     (
                         "One month of one network, as data",
                         "mainstay report --month 2026-11 --network cosmoshub -o json",

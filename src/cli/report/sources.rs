@@ -23,32 +23,38 @@ use crate::cli::{
 };
 
 pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
-    let (mut entries, mut origins) = (Vec::new(), Vec::new());
+    let (mut entries, mut policies, mut origins) = (Vec::new(), Vec::new(), Vec::new());
     let namespace = args.filter.namespace();
     for file in &args.journals {
         let text = terminal::read(file)?;
         mainstay_manifests::check_limits(&text).map_err(|why| format!("{file} is {why}"))?;
-        let read = journal::parse(&text);
-        entries
-            .extend(read.map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?);
+        let read = journal::parse(&text)
+            .map_err(|why| format!("{file} is not an export of `kubectl get nrem -o json`: {why}"))?;
+        entries.extend(read.0);
+        policies.extend(read.1);
         origins.push(described(file));
     }
     if args.journals.is_empty() {
         let listed = block_on(async {
             let client = api_server::connect(None).await?.client;
-            scope_api(&client, namespace).list(&ListParams::default()).await
+            let all = ListParams::default();
+            // Without the policies the report says what is missing.
+            let policies =
+                scope_api(&client, namespace).list(&all).await.map(|list| list.items).unwrap_or_default();
+            Ok((scope_api(&client, namespace).list(&all).await?.items, policies))
         });
-        entries = listed?.map_err(StatusError::new)?.items;
+        (entries, policies) = listed?.map_err(StatusError::new)?;
         origins.push(format!("the cluster at {now:.0}"));
     }
     let scope =
         |entry: &NodeRemediation| format!("{} in {}", entry.spec.network, entry.namespace().unwrap_or_default());
     let scopes: BTreeSet<_> = entries.iter().map(scope).collect();
-    entries.retain(|entry| {
-        args.network.iter().all(|name| *name == entry.spec.network)
-            && (namespace.is_none() || namespace == entry.metadata.namespace.as_deref())
-    });
-    let unmatched = (entries.is_empty() && !scopes.is_empty()).then(|| {
+    let is_wanted = |network: &String, own: Option<String>| {
+        args.network.iter().all(|name| name == network) && (namespace.is_none() || namespace == own.as_deref())
+    };
+    entries.retain(|entry| is_wanted(&entry.spec.network, entry.namespace()));
+    policies.retain(|policy| is_wanted(&policy.spec.network, policy.namespace()));
+    let unmatched = (entries.is_empty() && policies.is_empty() && !scopes.is_empty()).then(|| {
         let scopes = Vec::from_iter(scopes).join(", ");
         terminal::warn(&format!("no step matches --network and --namespace: the journal has only {scopes}"));
         "The journal has steps, but only of other networks or namespaces: check the names in the title.".into()
@@ -59,7 +65,12 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
         unique.len(),
         origins.join(", ")
     );
-    Ok(Journal { entries: unique, source: Source { id: JOURNAL.into(), description }, unmatched })
+    Ok(Journal {
+        entries: unique,
+        policies: journal::merge_policies(policies),
+        source: Source { id: JOURNAL.into(), description },
+        unmatched,
+    })
 }
 
 pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>, CliError> {

@@ -1,10 +1,10 @@
 //! The status as JSON and YAML have it.
 
 use kube::ResourceExt;
-use mainstay_operator::dashboard::{
-    Action, Filter, Matter, NetworkRow, Overview, State, Subject, describe_signer,
-};
-use serde_json::{Map, Value, json};
+use mainstay_analysis::incidents::signer::describe_signer;
+use mainstay_operator::dashboard::{Filter, Matter, Overview, State, Subject};
+use mainstay_resources::reported::Activity;
+use serde_json::{Value, json};
 
 pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bool) -> Value {
     let groups = state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network);
@@ -23,7 +23,7 @@ pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bo
         "attention": overview.matters.iter().map(describe_matter).collect::<Vec<_>>(),
         "attentionNotListed": overview.more,
         "failoverGroups": groups.collect::<Vec<_>>(),
-        "networks": overview.networks.iter().map(describe_network).collect::<Vec<_>>(),
+        "networks": overview.networks,
     })
 }
 
@@ -44,27 +44,15 @@ fn describe_matter(matter: &Matter) -> Value {
         Subject::Group { namespace, .. } => ("FailoverGroup", Some(namespace), None),
         Subject::Network => ("Network", None, None),
     };
-    let action = match &matter.action {
-        Action::Active(label, text) => json!({"state": "active", "message": format!("{label}: {text}")}),
-        Action::Blocked(text) => json!({"state": "blocked", "message": text}),
-        Action::None(text) => json!({"state": "none", "message": text}),
+    let account = &matter.account;
+    let activity = match account.activity {
+        Activity::Repairing => "active",
+        Activity::Blocked => "blocked",
+        Activity::Waiting | Activity::None => "none",
     };
     json!({
         "kind": kind, "namespace": namespace, "name": matter.name(), "policy": policy, "network": matter.network,
-        "state": matter.word, "since": matter.since, "why": matter.evidence, "action": action,
-    })
-}
-
-fn describe_network(row: &NetworkRow) -> Value {
-    let targets = row.targets.iter().map(|(look, count)| (look.class().to_owned(), json!(count)));
-    json!({
-        "name": row.name,
-        "chainId": row.chain,
-        "targets": targets.collect::<Map<_, _>>(),
-        "height": row.height,
-        "stalled": row.stalled,
-        "noBlockSince": row.risen_at,
-        "references": {"answering": row.references.0, "declared": row.references.1},
-        "nextUpgrade": row.upgrade.as_ref().map(|(name, height, _)| json!({"name": name, "height": height})),
+        "state": matter.word, "since": account.since, "why": account.describe_cause(),
+        "action": {"state": activity, "message": account.next}, "pods": matter.pods, "account": account,
     })
 }

@@ -1,5 +1,6 @@
 //! PURE. Why a target does not work: a cause, its evidence in plain words, and what a person can do.
 
+mod effect;
 mod log;
 mod pod;
 mod release;
@@ -10,6 +11,7 @@ mod tests;
 
 use std::{fmt, sync::Arc};
 
+pub use effect::{Effect, EffectKind};
 pub use log::{LogEnd, LoggedCause, NeededUpgrade};
 pub use mainstay_resources::reported::Cause;
 pub(crate) use pod::has_not_recovered_from_exit;
@@ -137,7 +139,34 @@ const fn is_lasting(cause: Cause) -> bool {
     )
 }
 
-const fn advice(cause: Cause) -> &'static str {
+/// A cause in two or three words, for titles.
+pub const fn label(cause: Cause) -> &'static str {
+    match cause {
+        Cause::Hung => "hung process",
+        Cause::Stalled => "stalled process",
+        Cause::Behind => "slow sync",
+        Cause::Failing => "failing process",
+        Cause::Overloaded => "overload",
+        Cause::Starting => "unfinished start",
+        Cause::Upstream => "failing upstream",
+        Cause::Partner => "failing partner",
+        Cause::MachineLost => "machine lost",
+        Cause::DiskFull => "disk full",
+        Cause::OutOfMemory => "out of memory",
+        Cause::DataCorrupt => "damaged data",
+        Cause::WrongState => "wrong state",
+        Cause::UpgradeNeeded => "upgrade needed",
+        Cause::BadRelease => "bad release",
+        Cause::ChainHalted => "chain halted",
+        Cause::Key => "problem with its key",
+        Cause::Wallet => "wallet nearly empty",
+        Cause::Configuration => "wrong configuration",
+        Cause::Unknown => "cause unknown",
+    }
+}
+
+/// What a person can usually do about a cause.
+pub const fn advice(cause: Cause) -> &'static str {
     match cause {
         Cause::Hung => "read the pod's log and check its load; delete the pod if the process is stuck",
         Cause::Stalled => {

@@ -18,8 +18,7 @@ impl PodView {
 impl Diagnosis {
     pub(crate) fn of_repeated_crashes(pod: &PodView) -> Self {
         Self::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit)).with_advice(
-            "read kubectl logs --previous; with the chart's logs.enabled or terminationMessagePolicy: \
-             FallbackToLogsOnError, Mainstay names the causes that it knows",
+            "read why with `kubectl logs --previous`; if the chart lets it read logs, Mainstay names the causes that it knows",
         )
     }
 }

@@ -6,7 +6,7 @@ use super::{Case, Cause, Diagnosis, pod::has_not_recovered_from_exit};
 use crate::{
     health::Finding,
     plan::Start,
-    signal::{Signal, Unknown},
+    signal::{Fault, Signal, Unknown, Value},
 };
 
 /// A shorter breach (milliseconds) may be a pause between two blocks of a slow node.
@@ -14,52 +14,63 @@ const BRIEF: u64 = 60_000;
 const ORACLE_ADVICE: &str =
     "read the pod's log, and check the nodes and data sources that it reads, and its wallet";
 
-/// What the breach of a rule on a signal means.
-const fn meaning(signal: Signal) -> Option<(Cause, &'static str)> {
+/// The cause that the breach of a rule on a signal shows.
+const fn find_cause(signal: Signal) -> Option<Cause> {
     use Signal as S;
     Some(match signal {
-        S::Reachable => (Cause::Hung, "it does not answer reliably"),
-        S::RpcLatency => (Cause::Hung, "it answers slowly"),
-        S::ClientReady => (Cause::Failing, "its own readiness check fails"),
-        S::Head | S::HeadAge | S::Round | S::RoundAge => (Cause::Stalled, "it gets no new blocks"),
-        S::Finalized | S::FinalityLag => (Cause::Stalled, "it does not finalize blocks"),
-        S::RelayBacklog | S::RelayBacklogAge | S::RelayWorkers => (Cause::Stalled, "it does not relay"),
-        S::FeedAge | S::FeedOverdue => (Cause::Stalled, "its feed is not updated"),
-        S::LastSignedAge => (Cause::Stalled, "it does not sign"),
-        S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => {
-            (Cause::Behind, "it is behind the chain")
-        }
-        S::Peers => (Cause::Upstream, "it has too few peers"),
-        S::BeaconNodes => (Cause::Upstream, "it reaches no synced beacon node"),
-        S::RelayEventsAge => (Cause::Upstream, "it gets no events from one of its chains"),
-        S::RelayLag => (Cause::Upstream, "it gets the blocks of a chain late or not at all"),
-        S::L1HeadAge => (Cause::Upstream, "it gets no new blocks from its L1 node"),
-        S::DerivationAge => {
-            (Cause::Stalled, "it derives nothing from L1, for which it also needs its L1 beacon node")
-        }
-        S::SignerAnswers => (Cause::Partner, "its signer does not answer"),
-        S::ExecutionOffline => (Cause::Partner, "its execution client is offline"),
-        S::DiskUsedRatio => (Cause::DiskFull, "its disk is full, or nearly"),
-        S::MemoryUsedRatio => (Cause::OutOfMemory, "its memory is nearly used up"),
-        S::BlockHash => (Cause::WrongState, "it follows another chain than the other nodes"),
-        S::AppHash => (Cause::WrongState, "its state differs from the chain's"),
-        S::Outdated => (Cause::UpgradeNeeded, "its release does not know the next fork"),
-        S::Jailed => (Cause::Key, "its validator is jailed or delinquent"),
-        S::Tombstoned => (Cause::Key, "its key was punished for a double signature"),
-        S::MissedBlocks | S::MissedRatio => (Cause::Key, "its key misses signatures"),
-        S::Signing => (Cause::Key, "its key is not in the active set"),
-        S::WalletBalance | S::WalletRunway => (Cause::Wallet, "its wallet is running out"),
-        S::ClientExpiry => (Cause::Configuration, "a light client is not updated, and expires soon"),
-        S::ClockOffset => (Cause::Configuration, "the clock of its machine is wrong"),
+        S::Reachable | S::RpcLatency => Cause::Hung,
+        S::ClientReady => Cause::Failing,
+        S::Head
+        | S::HeadAge
+        | S::Round
+        | S::RoundAge
+        | S::Finalized
+        | S::FinalityLag
+        | S::DerivationAge
+        | S::RelayBacklog
+        | S::RelayBacklogAge
+        | S::RelayWorkers
+        | S::FeedAge
+        | S::FeedOverdue
+        | S::LastSignedAge => Cause::Stalled,
+        S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => Cause::Behind,
+        S::Peers | S::BeaconNodes | S::RelayEventsAge | S::RelayLag | S::L1HeadAge => Cause::Upstream,
+        S::SignerAnswers | S::ExecutionOffline => Cause::Partner,
+        S::DiskUsedRatio => Cause::DiskFull,
+        S::MemoryUsedRatio => Cause::OutOfMemory,
+        S::BlockHash | S::AppHash => Cause::WrongState,
+        S::Outdated => Cause::UpgradeNeeded,
+        S::Jailed | S::Tombstoned | S::MissedBlocks | S::MissedRatio | S::Signing => Cause::Key,
+        S::WalletBalance | S::WalletRunway => Cause::Wallet,
+        S::ClientExpiry | S::ClockOffset => Cause::Configuration,
         _ => return None,
     })
 }
 
-fn of_finding(finding: &Finding) -> Option<Diagnosis> {
-    let (cause, meaning) = meaning(finding.signal?)?;
-    let diagnosis = Diagnosis::new(cause, format!("{meaning} ({})", finding.evidence));
-    let is_of_feed = matches!(finding.signal, Some(Signal::FeedAge | Signal::FeedOverdue));
-    Some(if is_of_feed { diagnosis.with_advice(ORACLE_ADVICE) } else { diagnosis })
+/// Where the usual advice for the cause would mislead.
+const fn find_advice(signal: Signal) -> Option<&'static str> {
+    use Signal as S;
+    Some(match signal {
+        S::FeedAge | S::FeedOverdue => ORACLE_ADVICE,
+        S::LastSignedAge => "read the logs of the pod and of its signer, and check its peers and its clock",
+        S::RelayBacklog | S::RelayBacklogAge | S::RelayWorkers => {
+            "read the pod's log, and check the nodes that it reads from, and its wallet"
+        }
+        S::DerivationAge => "read the pod's log, and check its L1 node and its L1 beacon node",
+        S::BeaconNodes => "repair its beacon nodes, or give it others",
+        S::ClientExpiry => "update the light client, and check why the relayer does not",
+        S::ClockOffset => "check the time synchronisation of its machine",
+        _ => return None,
+    })
+}
+
+impl Diagnosis {
+    /// What the breach of a rule shows by itself.
+    pub fn of_finding(finding: &Finding) -> Option<Self> {
+        let signal = finding.signal?;
+        let diagnosis = Self::new(find_cause(signal)?, &finding.evidence);
+        Some(if let Some(advice) = find_advice(signal) { diagnosis.with_advice(advice) } else { diagnosis })
+    }
 }
 
 /// What no restart repairs. A warning is enough, unless it is about the future.
@@ -75,7 +86,7 @@ pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
         finding.firing && (finding.severity >= Severity::Critical || finding.signal == Some(Signal::DiskUsedRatio))
     };
     let findings = case.target.facts.health.findings.iter();
-    findings.filter(counts).filter_map(of_finding).find(|diagnosis| diagnosis.lasting)
+    findings.filter(counts).filter_map(Diagnosis::of_finding).find(|diagnosis| diagnosis.lasting)
 }
 
 /// During a halt or an upgrade, every node of the chain stands.
@@ -124,7 +135,9 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
         return Some(Diagnosis::new(Cause::Starting, "it has not answered since its container was restarted"));
     }
     if symptoms.has_answered {
-        let diagnosis = Diagnosis::new(Cause::Hung, "it answered before, and no longer does");
+        let port =
+            if symptoms.fault == Some(Fault::Hung) { ", although its port accepts connections" } else { "" };
+        let diagnosis = Diagnosis::new(Cause::Hung, format!("it answered before, and no longer does{port}"));
         let may_be_cut_off = symptoms.fault.is_none() && symptoms.pod.ready;
         let advice =
             "it is ready and accepts no connection from Mainstay: check NetworkPolicies, then read the pod's log";
@@ -137,7 +150,7 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
     let warm_up = case.policy.limits.warm_up;
     Some(if !case.any_answered && age > warm_up {
         let diagnosis = Diagnosis::new(Cause::Configuration, "no pod of the policy has answered on this port yet");
-        let advice = "check the port in spec.telemetry, that the node listens on the pod's address, and that \
+        let advice = "check the port in the policy, that the node listens on the pod's address, and that \
                       NetworkPolicies admit Mainstay; otherwise read the pod's log";
         // A first start may take hours.
         Diagnosis { lasting: false, ..diagnosis.with_advice(advice) }
@@ -151,11 +164,12 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
 /// A target that answers: what its rules have found.
 pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let (symptoms, health) = (case.symptoms, &case.target.facts.health);
-    if let Some((cause, meaning)) = symptoms.offline_partner.and_then(meaning) {
+    if let Some(signal) = symptoms.offline_partner {
         return if case.policy.role == Role::Signer {
             Diagnosis::new(Cause::Failing, "its own health check fails")
         } else {
-            Diagnosis::new(cause, meaning)
+            let offline = Value::Whole((signal == Signal::ExecutionOffline).into());
+            Diagnosis::new(Cause::Partner, signal.describe(&offline))
         };
     }
     if let Some(joined) = case.target.joined.iter().find(|joined| joined.known && !joined.moves) {
@@ -200,7 +214,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     if let Some(before) = case.before.filter(|_| finding.clearing) {
         return before.clone();
     }
-    match of_finding(finding) {
+    match Diagnosis::of_finding(finding) {
         Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
             Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))
         }

@@ -86,7 +86,7 @@ impl Comparison {
         match self {
             Self::Same { height } => format!("{name} at height {height} matches the network"),
             Self::Differs { height, own, theirs, agree, of } => format!(
-                "{name} at height {height} is {}, but {agree} of {of} others have {}: it has diverged from the network",
+                "{name} at height {height} is {}, but {agree} of {of} others have {}",
                 own.short(),
                 theirs.short()
             ),

@@ -361,20 +361,23 @@ impl<'a> Partners<'a> {
 impl<'a> Link<'a> {
     fn partners_of(&self, target: &TargetEntry) -> Vec<Member<'a>> {
         let own = &target.pod;
-        let fits = |pod: &PodView| match self.matching {
-            Matching::Any => true,
-            Matching::SameOrdinal => ordinal(pod) == ordinal(own),
-            Matching::SamePod => pod.uid == own.uid,
-            Matching::Serving => {
-                if self.is_reverse {
-                    own.is_serving()
-                } else {
-                    pod.is_serving()
-                }
-            }
+        let fits = |pod: &PodView| {
+            if self.is_reverse { pod.uses(own, self.matching) } else { own.uses(pod, self.matching) }
         };
         let targets = self.other.targets.values().filter(|target| fits(&target.pod));
         targets.map(|target| Member { entry: self.other, target }).collect()
+    }
+}
+
+impl PodView {
+    /// Whether it works with this pod of a policy that it needs.
+    pub fn uses(&self, needed: &Self, matching: Matching) -> bool {
+        match matching {
+            Matching::Any => true,
+            Matching::SameOrdinal => ordinal(needed) == ordinal(self),
+            Matching::SamePod => needed.uid == self.uid,
+            Matching::Serving => needed.is_serving(),
+        }
     }
 }
 

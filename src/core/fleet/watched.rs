@@ -43,6 +43,7 @@ pub struct Watched<'a> {
     /// Since when this process observes the policy.
     pub observed_since: Mono,
     state: &'a TargetState,
+    address: Option<&'a String>,
     changes: Option<&'a HealthChanges>,
     voter: &'a Voter,
     networks: &'a BTreeMap<String, NetworkEntry>,
@@ -58,6 +59,11 @@ impl Watched<'_> {
 
     pub fn slot(&self) -> String {
         slot_of(self.pod).into_owned()
+    }
+
+    /// The address of the key that it has to sign with, if it is a validator of `CometBFT` and no standby.
+    pub fn signing_address(&self) -> Option<&str> {
+        self.address.map(String::as_str)
     }
 
     pub fn read(&self, signal: Signal) -> Reading {
@@ -122,6 +128,7 @@ impl Fleet {
                     pod,
                     observed_since: entry.since,
                     state,
+                    address: entry.policy.reads_commits().then(|| entry.signatures.key_of(target)).flatten(),
                     changes: entry.history.changes.get(&*slot_of(pod)),
                     voter,
                     networks: &self.networks,

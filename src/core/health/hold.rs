@@ -54,13 +54,6 @@ struct Window {
     newest: Option<Mono>,
 }
 
-/// A change that requires a new evidence message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum EvidenceChange {
-    Began,
-    Fired,
-}
-
 impl Hold {
     pub fn new(bridges_gaps: bool, now: Mono) -> Self {
         let (phase, rule_match, window) = (Phase::Calm, RuleMatch::Unknown, Window::default());
@@ -133,16 +126,9 @@ impl Hold {
     }
 
     /// Advances to an instant. `began`: the start of a breach that begins now. `stale_after` (milliseconds): for how long a
-    /// breach is kept without a reading.
-    pub fn step(
-        &mut self,
-        rule: &Rule,
-        reading: RuleMatch,
-        began: Mono,
-        stale_after: u64,
-        now: Mono,
-    ) -> Option<EvidenceChange> {
-        let mut news = None;
+    /// breach is kept without a reading. Returns whether a breach has begun, or has begun to fire.
+    pub fn step(&mut self, rule: &Rule, reading: RuleMatch, began: Mono, stale_after: u64, now: Mono) -> bool {
+        let mut has_advanced = false;
         let has_recovered = self.rule_match == RuleMatch::Clear && now >= self.recovers_at(stale_after);
         match reading {
             RuleMatch::Breach => self.note_failure(began),
@@ -179,13 +165,9 @@ impl Hold {
             };
             if self.phase == before {
                 self.is_in_doubt &= self.rule_match != RuleMatch::Clear || now < self.suspect_until(stale_after);
-                return news;
+                return has_advanced;
             }
-            news = match self.phase {
-                Phase::Calm => None,
-                Phase::Breaching { .. } => Some(EvidenceChange::Began),
-                Phase::Firing { .. } => Some(EvidenceChange::Fired),
-            };
+            has_advanced = self.phase != Phase::Calm;
         }
     }
 

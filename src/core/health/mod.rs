@@ -18,9 +18,9 @@ mod testing;
 #[cfg(test)]
 mod tests;
 mod threshold;
-mod words;
 
 pub use rule::read;
 pub use state::{Finding, HealthState, TargetHealth};
 pub use target::TargetState;
-pub use words::span;
+
+pub use crate::signal::words::span;

@@ -6,7 +6,7 @@ use mainstay_resources::policy::{Mode, Severity};
 
 use super::{
     absent,
-    hold::{EvidenceChange, Hold, Phase, RuleMatch},
+    hold::{Hold, Phase, RuleMatch},
     over_time::{AgingSample, AgingValue},
     stalled::Mark,
     state::Finding,
@@ -59,7 +59,7 @@ pub(super) struct RuleState {
     pub arrival: Option<Arrival>,
     hold: Hold,
     serving: Serving,
-    /// The evidence message. Its numbers are from the beginning of the breach, later from when the rule fired.
+    /// The evidence message, with the numbers of the newest sample that breached the rule.
     evidence: String,
     /// When the newest sample behind the breach was observed.
     evidence_at: Mono,
@@ -139,7 +139,7 @@ impl RuleState {
         if self.rule.condition == Condition::Stalled && self.course.unknown() == Unknown::NoReference {
             return "it has no recent block, and no reference shows whether the chain has halted".into();
         }
-        format!("{} is unknown: {}", self.rule.signal.name(), self.course.unknown())
+        absent::sentence(self.rule.signal, &self.course.unknown())
     }
 
     /// The current input, if it differs from that of the last evaluation, and since when it applies.
@@ -199,6 +199,7 @@ impl RuleState {
     pub fn advance(&mut self, arrival: Option<AgingSample>, now: Mono) {
         // A breach shown by a sample began with its request; one caused by the passing of time begins now.
         let began = arrival.as_ref().map_or(now, |course| course.asked_at);
+        let is_new = arrival.is_some();
         if let Some(course) = arrival {
             self.course = course;
             self.follow_heads(now);
@@ -210,15 +211,15 @@ impl RuleState {
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
             self.hold.count(self.course.observed_at, reading == RuleMatch::Breach, of);
         }
-        let news = self.hold.step(&self.rule, reading, began, self.course.stale_after, now);
+        let has_advanced = self.hold.step(&self.rule, reading, began, self.course.stale_after, now);
         if matches!(self.hold.rule_match(), RuleMatch::Breach | RuleMatch::Between) {
             self.evidence_at = self.course.observed_at;
         }
         match self.hold.phase() {
             Phase::Calm => self.evidence.clear(),
             Phase::Breaching { since, .. } | Phase::Firing { since } => {
-                if let Some(news) = news {
-                    self.evidence = self.sentence(news, since, now);
+                if has_advanced || (is_new && matches!(reading, RuleMatch::Breach | RuleMatch::Between)) {
+                    self.evidence = self.sentence(since, now);
                 }
             }
         }
@@ -267,7 +268,7 @@ impl RuleState {
         let observed_at = self.course.observed_at;
         match &mut self.mark {
             Some(mark) => mark.follow(own, network, observed_at, now),
-            mark => *mark = Some(Mark::new(own, network, observed_at, observed_at)),
+            mark => *mark = Some(Mark::new(own, network, observed_at)),
         }
     }
 
@@ -301,27 +302,27 @@ impl RuleState {
         }
     }
 
-    fn sentence(&self, news: EvidenceChange, since: Mono, now: Mono) -> String {
-        let lasted = (news == EvidenceChange::Fired).then(|| now.since(since));
+    fn sentence(&self, since: Mono, now: Mono) -> String {
+        let signal = self.rule.signal;
         match (self.rule.condition, &self.course.shows, &self.mark) {
-            (_, Ok(AgingValue::LagOfSync(lag)), _) => format!("it syncs, and is {lag} blocks behind"),
+            (_, Ok(AgingValue::LagOfSync(lag)), _) => format!("it syncs, and is {} behind", signal.format(lag)),
             (Condition::Below(_), Ok(AgingValue::Unusable(why)), _) => {
                 format!("its answers are unusable, while those of other pods are not: {why}")
             }
             (Condition::Below(_), Ok(_), _) if self.hold.bridges_gaps && self.hold.run_since() > Some(since) => {
-                format!("it has answered only now and then for {}", super::words::span(now.since(since)))
+                "it answers only now and then".into()
             }
             (Condition::Above(_) | Condition::Below(_), Ok(shows), _) => {
-                threshold::sentence(&self.rule, &shows.value(now), lasted, self.hold.breaches())
+                threshold::sentence(&self.rule, &shows.value(now), self.hold.breaches())
             }
-            (Condition::Stalled, _, Some(mark)) => mark.sentence(now),
+            (Condition::Stalled, _, Some(mark)) => mark.sentence(),
             (Condition::Diverged, Ok(AgingValue::Compared(comparison)), _) => {
-                comparison.sentence(self.rule.signal.name())
+                comparison.sentence(&format!("its {}", signal.heading().to_lowercase()))
             }
             (Condition::Forecast(limit), Ok(AgingValue::Forecast(Some(arrival))), _) => {
-                format!("{} {arrival}", words::event(self.rule.signal, limit))
+                format!("{} {arrival}", words::describe_event(signal, limit))
             }
-            _ => absent::sentence(self.rule.signal, &self.course.unknown(), lasted),
+            _ => absent::sentence(signal, &self.course.unknown()),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `stalled`: the head does not rise although the network's head is ahead.
 
-use super::{hold::RuleMatch, words};
-use crate::signal::Mono;
+use super::hold::RuleMatch;
+use crate::signal::{Mono, words::number};
 
 /// Blocks by which the network must be ahead: a single one may still be on its way.
 pub(super) const AHEAD: u64 = 2;
@@ -10,8 +10,6 @@ pub(super) const AHEAD: u64 = 2;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Mark {
     head: u64,
-    /// Since when the head has had this height.
-    since: Mono,
     /// When the newest sample was observed.
     observed_at: Mono,
     /// Whether the newest sample raised the head.
@@ -24,8 +22,8 @@ pub(super) struct Mark {
 
 impl Mark {
     /// The first sample. A rise is visible only from the second one on, so the first counts as a rise.
-    pub fn new(head: u64, network: u64, since: Mono, observed_at: Mono) -> Self {
-        Self { head, since, observed_at, rose: true, network, overtaken_at: None, rule_match: RuleMatch::Clear }
+    pub fn new(head: u64, network: u64, observed_at: Mono) -> Self {
+        Self { head, observed_at, rose: true, network, overtaken_at: None, rule_match: RuleMatch::Clear }
     }
 
     /// Compares a sample, or the same sample with a newer head of the network.
@@ -36,7 +34,7 @@ impl Mark {
         if observed_at != self.observed_at {
             self.rose = head > self.head;
             if head != self.head {
-                (self.since, self.overtaken_at) = (observed_at, None);
+                self.overtaken_at = None;
             }
             self.head = head;
             self.observed_at = observed_at;
@@ -63,9 +61,7 @@ impl Mark {
         self.overtaken_at
     }
 
-    pub fn sentence(&self, now: Mono) -> String {
-        let Self { head, network, .. } = self;
-        let stood = words::span(now.since(self.since));
-        format!("head stuck at {head} for {stood} while the network advanced to {network}")
+    pub fn sentence(&self) -> String {
+        format!("its head is stuck at {} while the network is at {}", number(self.head), number(self.network))
     }
 }

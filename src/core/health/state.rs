@@ -55,7 +55,7 @@ pub struct Finding {
     pub breach_since: Mono,
     /// When the newest sample behind it was observed.
     pub observed_at: Mono,
-    /// The message, with its numbers: `head stuck at 81204 while the network advanced to 81310`.
+    /// The message, with its numbers: `it is 31 blocks behind the network (limit 30 blocks)`.
     pub evidence: String,
 }
 

@@ -210,7 +210,12 @@ impl TargetState {
         if self.health.kind == HealthState::Unknown
             && let Some(state) = self.find_blind_rule()
         {
-            self.health.unknown = format!("{} cannot be evaluated: {}", state.rule().name, state.blindness());
+            let rule = state.rule();
+            self.health.unknown = if rule.is_of_the_preset() {
+                state.blindness()
+            } else {
+                format!("rule {} cannot be evaluated: {}", rule.name, state.blindness())
+            };
         } else if self.health.kind == HealthState::Unknown {
             self.health.unknown.extend(self.missing_work);
         }

@@ -1,8 +1,8 @@
 //! `above` and `below`: a reading beyond a limit.
 
-use super::{hold::RuleMatch, words};
+use super::hold::RuleMatch;
 use crate::policy::{Condition, Rule, Trigger};
-use crate::signal::{Mono, Signal, Value};
+use crate::signal::{Mono, Unit, Value};
 
 /// What a value means to the rule. Only numbers can be compared.
 pub(super) fn rule_match(rule: &Rule, value: &Value) -> RuleMatch {
@@ -37,30 +37,25 @@ fn around(since: Mono) -> impl Fn(i64) -> [Mono; 2] {
     }
 }
 
-/// The evidence message. `lasted` (milliseconds): how long the breach has lasted when it begins to fire; `breaches`: how
-/// many of the last samples breached.
-pub(super) fn sentence(rule: &Rule, value: &Value, lasted: Option<u64>, breaches: u32) -> String {
-    let (side, limit) = match rule.condition {
-        Condition::Above(above) => ("above", above),
-        Condition::Below(below) => ("below", below),
+/// The evidence message. `breaches`: how many of the last samples breached.
+pub(super) fn sentence(rule: &Rule, value: &Value, breaches: u32) -> String {
+    let (bound, limit) = match rule.condition {
+        Condition::Above(above) => ("limit", above),
+        Condition::Below(below) => ("minimum", below),
         Condition::Stalled | Condition::Absent | Condition::Diverged | Condition::Forecast(_) => {
             return String::new();
         }
     };
     let signal = rule.signal;
-    let limit = words::amount(signal, &Value::Micros(limit));
-    let value = words::amount(signal, value);
-    let mut sentence = match (rule.trigger, lasted) {
-        (Trigger::Samples { of, .. }, Some(_)) => {
-            format!("{} was {side} {limit} in {breaches} of the last {of} samples, now {value}", signal.name())
-        }
-        (Trigger::For(1..), Some(lasted)) => {
-            format!("{} is {value} ({side} {limit}) for {}", signal.name(), words::span(lasted))
-        }
-        _ => format!("{} is {value} ({side} {limit})", signal.name()),
+    let limit = (signal.unit() != Unit::Flag).then(|| format!("{bound} {}", signal.format(&Value::Micros(limit))));
+    let samples = match rule.trigger {
+        Trigger::Samples { of, .. } => Some(format!("in {breaches} of the last {of} samples")),
+        Trigger::For(_) => None,
     };
-    if signal == Signal::Reachable && side == "below" {
-        sentence.push_str(": its own port does not answer");
+    let remarks: Vec<_> = limit.into_iter().chain(samples).collect();
+    if remarks.is_empty() {
+        signal.describe(value)
+    } else {
+        format!("{} ({})", signal.describe(value), remarks.join(", "))
     }
-    sentence
 }

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 pub use shared::{Extent, SharedOutage};
 
 use crate::{
-    cause::{Case, Cause, Diagnosis, SharedFault, Symptoms, diagnose},
+    cause::{Case, Cause, Diagnosis, Effect, EffectKind, SharedFault, Symptoms, diagnose},
     fleet::{PolicySnapshot, TargetSnapshot},
     health::{Finding, HealthState},
     plan::{Blocked, Guard, PodFacts, Refusal},
@@ -62,6 +62,9 @@ pub struct Outages {
     idle_since: Option<Mono>,
     /// Since when the policy has no pod.
     empty_since: Option<Mono>,
+    /// The number of targets that work, and of replicas that do not.
+    working: usize,
+    failing: usize,
     has_worked: bool,
     had_pods: bool,
     /// The cause of the network's alert, while it has one.
@@ -95,6 +98,8 @@ pub struct OutageFacts {
     pub diagnosis: Option<Diagnosis>,
     /// Whether an alert about it is active, so that the step `page` would only repeat that.
     pub alerted: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,6 +163,11 @@ impl Outages {
         self.shared.as_ref()
     }
 
+    /// How many targets work, and how many should.
+    pub const fn count_working(&self) -> (usize, usize) {
+        (self.working, self.working + self.failing)
+    }
+
     pub const fn has_worked(&self) -> bool {
         self.has_worked
     }
@@ -182,6 +192,7 @@ impl Outages {
     pub fn observe(&mut self, snapshot: &mut PolicySnapshot, seen: &Observations, now: Now) {
         let policy = &*std::sync::Arc::clone(&snapshot.policy);
         let working = snapshot.targets.iter().filter(|target| works(policy, target)).count();
+        self.working = working;
         self.has_worked |= working > 0;
         self.had_pods |= !snapshot.targets.is_empty();
         (self.chain_alert, self.observed_at) = (seen.chain_alert, now.mono);
@@ -230,7 +241,9 @@ impl Outages {
                 now,
             });
             let diagnosis = case.as_ref().map(diagnose);
-            diagnosed_targets.extend(diagnosis.clone().map(|diagnosis| (index, diagnosis)));
+            let effect =
+                case.as_ref().zip(diagnosis.as_ref()).map(|(case, found)| Effect::find(case, found.cause));
+            diagnosed_targets.extend(diagnosis.clone().map(|diagnosis| (index, diagnosis, effect)));
             if !stands_for_it {
                 continue;
             }
@@ -246,6 +259,7 @@ impl Outages {
                 let explains_less = outage.keeps_crashing() && diagnosis.depth() < 2;
                 let diagnosis =
                     if explains_less { Diagnosis::of_repeated_crashes(&case.symptoms.pod) } else { diagnosis };
+                outage.effect = effect.unwrap_or_default();
                 outage.note_failure(&case, diagnosis, noise);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
@@ -255,15 +269,16 @@ impl Outages {
                 }
             }
         }
+        self.failing = self.all().filter(|(_, outage)| !outage.recovers()).count();
         self.shared = self.shared_outage(snapshot, working, now.mono);
         if self.shared.is_some() || self.chain_alert.is_some() {
             self.covered_at = Some(now.mono);
         }
-        for (index, diagnosis) in diagnosed_targets {
+        for (index, diagnosis, effect) in diagnosed_targets {
             let facts = &mut snapshot.targets[index].facts;
             let outage = self.of(&facts.slot);
             let alerted = outage.is_some_and(|of| of.urgency == Some(Urgency::Page)) || self.covers(&diagnosis);
-            facts.outage = OutageFacts { diagnosis: Some(diagnosis), alerted };
+            facts.outage = OutageFacts { diagnosis: Some(diagnosis), alerted, effect };
         }
     }
 
@@ -283,6 +298,7 @@ impl Outages {
             let is_missing = wanted.unwrap_or(outage.was_repaired || outage.state == State::Missing);
             outage.enter(if is_missing { State::Missing } else { State::Absent }, now);
             outage.note_diagnosis(gone());
+            (outage.effect, outage.gets_requests) = (EffectKind::Down.into(), false);
             let absent_for = now.since(*outage.absent_since.get_or_insert(now));
             wanted.unwrap_or(absent_for < if is_missing { ABSENT_AFTER_REPAIR_FOR } else { ABSENT_FOR })
         });
@@ -331,7 +347,6 @@ impl Outages {
         for (replica, is_covered) in failing {
             let Some(Some(outage)) = self.replicas.get_mut(&replica) else { continue };
             let (target, handling) = (targets.get(replica.as_str()).copied(), handling(&replica));
-            outage.obstacle = obstacle(handling, target);
             // A policy with a higher priority watches the pod, or the conflict has its own alert.
             if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
                 outage.urgency = None;
@@ -477,30 +492,4 @@ fn may_need_a_person(refusal: &Refusal, target: Option<&TargetSnapshot>) -> bool
                 | Storm
                 | MinHealthy
         )
-}
-
-/// Why no repair is under way; empty if one is.
-fn obstacle(handling: Handling<'_>, target: Option<&TargetSnapshot>) -> String {
-    let stopped = target.and_then(|target| target.facts.stopped.as_ref());
-    match (handling, stopped) {
-        (Handling::Repairing | Handling::Alerted, _) => String::new(),
-        (Handling::Verifying, _) => "it was restarted, and makes no progress".to_owned(),
-        (Handling::TakingOver, _) => "the work was moved to this workload, which does not do it".to_owned(),
-        (_, Some(why)) => format!("the cluster refuses the step: {why}"),
-        (Handling::Blocked(refusal), _) => {
-            let Some(step) = refusal.step else { return refusal.held.why.clone() };
-            let others = refusal.results.iter().filter(|result| result.guard != refusal.guard);
-            let others = others.filter_map(|result| Some((result.guard, result.held.as_ref()?)));
-            let guards = std::iter::once((refusal.guard, &refusal.held)).chain(others).take(4);
-            let guards: Vec<_> = guards.map(|(guard, held)| format!("{}: {}", guard.name(), held.why)).collect();
-            format!("{} is blocked by {}", step.name(), guards.join("; and by "))
-        }
-        (Handling::Nothing, _) => match target.map(|target| &target.facts.health) {
-            None => "there is no pod to act on".to_owned(),
-            Some(health) if health.kind == HealthState::Unknown => {
-                format!("no step is taken while its health is unknown: {}", health.unknown)
-            }
-            Some(_) => "no rule that leads to a step fires".to_owned(),
-        },
-    }
 }

@@ -2,10 +2,12 @@
 
 use std::collections::VecDeque;
 
+use mainstay_resources::policy::Role;
+
 use super::{MINUTE, Urgency, repeats::Repetition};
 use crate::{
-    cause::{Case, Cause, Diagnosis, has_not_recovered_from_exit},
-    plan::SyncFacts,
+    cause::{Case, Cause, Diagnosis, Effect, has_not_recovered_from_exit},
+    plan::{Place, SyncFacts},
     signal::Mono,
 };
 
@@ -32,8 +34,9 @@ pub struct Outage {
     /// The diagnosis that explains most; `current` may be that of a replacement that starts.
     pub diagnosis: Diagnosis,
     pub current: Diagnosis,
-    /// Why no repair is under way.
-    pub obstacle: String,
+    pub effect: Effect,
+    /// Whether it is a full node to which Services still send the requests of clients.
+    pub gets_requests: bool,
     /// What is sent about it.
     pub urgency: Option<Urgency>,
     pub(super) state: State,
@@ -44,7 +47,8 @@ pub struct Outage {
     lags: VecDeque<(Mono, u64)>,
     /// When an init container was last seen running.
     initialised_at: Option<Mono>,
-    pub(super) progresses: bool,
+    /// Whether it starts or catches up.
+    pub progresses: bool,
     /// The uid of its pod, if that has outages again and again.
     pub(super) repetition: Option<(String, Repetition)>,
     /// The Kubernetes node of a pod that does not answer.
@@ -71,7 +75,8 @@ impl Outage {
             pod: pod.to_owned(),
             current: diagnosis.clone(),
             diagnosis,
-            obstacle: String::new(),
+            effect: Effect::default(),
+            gets_requests: false,
             urgency: None,
             state: State::Failing,
             state_since: since,
@@ -103,6 +108,11 @@ impl Outage {
     /// Whether it fails right now.
     pub const fn fails(&self) -> bool {
         matches!(self.state, State::Failing | State::Missing)
+    }
+
+    /// Whether it works again, and has not for long yet.
+    pub const fn recovers(&self) -> bool {
+        matches!(self.state, State::Working)
     }
 
     pub(super) fn enter(&mut self, state: State, now: Mono) {
@@ -147,6 +157,8 @@ impl Outage {
         }
         self.note_diagnosis(diagnosis);
         self.note_progress(case, noise);
+        let is_in_services = pod.ready && !pod.terminating && case.target.live.pod.place() != Place::Out;
+        self.gets_requests = case.policy.role == Role::FullNode && is_in_services;
         let is_silent = case.symptoms.silent_since.is_some() || pod.terminating || !pod.ready;
         self.silent_on = pod.node.clone().filter(|_| is_silent);
         if self.urgency.is_none() {

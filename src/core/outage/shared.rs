@@ -33,14 +33,22 @@ pub struct SharedOutage {
     pub since: Mono,
     /// The most frequent of the causes that explain most.
     pub cause: Cause,
-    /// The causes with their pods and evidence, and what to do.
+    /// The causes with their pods and evidence.
     pub text: String,
+    pub advice: String,
     depth: u8,
 }
 
 impl SharedOutage {
     pub(super) const fn resumed(since: Mono) -> Self {
-        Self { extent: Extent::All, since, cause: Cause::Unknown, text: String::new(), depth: 0 }
+        Self {
+            extent: Extent::All,
+            since,
+            cause: Cause::Unknown,
+            text: String::new(),
+            advice: String::new(),
+            depth: 0,
+        }
     }
 }
 
@@ -56,7 +64,7 @@ impl Outages {
             let evidence = format!("no pod has the labels {} any more", snapshot.policy.selector.notation());
             let advice = "check the workload and the selector; if the pods were removed on purpose, delete or pause the policy";
             let diagnosis = Diagnosis::new(Cause::Configuration, evidence).with_advice(advice);
-            let text = diagnosis.to_string();
+            let text = diagnosis.evidence.clone();
             (diagnosis, text)
         } else {
             self.summary()?
@@ -69,7 +77,8 @@ impl Outages {
             since: known.map_or(now, |known| known.since),
             cause: kept.map_or(first.cause, |kept| kept.cause),
             depth: kept.map_or(first.depth(), |kept| kept.depth),
-            text: format!("{text}\nWhat to do: {}", first.advice),
+            text,
+            advice: first.advice,
         })
     }
 

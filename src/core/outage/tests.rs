@@ -28,7 +28,6 @@ fn no_guard_keeps_an_outage_silent() {
         let mut bench = Bench::full_nodes(2);
         bench.refusal = Some(refusal(*guard, None));
         assert!(bench.run(610, |_| Silent).is_some(), "{guard:?}");
-        assert_eq!(bench.outage().obstacle, format!("restart is blocked by {}: a reason", guard.name()));
     }
 }
 

@@ -7,7 +7,9 @@ pub(crate) mod escalation;
 mod facts;
 pub(crate) mod guards;
 pub mod ledger;
+mod outlook;
 pub mod record;
+mod recorded_evidence;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc, clippy::return_self_not_must_use)]
 pub mod testing;
@@ -31,5 +33,7 @@ pub use guards::{
     rotation::{ENDPOINTS, Switch},
 };
 pub use ledger::{budget::Spending, ownership};
+pub use outlook::Outlook;
+pub use recorded_evidence::RecordedEvidence;
 
 pub use crate::steps::Step;

@@ -9,7 +9,6 @@ use super::{
     guards::checks::repairs, propose,
 };
 use crate::{
-    cause::Diagnosis,
     policy::{NetworkPlan, Policy},
     signal::{Now, Server, text::first_bytes},
 };
@@ -200,50 +199,5 @@ impl Record {
             Some(then) => Replay::Differs(format!("the result of guard {} has changed", then.guard.name())),
             None => Replay::Same,
         }
-    }
-}
-
-/// What a recorded decision says to an operator.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Account {
-    /// Missing in the records of earlier versions.
-    pub diagnosis: Option<Diagnosis>,
-    /// The evidence of each firing rule.
-    pub evidence: Vec<String>,
-    /// What was done before in this incident, or why a step that could repair the target was not taken.
-    pub before: Vec<String>,
-}
-
-impl Account {
-    /// Empty for a decision that cannot be read, such as one that an older version recorded.
-    pub fn of(decision: &str) -> Self {
-        serde_json::from_str(decision).map(|record: Record| record.account()).unwrap_or_default()
-    }
-}
-
-impl Record {
-    fn account(&self) -> Account {
-        let facts = self.facts();
-        let firing = self.target.health.grounds().filter(|finding| !finding.evidence.is_empty());
-        let evidence = firing.map(|finding| format!("{}: {}", finding.rule, finding.evidence));
-        let triggers = self.target.triggers.iter().filter(|trigger| trigger.step == self.step);
-        let evidence = triggers.map(|trigger| trigger.evidence.clone()).chain(evidence).collect();
-        let mut before = Vec::new();
-        let slot = super::current_record(&facts);
-        let steps = Step::ALL.into_iter().map(|step| (super::ledger::attempts(&slot, step), step));
-        let taken = steps.filter(|(times, _)| *times > 0).map(|(times, step)| format!("{} {times}×", step.name()));
-        let taken = taken.collect::<Vec<_>>().join(", ");
-        if !taken.is_empty() {
-            before.push(format!("taken before in this incident: {taken}"));
-        }
-        if self.step == Step::Page {
-            // That a failover cannot be repeated would read as if it had failed.
-            let is_done = |step: &Step| *step == Step::Failover && super::ledger::attempts(&slot, *step) > 0;
-            for step in self.policy.escalation.repairs().filter(|step| !is_done(step)) {
-                let held = super::all(&facts, step).into_iter().find_map(|result| result.held);
-                before.extend(held.map(|held| format!("{} blocked: {}", step.name(), held.why)));
-            }
-        }
-        Account { diagnosis: self.target.outage.diagnosis.clone(), evidence, before }
     }
 }

@@ -54,8 +54,18 @@ pub fn sentence(rule: &Rule) -> String {
     format!("{}: {}{clear}{severity}", rule.name, breach(rule))
 }
 
+/// `its disk is 95 % full`.
+pub fn describe_event(signal: Signal, limit: Limit) -> String {
+    let reached = crate::signal::Value::Micros(limit.reaches);
+    match signal {
+        Signal::MissedRatio => format!("it reaches {} of the misses that lead to jail", signal.format(&reached)),
+        Signal::Custom(_) => event(signal, limit),
+        _ => signal.describe(&reached),
+    }
+}
+
 /// `disk_used_ratio reaches 0.95`.
-pub fn event(signal: Signal, limit: Limit) -> String {
+fn event(signal: Signal, limit: Limit) -> String {
     let verb = if limit.falling { "falls to" } else { "reaches" };
     format!("{} {verb} {}", signal.name(), amount(signal, limit.reaches))
 }

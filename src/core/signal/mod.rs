@@ -12,6 +12,7 @@ mod reported;
 mod sample;
 pub mod text;
 mod time;
+pub mod words;
 
 pub use arrival::Arrival;
 pub use catalogue::{CustomName, SIGNALS, Signal, Unit};

@@ -1,5 +1,7 @@
 //! Shortens texts, and makes text from other software safe for logs, Events and status.
 
+use std::borrow::Cow;
+
 /// Maximum length (characters).
 const KEPT: usize = 200;
 
@@ -7,6 +9,23 @@ const KEPT: usize = 200;
 /// forge lines of a log, a status or a terminal.
 pub fn line(text: &str) -> String {
     text.chars().map(printed).collect()
+}
+
+/// The same for a text of several lines, which keeps its line ends and tabs.
+pub fn escape_invisible(text: &str) -> Cow<'_, str> {
+    let kept = |character: char| matches!(character, '\n' | '\t');
+    let acts = |character: char| !kept(character) && is_invisible(character);
+    if !text.contains(acts) {
+        return text.into();
+    }
+    // As JSON escapes them, so that JSON stays JSON.
+    let escaped = |character: char| {
+        let units = &mut [0; 2];
+        character.encode_utf16(units).iter().fold(String::new(), |text, unit| text + &format!("\\u{unit:04x}"))
+    };
+    let printed =
+        text.chars().map(|character| if acts(character) { escaped(character) } else { String::from(character) });
+    printed.collect::<String>().into()
 }
 
 /// Whether a character is a control character, or changes how others are shown, such as a text direction override. The

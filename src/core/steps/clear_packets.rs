@@ -26,6 +26,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "clearing of packets",
         doing: "Clearing packets",
+        to_do: "Clear its packets",
+        done: "packets cleared",
         letter: "C",
         accepted: "the relayer clears its packets; waiting for its backlog to fall",
     },

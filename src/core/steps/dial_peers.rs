@@ -31,6 +31,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "dialling of peers",
         doing: "Dialling peers",
+        to_do: "Dial healthy peers",
+        done: "peers dialled",
         letter: "D",
         accepted: "the node dials the healthy peers; waiting for its blocks",
     },

@@ -24,6 +24,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "failover",
         doing: "Failing over",
+        to_do: "Fail over to a standby",
+        done: "failed over",
         letter: "F",
         accepted: "a failover is ordered; waiting for the new active signer",
     },

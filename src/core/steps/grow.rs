@@ -43,6 +43,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "growth of the volume",
         doing: "Growing a volume",
+        to_do: "Grow its volume",
+        done: "volume grown",
         letter: "G",
         accepted: "the larger size is requested; waiting for the file system",
     },

@@ -17,6 +17,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "job",
         doing: "Running a job",
+        to_do: "Run the repair job",
+        done: "repair job run",
         letter: "J",
         accepted: "the job is created; waiting for its end and for a healthy target",
     },

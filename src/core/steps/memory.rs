@@ -36,6 +36,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "higher memory limit",
         doing: "Raising a memory limit",
+        to_do: "Raise its memory limit",
+        done: "memory limit raised",
         letter: "M",
         accepted: "the limit is raised; waiting for the container to keep running",
     },

@@ -36,6 +36,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "move to another machine",
         doing: "Moving",
+        to_do: "Move to another machine",
+        done: "moved to another machine",
         letter: "V",
         accepted: "the pod is being removed; waiting for a healthy replacement on another machine",
     },

@@ -7,7 +7,14 @@ use crate::plan::{Guard, escalation, guards::checks};
 
 pub(super) const SPEC: StepSpec = StepSpec {
     name: "page",
-    words: Words { noun: "alert", doing: "Alerting", letter: "P", accepted: "an alert was delivered" },
+    words: Words {
+        noun: "alert",
+        doing: "Alerting",
+        to_do: "Page a person",
+        done: "paged",
+        letter: "P",
+        accepted: "an alert was delivered",
+    },
     class: Class::Alert,
     // It changes nothing.
     exempt: {

@@ -14,6 +14,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "pull of the next image",
         doing: "Pulling an image",
+        to_do: "Pull the next image",
+        done: "next image pulled",
         letter: "L",
         accepted: "the kubelet is asked to pull the image",
     },

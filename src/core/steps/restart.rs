@@ -15,6 +15,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "restart",
         doing: "Restarting",
+        to_do: "Restart",
+        done: "restarted",
         letter: "R",
         accepted: "the removal was accepted; waiting for a healthy replacement",
     },

@@ -44,6 +44,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "resync",
         doing: "Resyncing",
+        to_do: "Replace its data",
+        done: "data replaced",
         letter: "Y",
         accepted: "the new data are ordered; waiting for a healthy replacement",
     },

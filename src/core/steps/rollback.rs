@@ -16,6 +16,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "return to the former image",
         doing: "Rolling back",
+        to_do: "Roll back its image",
+        done: "image rolled back",
         letter: "B",
         accepted: "the pod has its former image; waiting for it to work again",
     },

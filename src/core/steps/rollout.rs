@@ -32,6 +32,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "rollout",
         doing: "Rolling out",
+        to_do: "Roll out the new revision",
+        done: "new revision rolled out",
         letter: "T",
         accepted: "the removal was accepted; waiting for the pod of the new revision to work",
     },

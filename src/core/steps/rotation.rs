@@ -13,7 +13,14 @@ const ACCEPTED: &str = "the rotation of the pod is changed; waiting for the endp
 
 pub(super) const REROUTE: StepSpec = StepSpec {
     name: "reroute",
-    words: Words { noun: "re-routing", doing: "Re-routing", letter: "O", accepted: ACCEPTED },
+    words: Words {
+        noun: "re-routing",
+        doing: "Re-routing",
+        to_do: "Take out of its Services",
+        done: "taken out of its Services",
+        letter: "O",
+        accepted: ACCEPTED,
+    },
     class: Class::Rotation,
     lock: Some(SeatStep::Reroute),
     // It disrupts no pod, so young pods, syncing pods and rollouts do not block it. But it must not empty a Service.
@@ -58,7 +65,14 @@ pub(super) const REROUTE: StepSpec = StepSpec {
 
 pub(super) const REJOIN: StepSpec = StepSpec {
     name: "rejoin",
-    words: Words { noun: "return to its Services", doing: "Returning", letter: "I", accepted: ACCEPTED },
+    words: Words {
+        noun: "return to its Services",
+        doing: "Returning",
+        to_do: "Return to its Services",
+        done: "returned to its Services",
+        letter: "I",
+        accepted: ACCEPTED,
+    },
     class: Class::Rotation,
     lock: Some(SeatStep::Rejoin),
     // It ends a change that was approved, so not even a pause blocks it.

@@ -68,6 +68,10 @@ pub struct Words {
     pub noun: &'static str,
     /// What a running remediation does.
     pub doing: &'static str,
+    /// Its entry in a list of the steps to come.
+    pub to_do: &'static str,
+    /// What has happened once it is taken.
+    pub done: &'static str,
     /// Its mark in pictures.
     pub letter: &'static str,
     /// The status once its first change is made.
@@ -148,7 +152,7 @@ impl StepSpec {
     /// A step that every guard applies to and that nothing leads to.
     pub(super) const BASE: Self = Self {
         name: "",
-        words: Words { noun: "", doing: "", letter: "", accepted: "" },
+        words: Words { noun: "", doing: "", to_do: "", done: "", letter: "", accepted: "" },
         class: Class::Disruption,
         lock: None,
         exempt: &[],

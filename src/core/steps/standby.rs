@@ -40,6 +40,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "failover to the other workload",
         doing: "Failing over",
+        to_do: "Fail over to the other workload",
+        done: "failed over to the other workload",
         letter: "S",
         accepted: "the workload is scaled to zero; the other starts when its pod has ended",
     },

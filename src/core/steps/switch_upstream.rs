@@ -38,6 +38,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "switch of the upstream",
         doing: "Switching the upstream",
+        to_do: "Switch the upstream",
+        done: "upstream switched",
         letter: "U",
         accepted: "the pod serves; the others are about to stop",
     },

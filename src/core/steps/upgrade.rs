@@ -35,6 +35,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     words: Words {
         noun: "switch to the new release",
         doing: "Upgrading",
+        to_do: "Switch to the new release",
+        done: "switched to the new release",
         letter: "N",
         accepted: "the image is switched; waiting for the node to pass the upgrade",
     },

@@ -54,6 +54,15 @@ impl Readiness {
         self.0.is_empty()
     }
 
+    /// For a pod that the upgrade concerns: whether it is certain to stop, and what is missing, if anything.
+    pub fn find_problem(&self, pod: &PodView) -> Option<(bool, Option<&str>)> {
+        Some(match self.0.get(&format!("{}/{}", pod.namespace, pod.name))? {
+            Outlook::Ready => (false, None),
+            Outlook::Doubtful(why) => (false, Some(why)),
+            Outlook::AtRisk(why) => (true, Some(why)),
+        })
+    }
+
     pub fn is_ready(&self) -> bool {
         self.0.values().all(|outlook| *outlook == Outlook::Ready)
     }

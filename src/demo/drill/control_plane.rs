@@ -109,6 +109,10 @@ impl ControlPlane {
         lock(&self.network).kill = Some((write.saturating_sub(1), how));
     }
 
+    pub const fn operator(&self) -> Option<&Replica> {
+        self.operator.as_ref()
+    }
+
     pub fn take_fatal_request(&self) -> Option<String> {
         lock(&self.network).killed_at.take()
     }

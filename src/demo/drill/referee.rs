@@ -151,6 +151,10 @@ impl<'a> Referee<'a> {
         }
     }
 
+    pub fn timeline(&self) -> &[Entry] {
+        &self.report.timeline
+    }
+
     pub fn note_harm(&mut self, now: u64, how: String) {
         self.has_harmed = true;
         self.break_promise(Promise::NoHarm, now, how);

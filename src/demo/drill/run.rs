@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     num::NonZero,
     sync::{
+        Arc,
         atomic::{AtomicUsize, Ordering},
         mpsc,
     },
@@ -12,6 +13,7 @@ use std::{
 };
 
 use mainstay_apiserver::{Object, Refusal};
+use mainstay_operator::dashboard::Source;
 use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
@@ -26,7 +28,7 @@ use super::{
     node::{Moment, Node, Work},
     referee::Referee,
     repairs::{Repairs, find_removing_step},
-    report::Report,
+    report::{Entry, Report},
     text,
     upgrade::ChainUpgrade,
 };
@@ -50,17 +52,13 @@ const READS_EVERY: u64 = 5 * SECOND;
 /// Runs a drill to its end on this thread. The same `seed` gives the same run.
 pub fn run(drill: &Drill, seed: u64) -> Result<Report, DemoError> {
     virtual_time::run(async {
-        let began = Instant::now();
         let mut run = Run::new(drill, seed)?;
-        let (mut now, end) = (0, ZERO + drill.length.as_millis());
         loop {
-            sleep_until(began + Duration::from_millis(now)).await;
-            run.step(now)?;
-            if now >= end || (run.fleet.is_quiet() && run.referee.calm_for(now) >= CALM) {
+            let now = run.play_a_second().await?;
+            if run.is_at_the_end() || (run.fleet.is_quiet() && run.referee.calm_for(now) >= CALM) {
                 run.read_reports(now);
                 return Ok(run.referee.finish(&run.fleet, now));
             }
-            now = if now == STARTED { OPERATOR_STARTS } else { now + SECOND };
         }
     })?
 }
@@ -90,8 +88,11 @@ pub fn run_all<E>(
     })
 }
 
-struct Run<'a> {
+pub(super) struct Run<'a> {
     drill: &'a Drill,
+    began: Instant,
+    /// The time of its last step.
+    now: Option<u64>,
     cluster: VirtualCluster,
     control_plane: ControlPlane,
     fleet: Fleet<'a>,
@@ -112,7 +113,8 @@ fn moment(drill: &Drill, cluster: &VirtualCluster, now: u64) -> Moment {
 }
 
 impl<'a> Run<'a> {
-    fn new(drill: &'a Drill, seed: u64) -> Result<Self, DemoError> {
+    pub fn new(drill: &'a Drill, seed: u64) -> Result<Self, DemoError> {
+        let began = Instant::now();
         let (cluster, network) = (VirtualCluster::new(seed)?, &drill.network);
         let chain = Chain {
             id: Some(network.chain_id().into()),
@@ -134,6 +136,8 @@ impl<'a> Run<'a> {
         let (control_plane, scaled_down) = (ControlPlane::default(), BTreeSet::new());
         Ok(Self {
             drill,
+            began,
+            now: None,
             cluster,
             control_plane,
             fleet,
@@ -142,6 +146,32 @@ impl<'a> Run<'a> {
             scaled_down,
             notices_read: 0,
         })
+    }
+
+    /// Returns the time of the step.
+    pub async fn play_a_second(&mut self) -> Result<u64, DemoError> {
+        let now = self.now.map_or(0, |now| if now == STARTED { OPERATOR_STARTS } else { now + SECOND });
+        sleep_until(self.began + Duration::from_millis(now)).await;
+        self.now = Some(now);
+        self.step(now).map(|()| now)
+    }
+
+    /// Milliseconds since the drill's time 0; `None` before that.
+    pub fn played(&self) -> Option<u64> {
+        self.now?.checked_sub(ZERO)
+    }
+
+    pub fn is_at_the_end(&self) -> bool {
+        self.played() >= Some(self.drill.length.as_millis())
+    }
+
+    pub fn timeline(&self) -> &[Entry] {
+        self.referee.timeline()
+    }
+
+    /// `None` while no operator runs.
+    pub fn dashboard(&self) -> Option<Arc<dyn Source>> {
+        self.control_plane.operator().map(|operator| Arc::clone(&operator.source))
     }
 
     fn step(&mut self, now: u64) -> Result<(), DemoError> {

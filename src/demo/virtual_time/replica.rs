@@ -12,6 +12,7 @@ use mainstay_net::{Clock, Environment, Transport};
 use mainstay_operator::{
     config::Config,
     controller::{Operator, Options, RunError},
+    dashboard::{Source, router},
 };
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -26,6 +27,8 @@ pub struct Replica {
     pub routes: Router,
     /// What it serves at `--dashboard`.
     pub dashboard: Router,
+    /// What those pages are made of.
+    pub source: Arc<dyn Source>,
     link: Link,
     terminate: CancellationToken,
     task: JoinHandle<Option<Result<(), RunError>>>,
@@ -41,11 +44,12 @@ impl Replica {
     ) -> Result<Self, RunError> {
         let environment = Environment::new(clock, Transport::InMemory(Arc::new(link.clone())), seed);
         let operator = Operator::start(options, config, kubeconfig(), environment)?;
-        let (routes, dashboard) = (operator.routes(), operator.dashboard_routes());
+        let (routes, source) = (operator.routes(), operator.dashboard_source());
+        let dashboard = router(Arc::clone(&source), false);
         let terminate = CancellationToken::new();
         let running = operator.run_until(terminate.clone().cancelled_owned());
         let task = tokio::spawn(link.killed().clone().run_until_cancelled_owned(running));
-        Ok(Self { routes, dashboard, link, terminate, task })
+        Ok(Self { routes, dashboard, source, link, terminate, task })
     }
 
     /// Like SIGKILL: it sends nothing more, and keeps its lease.

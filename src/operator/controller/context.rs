@@ -147,6 +147,7 @@ pub struct Known {
     external: Mutex<BTreeMap<String, External>>,
     outages: Mutex<BTreeMap<Key, (String, Outages)>>,
     found_ports: Mutex<FoundPorts>,
+    written_at: Mutex<BTreeMap<Key, Mono>>,
     lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,
@@ -160,6 +161,11 @@ impl Known {
     /// By policy: when the Services of its pods were read, and whether none follows their rotation.
     pub fn lacks_service(&self) -> MutexGuard<'_, BTreeMap<Key, (Mono, bool)>> {
         self.lacks_service.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// By policy: when the numbers in its status were last made current.
+    pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
+        self.written_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn found_ports(&self) -> MutexGuard<'_, FoundPorts> {

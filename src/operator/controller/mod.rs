@@ -11,6 +11,7 @@ mod disks;
 mod failover;
 mod fleet_metrics;
 mod gauges;
+mod incident_metrics;
 mod inspection;
 mod installation;
 mod labelling;

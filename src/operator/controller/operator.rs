@@ -167,6 +167,8 @@ impl Operator {
         tokio::spawn(super::alert_handover::follow(Arc::clone(&ctx), lease, stop.clone()));
         let dashboard = Arc::new(dashboard::Source::new(Arc::clone(&ctx)));
         dashboard.describe(&vitals.details_api);
+        tokio::spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&dashboard).record()));
+        tokio::spawn(stop.clone().run_until_cancelled_owned(super::incident_metrics::follow(Arc::clone(&ctx))));
         Ok(Self { ctx, vitals, dashboard, stop, essential, acted, campaign })
     }
 
@@ -175,9 +177,9 @@ impl Operator {
         server::router(self.vitals.clone())
     }
 
-    /// The pages of the dashboard, for any host name.
-    pub fn dashboard_routes(&self) -> axum::Router {
-        crate::dashboard::router(self.dashboard.clone(), false)
+    /// What the pages of the dashboard are made of.
+    pub fn dashboard_source(&self) -> Arc<dyn crate::dashboard::Source> {
+        self.dashboard.clone()
     }
 
     /// Runs until `shutdown` or a failure. Then actions reach their next safe point, and the lease is released.

@@ -4,7 +4,9 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_core::{
     fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
-    plan::{self, Blocked, Decision, Guard, Hours, Live, PeerView, PodFacts, Proposal, Refusal, Step, propose},
+    plan::{
+        self, Blocked, Decision, Guard, Hours, Live, Outlook, PeerView, PodFacts, Proposal, Refusal, Step, propose,
+    },
     remediation::entry::{About, entry},
     signal::{Mono, Now, Server},
     steps::acted_at,
@@ -24,6 +26,8 @@ const TICK: u64 = 30_000;
 const SOON: u64 = 2_000;
 /// Shortest interval while a guard is about to end (milliseconds).
 const AT_ONCE: u64 = 250;
+/// An outlook evaluates the guards of every step, and a status has only the first incidents.
+const MOST_OUTLOOKS: usize = 256;
 
 /// Reconciles one policy. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
@@ -35,6 +39,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
         ctx.known.outages().remove(&key);
         ctx.known.lacks_service().remove(&key);
+        ctx.known.written_at().remove(&key);
         let Some(invalid) = ctx.stores.policies.unreadable(&key.namespace, &key.name) else {
             ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
             return None;
@@ -73,7 +78,7 @@ fn without_ledger<'a>(snapshot: &'a PolicySnapshot, error: &cluster::Failed) -> 
         } else {
             Decision::Nothing
         };
-        Decided { target, decision, acting: false, asked: false }
+        Decided { target, decision, outlook: None, acting: false, asked: false }
     });
     decided.collect()
 }
@@ -88,6 +93,9 @@ async fn decide<'a>(
     let mut ledger = if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
         let stored = ledgers::get(&ctx.clients.actuator, &snapshot.network.name).await?;
         plan::ledger::inherit_actions(stored, &snapshot.policy.id, &ctx.stores.remediations.list())
+    } else if snapshot.targets.iter().any(|target| target.facts.outage.diagnosis.is_some()) {
+        // Nothing is decided: it only shows which steps are left.
+        ctx.known.ledger(&snapshot.network.name).spec
     } else {
         NetworkLedgerSpec::default()
     };
@@ -103,7 +111,7 @@ async fn decide<'a>(
         .map(|entry| entry.spec.target.slot.as_str())
         .collect();
     let (mut decided, mut others) = (Vec::new(), Others::default());
-    let mut again = TICK;
+    let (mut again, mut outlooks) = (TICK, 0);
     for target in &snapshot.targets {
         let open = open.contains(target.facts.slot.as_str());
         let is_busy = open && !target.facts.awaits_verification;
@@ -133,7 +141,10 @@ async fn decide<'a>(
         let is_resized = resizes.iter().any(|entry| entry.spec.target.slot == target.facts.slot);
         let acting = open || is_resized || matches!(&decision, Decision::Proposed(_));
         let asked = asked.contains(target.facts.slot.as_str());
-        decided.push(Decided { target, decision, acting, asked });
+        let is_described = target.facts.outage.diagnosis.is_some() && outlooks < MOST_OUTLOOKS;
+        outlooks += usize::from(is_described);
+        let outlook = is_described.then(|| Outlook::of(&round.facts(target, &target.live)));
+        decided.push(Decided { target, decision, outlook, acting, asked });
     }
     Ok((decided, again))
 }

@@ -13,6 +13,7 @@ use tokio::{
 use super::{
     facts::{Filter, Source},
     pages::{self, Page, fingerprint, version},
+    views,
 };
 
 const EVERY: Duration = Duration::from_secs(1);
@@ -57,8 +58,10 @@ pub(super) fn updates(
         loop {
             visit.tick.tick().await;
             // The subject of the page is gone: the last version stays.
-            let page = pages::page(visit.source.as_ref(), &visit.path, &visit.filter).await;
-            let now = visit.source.state().await.now;
+            let state = visit.source.state().await;
+            let view = views::find(visit.source.as_ref(), &state, &visit.path, &visit.filter).await;
+            let (page, now) =
+                (view.ok().map(|view| pages::draw(Ok(&view), &state, &visit.path, &visit.filter)), state.now);
             let current = loaded.take().zip(page.as_ref()).is_some_and(|(loaded, page)| loaded == version(page));
             if let Some(event) = visit.event(page, current, now) {
                 return Some((Ok(event), (visit, loaded)));

@@ -1,7 +1,8 @@
 //! The dashboard: read-only pages, rendered here and kept current by server-sent events. They work without JavaScript.
 //!
 //! A [`Source`] gives the objects and, where it has them, the latest values: the operator has both in memory, and
-//! `mainstay dashboard` reads the objects with the rights of its user.
+//! `mainstay dashboard` reads the objects with the rights of its user. `views` selects what a page says, which is also its
+//! JSON, and `pages` draws that.
 
 mod facts;
 mod live;
@@ -10,10 +11,12 @@ mod server;
 #[cfg(test)]
 mod tests;
 mod text;
+mod views;
 
 pub use facts::{
-    Action, Details, Filter, LiveNetwork, Look, Mark, Matter, NetworkRow, Overview, RelayerValues, SignalValue,
-    Source, State, Subject, TargetRow, describe_signer,
+    Details, Filter, FoundTargets, LiveNetwork, Look, Lookup, Mark, Matter, NetworkRow, Overview, Partner,
+    Partners, Period, PolicyDetails, RelayerValues, SignalValue, Source, State, Subject, TargetRow, Threshold,
+    UpgradeDetails, UpgradeOutlook, infer_health,
 };
 pub use server::{router, serve};
-pub use text::text_lines;
+pub use text::{format_account, text_lines};

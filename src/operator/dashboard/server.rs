@@ -10,13 +10,14 @@ use axum::{
     response::{IntoResponse, Response, Sse, sse::KeepAlive},
     routing::get,
 };
-use maud::html;
-use serde::Deserialize;
+use mainstay_core::signal::text::escape_invisible;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tokio::{net::TcpListener, sync::Semaphore};
 
 use super::{
     facts::{Filter, Source},
-    live, pages,
+    live, pages, views,
 };
 
 /// Pages that are open at once; further ones reload themselves instead.
@@ -85,32 +86,35 @@ fn names_loopback(headers: &HeaderMap) -> bool {
     ["localhost", "127.0.0.1", "[::1]"].contains(&name)
 }
 
+/// A page, or below `/api` its JSON.
 async fn page(With(served): With<Served>, uri: Uri, Query(filter): Query<Filter>) -> Response {
-    let path = uri.path_and_query().map_or("/", |path| path.as_str());
-    if path.len() > MAX_PATH {
+    let address = uri.path_and_query().map_or("/", |path| path.as_str());
+    if address.len() > MAX_PATH {
         return StatusCode::URI_TOO_LONG.into_response();
     }
-    let state = served.source.state().await;
-    let Some(page) = pages::page(served.source.as_ref(), uri.path(), &filter).await else {
-        let gone = pages::Page {
-            title: "Not found".to_owned(),
-            parts: vec![(
-                "missing",
-                html! { h1 { "Not found" } p { "There is no such page now: the object may have been deleted, or its name is misspelt." } },
-            )],
-        };
-        return (StatusCode::NOT_FOUND, html_of(&gone, path, state.now)).into_response();
-    };
-    html_of(&page, path, state.now).into_response()
+    let of_json = uri.path().strip_prefix("/api").filter(|rest| rest.is_empty() || rest.starts_with('/'));
+    let (path, state) = (of_json.unwrap_or(uri.path()), served.source.state().await);
+    let view = views::find(served.source.as_ref(), &state, path, &filter).await;
+    let status = if view.is_ok() { StatusCode::OK } else { StatusCode::NOT_FOUND };
+    if of_json.is_some() {
+        let mut body = view.map_or_else(|why| json!({"error": why}), |view| json!(view));
+        (body["time"], body["warnings"], body["notes"]) =
+            (json!(state.now), json!(state.banners), json!(state.notes));
+        return (status, to_json(&body)).into_response();
+    }
+    let page = pages::draw(view.as_ref().map_err(String::as_str), &state, path, &filter);
+    let html = pages::document(&page, address, &state).into_string();
+    (status, [(header::CONTENT_TYPE, "text/html; charset=utf-8")], html).into_response()
 }
 
 async fn paths(With(served): With<Served>, Query(filter): Query<Filter>) -> Response {
-    axum::Json(super::facts::connected_chains::paths(&*served.source.state().await, &filter.network))
-        .into_response()
+    to_json(&super::facts::connected_chains::paths(&*served.source.state().await, &filter.network))
 }
 
-fn html_of(page: &pages::Page, path: &str, now: jiff::Timestamp) -> impl IntoResponse + use<> {
-    ([(header::CONTENT_TYPE, "text/html; charset=utf-8")], pages::document(page, path, now).into_string())
+/// It may be printed in a terminal, or put into another page.
+fn to_json(data: &impl Serialize) -> Response {
+    let text = escape_invisible(&json!(data).to_string()).replace('<', "\\u003c");
+    ([(header::CONTENT_TYPE, "application/json")], text).into_response()
 }
 
 #[derive(Deserialize)]

@@ -1,44 +1,79 @@
 //! The pages of a fleet that exists only as objects.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, future::ready, sync::Arc};
 
+use axum::{body::Body, extract::Request};
 use futures::{FutureExt as _, future::BoxFuture};
+use http_body_util::BodyExt as _;
 use jiff::Timestamp;
-use serde_json::json;
+use serde_json::{Value, json};
+use tower::ServiceExt as _;
 
-use super::{Details, Filter, Mark, Overview, SignalValue, Source, State, TargetRow, pages, text_lines};
+use super::{
+    Details, Filter, FoundTargets, Lookup, Mark, Overview, Period, PolicyDetails, SignalValue, Source, State,
+    Threshold, router, text_lines,
+};
 
-const HOSTILE: &str = "<img src=x onerror=alert(1)> =cmd()\u{1b}[2J\nFORGED";
+const HOSTILE: &str = "<img src=x onerror=alert(1)> `\"><b id=x>` =cmd()\u{1b}[2J\u{202e}\nFORGED";
+const PAGES: [&str; 7] = [
+    "/",
+    "/?q=pod",
+    "/networks/network-0",
+    "/targets/n/policy-0/pod-0-0",
+    "/incidents",
+    "/incidents/n/r",
+    "/policies",
+];
 
 struct Fleet(Arc<State>);
 
 impl Source for Fleet {
     fn state(&self) -> BoxFuture<'_, Arc<State>> {
-        Box::pin(std::future::ready(Arc::clone(&self.0)))
+        ready(Arc::clone(&self.0)).boxed()
     }
 
-    fn targets(&self, _filter: &Filter, _most: usize) -> Option<(Vec<TargetRow>, usize)> {
-        let row = TargetRow {
-            namespace: "n".into(),
-            policy: "p".into(),
-            pod: HOSTILE.into(),
-            health: HOSTILE.into(),
-            behind: Some(HOSTILE.into()),
-            peers: None,
-            disk: None,
+    fn find<'a>(&'a self, _: &'a Filter, _: usize) -> BoxFuture<'a, FoundTargets> {
+        ready(FoundTargets { targets: hostile_policy().targets, count: 1, note: Some(HOSTILE.into()) }).boxed()
+    }
+
+    fn policy<'a>(&'a self, _: &'a str, _: &'a str) -> BoxFuture<'a, PolicyDetails> {
+        ready(hostile_policy()).boxed()
+    }
+
+    fn target<'a>(&'a self, _: &'a str, _: &'a str, pod: &'a str) -> BoxFuture<'a, Lookup> {
+        let signal = |name: &str, value: Result<&str, &str>| SignalValue {
+            name: name.into(),
+            value: value.map(Into::into).map_err(Into::into),
+            rules: vec![HOSTILE.into()],
+            is_breached: true,
+            thresholds: vec![Threshold { value: 2.0, is_minimum: false, only_warns: false }],
+            history: vec![Some(1.0), None, Some(3.0), Some(4.0)],
+            siblings: vec![vec![Some(1.0); 4]],
         };
-        Some((vec![row], 1))
-    }
-
-    fn details<'a>(&'a self, _: &'a str, _: &'a str, _: &'a str) -> BoxFuture<'a, Option<Details>> {
-        let signal = SignalValue { name: HOSTILE.into(), value: Err(HOSTILE.into()), rules: vec![HOSTILE.into()] };
-        let changes = vec![(now(), HOSTILE.to_owned())];
-        let details = Details { signals: vec![signal], changes, blocks: vec![Mark::Signed], ..Details::default() };
-        Box::pin(std::future::ready(Some(details)))
+        let details = Details {
+            health: HOSTILE.into(),
+            signals: vec![signal(HOSTILE, Err(HOSTILE)), signal("head_lag", Ok(HOSTILE))],
+            period: Some(Period::ending_at(now(), 3_600_000)),
+            changes: vec![(now(), HOSTILE.into())],
+            blocks: vec![Mark::Signed],
+            anomalies: vec![(now(), HOSTILE.into())],
+            ..Details::default()
+        };
+        ready(if pod.starts_with("pod-") { Lookup::Found(details.into()) } else { Lookup::Absent }).boxed()
     }
 }
 
-fn object<K: serde::de::DeserializeOwned>(value: serde_json::Value) -> Arc<K> {
+fn hostile_policy() -> PolicyDetails {
+    let text = HOSTILE;
+    let partners = json!({"policy": text, "pods": [{"pod": text, "health": text, "isInUse": true}], "count": 1});
+    let target = json!({"namespace": text, "policy": text, "pod": text, "health": text, "behind": text, "peers": text,
+        "disk": text, "unsignedFor": text, "allowedMissesUsed": text, "blocks": ["signed"], "isUpstream": true,
+        "needs": [partners], "upgrade": {"image": text, "isAtRisk": true, "problem": text}});
+    let policy = json!({"targets": [target], "count": 1, "note": text, "upgrade": {"name": text, "pods": 1}});
+    serde_json::from_value(policy).unwrap()
+}
+
+fn object<K: serde::de::DeserializeOwned>(value: Value) -> Arc<K> {
     Arc::new(serde_json::from_value(value).unwrap())
 }
 
@@ -46,16 +81,20 @@ fn now() -> Timestamp {
     "2026-01-02T03:04:05Z".parse().unwrap()
 }
 
-/// Networks with four policies each; `text` is in every field that a user or a node writes.
+fn condition(kind: &str, text: &str) -> Value {
+    json!({"type": kind, "status": "True", "reason": "X", "message": text, "lastTransitionTime": "2026-01-02T03:00:00Z"})
+}
+
+/// Networks with four policies each, whose status has no incidents, as that of an earlier version. `text` is in every field
+/// that a user or a node writes.
 fn fleet(networks: usize, targets: usize, text: &str) -> State {
-    let condition = |kind: &str| json!({"type": kind, "status": "True", "reason": "X", "message": text, "lastTransitionTime": "2026-01-02T03:00:00Z"});
     let mut state = State { now: now(), banners: vec![text.into()], notes: vec![text.into()], ..State::default() };
     for network in 0..networks {
         let name = format!("network-{network}");
         state.networks.push(object(json!({
-            "apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": name},
+            "metadata": {"name": name},
             "spec": {"family": "CometBFT", "chainId": text, "allowedNamespaces": ["n"]},
-            "status": {"upgrade": {"name": text, "height": 9_000}, "conditions": [condition("Diverged")],
+            "status": {"upgrade": {"name": text, "height": 9_000}, "conditions": [condition("Diverged", text)],
                 "referenceHead": {"height": 8_000, "agree": 3, "of": 3}},
         })));
         for policy in 0..4 {
@@ -67,54 +106,146 @@ fn fleet(networks: usize, targets: usize, text: &str) -> State {
                 })
                 .collect();
             state.policies.push(object(json!({
-                "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
-                "metadata": {"name": format!("policy-{policy}"), "namespace": "n", "uid": "u"},
+                "metadata": {"name": format!("policy-{policy}"), "namespace": "n", "uid": format!("u-{network}-{policy}")},
                 "spec": {"network": name, "role": "FullNode", "selector": {"matchLabels": {"a": "b"}}},
-                "status": {"counts": {"targets": targets, "unhealthy": targets}, "targets": unwell, "conditions": [condition("Paused")]},
+                "status": {"counts": {"targets": targets, "unhealthy": targets}, "targets": unwell,
+                    "conditions": [condition("Paused", text)]},
             })));
         }
     }
     state.remediations.push(object(json!({
-        "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeRemediation",
         "metadata": {"name": "r", "namespace": "n", "creationTimestamp": "2026-01-02T03:01:00Z"},
         "spec": {"network": "network-0", "attempt": 1, "action": {"page": {}}, "rules": [text],
-            "policy": {"name": "policy-0", "uid": "u", "generation": 1}, "target": {"slot": "pod-0-0", "pod": "pod-0-0", "uid": "x"}},
+            "policy": {"name": "policy-0", "uid": "u-0-0", "generation": 1},
+            "target": {"slot": "pod-0-0", "pod": "pod-0-0", "uid": "x"}},
         "status": {"phase": "Failed", "reason": text, "message": text,
             "timeline": [{"phase": "Failed", "reason": text, "at": "2026-01-02T03:02:00Z"}]},
     })));
     state
 }
 
-fn html(fleet: &Fleet, path: &str) -> String {
-    let page = pages::page(fleet, path, &Filter { q: "pod".into(), ..Filter::default() }).now_or_never().flatten();
-    pages::document(&page.unwrap_or_else(|| panic!("no page {path}")), path, now()).into_string()
+/// Gives a policy one incident for each group of `together` pods. `fields` replace those of each incident.
+fn add_incidents(state: &mut State, policy: usize, together: usize, text: &str, fields: &Value) {
+    let status = Arc::make_mut(&mut state.policies[policy]).status.as_mut().unwrap();
+    let pods: Vec<_> = status.targets.iter().map(|target| target.pod.clone()).collect();
+    for pods in pods.chunks(together).take(16) {
+        let mut incident = json!({"effect": format!("{} {text}", pods[0]), "context": text, "since": "2026-01-02T03:00:00Z",
+            "replicas": pods, "pods": pods, "count": pods.len(), "health": "Unhealthy", "cause": "Stalled", "causeMessage": text,
+            "activity": "Blocked", "next": text, "steps": ["restart", text], "attention": "Now", "advice": text});
+        incident.as_object_mut().unwrap().extend(fields.as_object().cloned().unwrap_or_default());
+        status.incidents.push(serde_json::from_value(incident).unwrap());
+    }
+}
+
+async fn get(state: &State, address: &str) -> (u16, String) {
+    let routes = router(Arc::new(Fleet(Arc::new(state.clone()))), false);
+    let answer = routes.oneshot(Request::get(address).body(Body::empty()).unwrap()).await.unwrap();
+    let code = answer.status().as_u16();
+    (code, String::from_utf8(answer.into_body().collect().await.unwrap().to_bytes().into()).unwrap())
 }
 
 fn text(state: &State) -> String {
-    text_lines(state, &Filter::default()).into_iter().map(|(_, line)| line + "\n").collect()
+    text_lines(state, &Filter::default(), true).into_iter().map(|(_, line)| line + "\n").collect()
 }
 
-#[test]
-fn text_from_outside_stays_text_on_every_page() {
-    let fleet = Fleet(Arc::new(fleet(1, 2, HOSTILE)));
-    for path in ["/", "/networks/network-0", "/targets/n/policy-0/pod-0-0", "/incidents", "/incidents/n/r"] {
-        let page = html(&fleet, path);
-        assert!(!page.contains("<img"), "{path}");
-        assert!(page.contains("&lt;img src=x") || path == "/incidents", "{path}");
+fn hostile_fleet() -> State {
+    let mut state = fleet(1, 2, HOSTILE);
+    add_incidents(&mut state, 0, 1, HOSTILE, &Value::Null);
+    add_incidents(&mut state, 1, 2, HOSTILE, &json!({"cause": HOSTILE, "health": HOSTILE, "attention": HOSTILE}));
+    let page = json!({"effect": HOSTILE, "replicas": [HOSTILE], "cause": HOSTILE, "causeMessage": HOSTILE,
+        "since": "2026-01-02T02:00:00Z", "pagedAt": "2026-01-02T02:10:00Z"});
+    let status = Arc::make_mut(&mut state.policies[2]).status.as_mut().unwrap();
+    status.paged_incidents.push(serde_json::from_value(page).unwrap());
+    state.groups.push(object(json!({
+        "metadata": {"name": "g", "namespace": "n"},
+        "spec": {"network": "network-0", "identity": HOSTILE, "members": [{"name": HOSTILE}], "handover": {"gate": {}}},
+        "status": {"holder": HOSTILE, "members": [{"name": HOSTILE, "fit": false, "message": HOSTILE}],
+            "conditions": [condition("Blocked", HOSTILE)]},
+    })));
+    state
+}
+
+#[tokio::test]
+async fn text_from_outside_stays_text_on_every_page() {
+    let state = State { banners: Vec::new(), notes: Vec::new(), ..hostile_fleet() };
+    for address in PAGES {
+        let (code, page) = get(&state, address).await;
+        assert_eq!(code, 200, "{address}");
+        assert!(!page.contains("<img") && !page.contains("<b id") && !page.contains(['\u{1b}', '\u{202e}']), "{address}");
+        assert!(page.contains("&lt;img src=x") || address == "/policies", "{address}");
     }
-    let text = text(&fleet.0);
-    assert!(!text.contains('\u{1b}') && !text.lines().any(|line| line.starts_with("FORGED")), "{text}");
+    let text = text(&state);
+    assert!(text.contains("<img src=x") && !text.contains(['\u{1b}', '\u{202e}']), "{text}");
+    assert!(!text.lines().any(|line| line.trim_start().starts_with("FORGED")), "{text}");
+}
+
+#[tokio::test]
+async fn every_page_is_also_json_that_has_the_text_whole_and_escaped() {
+    let state = hostile_fleet();
+    for address in PAGES {
+        let (code, body) = get(&state, &format!("/api{address}")).await;
+        assert!(code == 200 && !body.contains(['<', '\u{1b}', '\u{202e}', '\n']), "{address}: {body}");
+        assert_eq!(serde_json::from_str::<Value>(&body).unwrap()["warnings"], json!([HOSTILE]), "{address}");
+    }
+    let target: Value = serde_json::from_str(&get(&state, "/api/targets/n/policy-0/pod-0-0").await.1).unwrap();
+    assert_eq!(target["attention"]["account"]["evidence"], HOSTILE);
+    assert_eq!(target["details"]["signals"][1]["history"], json!([1.0, null, 3.0, 4.0]));
+}
+
+#[tokio::test]
+async fn missing_page_names_what_does_not_exist() {
+    let state = fleet(1, 1, "x");
+    for (address, words) in [
+        ("/targets/n/policy-0/other-7", "has no target other-7"),
+        ("/targets/n/none/pod-0-0", "has no policy none"),
+        ("/targets/n/policy-0/a;reboot", "No pod can have the name"),
+        ("/networks/none", "no network none"),
+        ("/incidents/n/none", "none"),
+    ] {
+        let (code, body) = get(&state, &format!("/api{address}")).await;
+        assert!(code == 404 && body.contains(words), "{address}: {body}");
+        assert_eq!(get(&state, address).await.0, 404, "{address}");
+    }
+}
+
+#[tokio::test]
+async fn first_page_of_ten_thousand_broken_targets_is_small() {
+    // As long as the status allows.
+    let evidence = &"its head is stuck at 81,204 while the network is at 81,310; ".repeat(12)[..700];
+    let mut state = fleet(50, 50, evidence);
+    for together in [None, Some(2)] {
+        for (policy, together) in (0..state.policies.len()).zip(together.into_iter().cycle()) {
+            add_incidents(&mut state, policy, together, evidence, &Value::Null);
+        }
+        assert_eq!(Overview::of(&state, &Filter::default()).targets, 10_000);
+        let page = get(&state, "/").await.1;
+        assert!(page.len() < 300_000 && page.contains("more: open a network"), "{} bytes", page.len());
+    }
 }
 
 #[test]
-fn first_page_of_ten_thousand_broken_targets_is_small() {
-    let evidence = "head stuck at 81204 for 6 min while the network advanced to 81310";
-    let fleet = Fleet(Arc::new(fleet(50, 50, evidence)));
-    let overview = Overview::of(&fleet.0, &Filter::default());
-    assert_eq!(overview.targets, 10_000);
-    assert_eq!(overview.matters.len() + overview.more, 10_000 + 50);
-    let page = html(&fleet, "/");
-    assert!(page.len() < 300_000, "{} bytes", page.len());
+fn pods_that_fail_together_are_one_entry() {
+    let mut state = fleet(1, 5, "x");
+    state.policies.truncate(1);
+    state.networks.clear();
+    add_incidents(&mut state, 0, 5, "x", &Value::Null);
+    let overview = Overview::of(&state, &Filter::default());
+    assert_eq!(overview.matters.iter().map(|matter| matter.pod_count).collect::<Vec<_>>(), [5]);
+    assert_eq!(overview.headline(), "1 needs attention from you now");
+}
+
+#[test]
+fn pod_that_fails_with_its_partner_is_part_of_that_entry_unless_it_is_more_urgent() {
+    for (attention, entries) in [("Later", 1), ("Now", 2)] {
+        let mut state = fleet(1, 1, "x");
+        state.policies.truncate(2);
+        state.networks.clear();
+        add_incidents(&mut state, 0, 1, "does not answer", &json!({"attention": "Later"}));
+        add_incidents(&mut state, 1, 1, "has stopped", &json!({"causedBy": "policy-0", "attention": attention}));
+        let matters = Overview::of(&state, &Filter::default()).matters;
+        assert_eq!(matters.len(), entries, "{attention}");
+        assert_eq!(matters[0].account.context.ends_with("Because of it, pod-1-0 has stopped."), entries == 1);
+    }
 }
 
 #[test]

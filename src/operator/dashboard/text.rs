@@ -1,13 +1,25 @@
 //! The first page as text, for a terminal.
 
+use jiff::Timestamp;
+use mainstay_analysis::incidents::{Account, signer::describe_signer};
 use mainstay_core::signal::text::line;
 
-use kube::ResourceExt;
+use super::facts::{Filter, Look, Matter, NetworkRow, Overview, State, Subject, format, names};
 
-use super::facts::{Action, Filter, Look, Overview, State, Subject, describe_signer, format};
+/// The width of the headings of an account.
+const HEADING: usize = 12;
 
-/// Each line with the state that it reports, if any.
-pub fn text_lines(state: &State, filter: &Filter) -> Vec<(Option<Look>, String)> {
+/// Its parts as indented lines.
+pub fn format_account(account: &Account, now: Timestamp) -> Vec<String> {
+    account
+        .list_parts(now)
+        .into_iter()
+        .map(|(heading, text)| line(&format!("  {heading:HEADING$}{text}")))
+        .collect()
+}
+
+/// Each line with the state that it reports, if any. `is_verbose`: with the names of causes and guards.
+pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Option<Look>, String)> {
     let overview = Overview::of(state, filter);
     let mut page = Vec::new();
     let mut say = |look: Option<Look>, text: &str| page.push((look, line(text)));
@@ -24,64 +36,73 @@ pub fn text_lines(state: &State, filter: &Filter) -> Vec<(Option<Look>, String)>
     }
     for matter in &overview.matters {
         let kind = match &matter.subject {
-            Subject::Target { namespace, policy, .. } => format!("pod of {namespace}/{policy}"),
-            Subject::Policy { namespace, .. } => format!("policy in {namespace}"),
-            Subject::Group { namespace, .. } => format!("failover group in {namespace}"),
+            Subject::Target { namespace, policy, .. } => format!("policy {namespace}/{policy}, network"),
+            Subject::Policy { namespace, .. } => format!("policy in {namespace}, network"),
+            Subject::Group { namespace, .. } => format!("failover group in {namespace}, network"),
             Subject::Network => "network".to_owned(),
         };
-        let since = matter.since.map(|at| format!(" for {}", format::between(at, state.now))).unwrap_or_default();
+        let others =
+            if matter.pod_count > 1 { format!(" and {} more", matter.pod_count - 1) } else { String::new() };
         say(None, "");
         say(
             Some(matter.look),
-            &format!("{}  {}{since}  ({kind}, {})", matter.name(), matter.word, matter.network),
+            &format!("{}{others}  {}  ({kind} {})", matter.name(), matter.word, matter.network),
         );
-        say(None, &format!("  why       {}", matter.evidence));
-        say(
-            None,
-            &match &matter.action {
-                Action::Active(label, text) => format!("  Mainstay  {}: {text}", label.to_lowercase()),
-                Action::Blocked(text) => format!("  Mainstay  blocked: {text}"),
-                Action::None(text) => format!("  Mainstay  no action: {text}"),
-            },
-        );
+        let details = if is_verbose { list_details(state, matter) } else { Vec::new() };
+        format_account(&matter.account, state.now).iter().chain(&details).for_each(|text| say(None, text));
     }
     if overview.more > 0 {
-        say(None, &format!("and {}", format::count(overview.more, "more target", "more targets")));
+        say(None, &format!("and {} more", overview.more));
     }
     say(None, "");
     for group in state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network) {
-        let name = format!("{}/{}", group.namespace().unwrap_or_default(), group.name_any());
-        say(None, &format!("failover group {name}: {}", describe_signer(group)));
+        let (namespace, name) = names(&group.metadata);
+        say(None, &format!("failover group {namespace}/{name}: {}", describe_signer(group)));
     }
-    let rows: Vec<[String; 5]> = overview
-        .networks
-        .iter()
-        .map(|row| {
-            let count = |of: &dyn Fn(Look) -> bool| -> usize {
-                row.targets.iter().filter(|(look, _)| of(*look)).map(|(_, count)| count).sum()
-            };
-            [
-                row.name.clone(),
-                format!("{} of {}", count(&|look| look == Look::Healthy), count(&|_| true)),
-                row.height.map_or_else(|| "unknown".to_owned(), format::number),
-                match row.risen_at {
-                    Some(at) => format!("{} ago", format::between(at, state.now)),
-                    None if row.height.is_some() && !row.stalled => "in the last minute".to_owned(),
-                    None => "unknown".to_owned(),
-                },
-                row.upgrade.as_ref().map_or_else(String::new, |(name, height, _)| {
-                    format!("{name} at {}", format::number(*height))
-                }),
-            ]
-        })
-        .collect();
-    let head = ["NETWORK", "HEALTHY", "HEIGHT", "NEWEST BLOCK", "NEXT UPGRADE"].map(str::to_owned);
-    let width =
-        |column: usize| rows.iter().chain([&head]).map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: Vec<_> = (0..head.len()).map(width).collect();
-    for row in [&head].into_iter().chain(&rows) {
-        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
-        say(None, cells.collect::<Vec<_>>().join("  ").trim_end());
+    for text in format_networks(&overview.networks, state.now) {
+        say(None, &text);
     }
     page
+}
+
+/// The status of each of its pods.
+fn list_details(state: &State, matter: &Matter) -> Vec<String> {
+    let Subject::Target { namespace, policy, .. } = &matter.subject else { return Vec::new() };
+    let status = state.find_policy(namespace, policy).and_then(|policy| policy.status.as_ref());
+    let targets = status.into_iter().flat_map(|status| &status.targets).filter(|of| matter.pods.contains(&of.pod));
+    let lines = targets.flat_map(|of| {
+        let guards =
+            of.holding.iter().map(|held| format!("      {} blocks {}: {}", held.guard, of.next, held.message));
+        [format!("    {}  {} {}: {}", of.pod, of.verdict, of.cause, of.evidence)].into_iter().chain(guards)
+    });
+    lines.collect()
+}
+
+fn format_networks(networks: &[NetworkRow], now: Timestamp) -> Vec<String> {
+    let format_row = |row: &NetworkRow| {
+        let count = |of: &dyn Fn(Look) -> bool| -> usize {
+            row.targets.iter().filter(|(look, _)| of(*look)).map(|(_, count)| count).sum()
+        };
+        [
+            row.name.clone(),
+            format!("{} of {}", count(&|look| look == Look::Healthy), count(&|_| true)),
+            row.height.map_or_else(|| "unknown".to_owned(), format::number),
+            match row.risen_at {
+                Some(at) => format!("{} ago", format::between(at, now)),
+                None if row.height.is_some() && !row.stalled => "in the last minute".to_owned(),
+                None => "unknown".to_owned(),
+            },
+            row.upgrade
+                .as_ref()
+                .map_or_else(String::new, |of| format!("{} at {}", of.name, format::number(of.height))),
+        ]
+    };
+    let head = ["NETWORK", "HEALTHY", "HEIGHT", "NEWEST BLOCK", "NEXT UPGRADE"].map(str::to_owned);
+    let rows: Vec<_> = [head].into_iter().chain(networks.iter().map(format_row)).collect();
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let align = |row: &[String; 5]| {
+        let cells = row.iter().enumerate().map(|(column, cell)| format!("{cell:<0$}", width(column)));
+        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
+    };
+    rows.iter().map(align).collect()
 }

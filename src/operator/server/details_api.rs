@@ -1,5 +1,5 @@
-//! The latest values of one target, for `mainstay dashboard`. As for the other replicas, a caller must know the uids of the
-//! policy and of the pod, and so may read both.
+//! The latest values of the targets of a policy, or of one of them, for `mainstay dashboard`. As for the other replicas, a
+//! caller must know the uid of the policy, and so may read it.
 
 use std::{
     fmt,
@@ -16,19 +16,20 @@ use serde_json::Value;
 
 use super::ServedState;
 
-pub(super) const PATH: &str = "/details/{policy}/{pod}";
+pub(super) const OF_POLICY: &str = "/details/{policy}";
+pub(super) const OF_TARGET: &str = "/details/{policy}/{pod}";
 
-type Look = dyn Fn(String, String) -> BoxFuture<'static, Option<Value>> + Send + Sync;
+type Look = dyn Fn(String, Option<String>) -> BoxFuture<'static, Option<Value>> + Send + Sync;
 
 /// Answers requests once [`DetailsApi::opens`] was called. Cheap to clone; all clones share their state.
 #[derive(Clone, Default)]
 pub struct DetailsApi(Arc<OnceLock<Box<Look>>>);
 
 impl DetailsApi {
-    /// Sets the function that describes a pod (uid) under a policy (uid). Only the first one counts.
+    /// Sets the function that describes a policy (uid), or a pod (uid) under it. Only the first one counts.
     pub fn opens(
         &self,
-        look: impl Fn(String, String) -> BoxFuture<'static, Option<Value>> + Send + Sync + 'static,
+        look: impl Fn(String, Option<String>) -> BoxFuture<'static, Option<Value>> + Send + Sync + 'static,
     ) {
         drop(self.0.set(Box::new(look)));
     }
@@ -40,9 +41,15 @@ impl fmt::Debug for DetailsApi {
     }
 }
 
+#[derive(serde::Deserialize)]
+pub(super) struct Subject {
+    policy: String,
+    pod: Option<String>,
+}
+
 pub(super) async fn report(
     State(served): State<ServedState>,
-    Path((policy, pod)): Path<(String, String)>,
+    Path(Subject { policy, pod }): Path<Subject>,
 ) -> Response {
     let Some(look) = served.details_api.0.get() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "starting\n").into_response();

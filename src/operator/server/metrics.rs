@@ -39,6 +39,8 @@ labels! {
     Guard { guard }
     /// The action of a remediation and its result.
     ActionResult { action, result }
+    /// The cause of an incident, and what ended it.
+    IncidentEnd { cause, outcome }
     /// A write request to the API server and its outcome.
     Effect { effect, outcome }
     /// A kind of telemetry source and the result of a poll.
@@ -78,6 +80,9 @@ pub struct Metrics {
     pub health_transitions: Family<HealthLabel, Counter>,
     pub refusals: Family<Guard, Counter>,
     pub remediations: Family<ActionResult, Counter>,
+    pub incidents: Family<IncidentEnd, Counter>,
+    pub pages_avoided: Counter,
+    pub incident_repair: Histogram,
     pub effects: Family<Effect, Counter>,
     pub polls: Family<Poll, Counter>,
     pub notices: Family<NoticeResult, Counter>,
@@ -125,6 +130,18 @@ impl Default for Metrics {
             health_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
             refusals: counted(r, "refusals", "Remediation steps that a guard blocked"),
             remediations: counted(r, "remediations", "Finished remediations, by action and result"),
+            incidents: counted(r, "incidents", "Incidents that have ended, by cause and outcome"),
+            pages_avoided: counted(
+                r,
+                "pages_avoided",
+                "Incidents that needed a repair, and got it without a page",
+            ),
+            incident_repair: registered(
+                r,
+                "incident_repair_seconds",
+                "Seconds from the first symptom to the end of an incident that Mainstay repaired",
+                Histogram::new(HEAL_BUCKETS),
+            ),
             effects: counted(r, "effects", "Write requests to the API server, by outcome"),
             polls: counted(r, "polls", "Polls of telemetry sources, by result"),
             notices: counted(r, "notices", "Notices to sinks, by result"),

@@ -26,8 +26,8 @@ pub use details_api::DetailsApi;
 pub use families::{Families, Family};
 pub use health::{Gate, GateReport, GateState, Liveness, Pulse, Readiness, ReadinessReport};
 pub use metrics::{
-    ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, Metrics, NoticeResult, Poll, Stage,
-    StageLabel, WatchKind,
+    ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, IncidentEnd, Metrics, NoticeResult,
+    Poll, Stage, StageLabel, WatchKind,
 };
 pub use peer_api::PeerApi;
 
@@ -56,7 +56,8 @@ pub fn router(vitals: ServedState) -> Router {
         .route("/readyz", get(readyz))
         .route("/metrics", get(metrics))
         .route(peer_api::PATH, get(peer_api::report))
-        .route(details_api::PATH, get(details_api::report))
+        .route(details_api::OF_POLICY, get(details_api::report))
+        .route(details_api::OF_TARGET, get(details_api::report))
         .with_state(vitals)
         .layer(middleware::from_fn_with_state(seats, bounded))
 }

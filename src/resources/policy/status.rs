@@ -23,6 +23,12 @@ pub struct NodeHealthPolicyStatus {
     /// The replicas that have not worked for a minute or have an alert, at most 32.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<OutageStatus>,
+    /// What is wrong now, the most urgent first, at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incidents: Vec<crate::IncidentStatus>,
+    /// The last 20 incidents about which a person was paged, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub paged_incidents: Vec<crate::PagedIncident>,
     /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
@@ -75,7 +81,7 @@ pub struct Counts {
     pub acting: i32,
 }
 
-/// A target that is not healthy. Its evidence is of the time when the health state changed.
+/// A target that is not healthy.
 #[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -113,17 +119,6 @@ pub struct TargetStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub holding: Vec<HeldGuard>,
-}
-
-impl TargetStatus {
-    /// The cause with its evidence; without one, the evidence for the health state.
-    pub fn why(&self) -> String {
-        if self.cause.is_empty() {
-            self.evidence.clone()
-        } else {
-            format!("{}: {}", self.cause, self.cause_message)
-        }
-    }
 }
 
 /// A replica that does not work, whatever happens to its pods. It ends after a minute of work.

@@ -1,9 +1,6 @@
 //! Who signed a block. Written after `CometBFT` v0.38 (`rpc/core/types`, `types/block.go`).
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    time::Duration,
-};
+use std::time::Duration;
 
 use mainstay_net::{Client, Deadline};
 use serde::Deserialize;
@@ -66,10 +63,6 @@ struct Vote {
 }
 
 /// Reads from a node who signed the block at a height; `None` if it does not have it.
-pub async fn commit(client: &Client, ip: IpAddr, port: u16, height: u64) -> Option<Commit> {
-    commit_at(client, &format!("http://{}", SocketAddr::new(ip, port)), height).await
-}
-
 pub async fn commit_at(client: &Client, base: &str, height: u64) -> Option<Commit> {
     let url = format!("{base}/commit?height={height}");
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
@@ -106,7 +99,7 @@ mod tests {
         };
         let client = Client::canned(Arc::new(canned)).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let read = runtime.block_on(commit(&client, IpAddr::from([10, 0, 0, 1]), 26657, 9));
+        let read = runtime.block_on(commit_at(&client, "http://10.0.0.1:26657", 9));
         assert_eq!(
             read,
             Some(Commit {

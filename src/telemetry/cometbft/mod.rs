@@ -17,7 +17,7 @@ mod slashing;
 mod staking;
 mod status;
 
-pub use commit::{Commit, commit, commit_at};
+pub use commit::{Commit, commit_at};
 pub use common_block::common_block;
 pub use governance::governance;
 pub use height::height;

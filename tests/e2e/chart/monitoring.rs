@@ -38,7 +38,7 @@ fn every_alert_has_a_runbook() {
 #[ignore = "needs helm"]
 fn boards_are_found_by_the_sidecar_of_grafana() {
     let all = manifests(&json!({"grafana": {"enabled": true, "annotations": {"grafana_folder": "Chains"}}}));
-    for name in ["networks", "validators", "operator"] {
+    for name in ["networks", "validators", "incidents", "operator"] {
         let map = named(&all, "ConfigMap", &format!("mainstay-{name}"));
         assert_eq!(map["metadata"]["labels"]["grafana_dashboard"], "1");
         assert_eq!(map["metadata"]["annotations"]["grafana_folder"], "Chains");

@@ -5,6 +5,7 @@
 mod canary;
 mod cluster_access;
 mod command_docs;
+mod dashboard;
 mod fleet;
 mod help;
 mod manifests;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use mainstay_operator::controller::FLEET_GAUGES;
 use mainstay_operator::server::{
-    ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, Metrics, NoticeResult, Poll, Stage,
-    WatchKind,
+    ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, IncidentEnd, Metrics, NoticeResult,
+    Poll, Stage, WatchKind,
 };
 use mainstay_signer::{Counts, Outcome};
 use mainstay_signing::signing::{Refusal, Step};
@@ -19,6 +19,7 @@ pub fn of_operator() -> String {
     all.health_transitions.get_or_create(&HealthLabel { verdict: x }).inc();
     all.refusals.get_or_create(&Guard { guard: x }).inc();
     all.remediations.get_or_create(&ActionResult { action: x, result: x }).inc();
+    all.incidents.get_or_create(&IncidentEnd { cause: x, outcome: x }).inc();
     all.effects.get_or_create(&Effect { effect: x, outcome: x }).inc();
     all.polls.get_or_create(&Poll { source: x, result: x }).inc();
     all.notices.get_or_create(&NoticeResult { sink_kind: x, result: x }).inc();

@@ -6,6 +6,7 @@ mod binary;
 mod catalogue;
 mod command;
 mod duties;
+mod first_alerts;
 mod format;
 mod hard_faults;
 mod noise;

@@ -1,5 +1,6 @@
 //! The operator that ships, in virtual time, with the shipped presets.
 
+mod accounts;
 mod api_faults;
 mod approvals;
 mod catching_up;

@@ -106,7 +106,7 @@ pub(crate) fn node_unfit(facts: &Facts<'_>) -> Option<Blocked> {
 pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.pod {
         PodFacts::Present(pod) if pod.crash_loop => {
-            Blocked::because("the kubelet restarts a container again and again: read its logs")
+            Blocked::because("the kubelet restarts its container again and again already")
         }
         PodFacts::Present(_) | PodFacts::Gone => None,
     }
@@ -123,7 +123,7 @@ pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
-    Blocked::because(format!("{}: {}; a restart cannot repair this", found.rule, found.evidence))
+    Blocked::because(format!("{}; a restart cannot repair this", found.evidence))
 }
 
 /// Whether a restart can repair what is wrong with this signal.
@@ -249,14 +249,14 @@ pub(crate) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     let firing = || health.firing().filter(|finding| !finding.clearing);
     let Some(newest) = firing().map(|finding| finding.observed_at).max() else {
         return Blocked::because(match health.firing().next() {
-            Some(clearing) => format!("the target recovers: its newest sample is good ({})", clearing.rule),
+            Some(_) => "the target recovers: its newest sample is good".into(),
             None => format!("the target is {} now", health.kind.name()),
         });
     };
     let age = |observed_at| facts.now.mono.since(observed_at);
     if !firing().any(|of| age(of.observed_at) <= facts.policy.evidence_max_age(of.signal)) {
         let age = age(newest);
-        return Blocked::because(format!("the newest evidence is {} s old, more than evidenceMaxAge", age / 1000));
+        return Blocked::because(format!("the newest evidence is {} s old, too old to act on", age / 1000));
     }
     // After an outage of all targets some recover first. The others must be observed once more before they count as worse.
     if facts.fleet.targets >= 3 && facts.fleet.healthy_since >= Some(newest) {
@@ -359,8 +359,8 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
         return None;
     }
     Blocked::because(format!(
-        "{} other targets are healthy, but minHealthy {share} of {} targets requires {required}",
-        facts.fleet.healthy_others, facts.fleet.targets
+        "the policy keeps {required} of its {} targets healthy ({share}), and the number of healthy others is {}",
+        facts.fleet.targets, facts.fleet.healthy_others
     ))
 }
 

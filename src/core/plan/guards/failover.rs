@@ -57,7 +57,7 @@ pub(crate) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
 pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(is_everybodys))?;
-    Blocked::because(format!("{}: {}; another signer would have the same problem", found.rule, found.evidence))
+    Blocked::because(format!("{}; another signer would have the same problem", found.evidence))
 }
 
 const fn is_everybodys(signal: Signal) -> bool {

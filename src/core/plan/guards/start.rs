@@ -1,6 +1,7 @@
 //! The guards that let a node start. A download, a migration or a replay of blocks begins again after a restart.
 
 use super::Blocked;
+use crate::signal::words::span;
 use crate::{
     health::Finding,
     plan::{Facts, PodFacts, Start},
@@ -19,7 +20,7 @@ pub(crate) fn containers_warm_up(facts: &Facts<'_>) -> Option<Blocked> {
 
 fn warms_up(facts: &Facts<'_>, age: u64, what: &str) -> Option<Blocked> {
     let left = facts.policy.limits.warm_up.checked_sub(age).filter(|left| *left > 0)?;
-    Blocked::until(facts.now.mono.plus(left), format!("{what}: warmUp ends in {} s", left / 1000))
+    Blocked::until(facts.now.mono.plus(left), format!("{what}, and may warm up for another {}", span(left)))
 }
 
 pub(crate) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {

@@ -92,8 +92,9 @@ impl Spending<'_> {
         recent.sort_unstable();
         // When enough actions have left the window for one more to fit.
         let leaves = if most == 0 { None } else { recent.get(recent.len() - most) };
+        let actions = if most == 1 { "action" } else { "actions" };
         Some(Reached {
-            why: format!("the budget of {whose} is used up: {} actions in {}", limit.actions, span(limit.per)),
+            why: format!("the budget of {whose} is used up: {} {actions} in {}", limit.actions, span(limit.per)),
             until: leaves.map(|at| Server(*at).plus(limit.per)),
         })
     }

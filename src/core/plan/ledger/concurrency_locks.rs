@@ -59,10 +59,10 @@ pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u3
     let full = |taken: usize, most: u32| taken >= usize::try_from(most).unwrap_or(usize::MAX);
     let most = policy.limits.max_concurrent;
     if full(of_policy().count(), most) {
-        return Some(format!("maxConcurrent of the policy is {most}: {}", acting(of_policy())));
+        return Some(format!("the policy allows {most} at a time: {}", acting(of_policy())));
     }
     if full(disruptive(ledger).count(), network_max) {
-        return Some(format!("maxConcurrent of the network is {network_max}: {}", acting(disruptive(ledger))));
+        return Some(format!("the network allows {network_max} at a time: {}", acting(disruptive(ledger))));
     }
     None
 }

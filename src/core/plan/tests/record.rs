@@ -8,8 +8,8 @@ use proptest::prelude::*;
 
 use crate::{
     plan::{
-        Decision, Facts, Place, Rotation, ServiceFacts, Services, Step, Switch, propose,
-        record::{Account, Record, Replay, narrowed},
+        Decision, Facts, Place, RecordedEvidence, Rotation, ServiceFacts, Services, Step, Switch, propose,
+        record::{Record, Replay, narrowed},
         testing::{Given, HOUR, MINUTE, SECOND, SLOT, facts, server_ago},
     },
     signal::Signal,
@@ -32,15 +32,18 @@ fn a_replay_gives_the_same_decision() {
 }
 
 #[test]
-fn a_recorded_alert_says_what_was_tried_and_what_blocks_the_rest() {
+fn a_recorded_alert_says_what_blocks_the_repairs() {
     let decision = |given: &Given| serde_json::to_string(&written(given).expect("a proposal")).unwrap();
-    let restart = Account::of(&decision(&facts()));
-    assert_eq!(restart.evidence, ["preset/stalled: head stuck at 81204 while the network advanced to 81310"]);
-    assert_eq!(restart.before, Vec::<String>::new());
+    let restart = RecordedEvidence::of(&decision(&facts()));
+    assert_eq!(
+        restart.list_details(),
+        ["preset/stalled: head stuck at 81204 while the network advanced to 81310"]
+    );
+    assert_eq!(restart.blocked, []);
     let attempts = facts().policy.escalation.restart.unwrap().attempts;
-    let page = Account::of(&decision(&facts().restarted(attempts.cast_signed(), HOUR)));
-    assert_eq!(page.before[0], format!("taken before in this incident: restart {attempts}×"));
-    assert_eq!(Account::of("{}"), Account::default());
+    let page = RecordedEvidence::of(&decision(&facts().restarted(attempts.cast_signed(), HOUR)));
+    assert!(matches!(&page.blocked[..], [(Step::Restart, why)] if why.contains("used up")), "{page:?}");
+    assert_eq!(RecordedEvidence::of("{}"), RecordedEvidence::default());
 }
 
 #[test]

@@ -1,141 +1,83 @@
-//! What validators did in the last blocks, as the chain recorded it. Read from nodes of the network while a page about the
-//! validator is open.
+//! What validators did in the last blocks, as the chain recorded it. Read from a node of the network while a page about them
+//! is open: once for all its validators.
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    net::IpAddr,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use futures::{StreamExt as _, stream};
 use mainstay_core::{
-    encoding::to_hex,
-    fleet::Watched,
     governance::is_shared_miss,
     health::HealthState,
-    policy::SourceKind,
     signal::{Mono, Signal},
 };
-use mainstay_net::address::resolve_port;
-use mainstay_resources::policy::Role;
-use mainstay_telemetry::cometbft::{Commit, commit, signing_key};
-use sha2::{Digest, Sha256};
+use mainstay_telemetry::cometbft::{Commit, commit_at};
 
 use super::super::context::Context;
 use crate::{cluster::watch::Key, dashboard::Mark};
 
 /// Blocks that are shown.
 const SHOWN: usize = 100;
-/// Requests for blocks at the same time, and in one update.
+/// Requests for blocks at the same time.
 const AT_ONCE: usize = 8;
-/// Blocks of a validator without an open page are dropped after this time (milliseconds).
+/// The blocks of a network without an open page are dropped after this time (milliseconds).
 const KEPT: u64 = 120_000;
-const LEARN_EVERY: u64 = 10_000;
 
-type Of = (Key, String);
+/// By network.
+#[derive(Default)]
+pub(super) struct Blocks(Mutex<BTreeMap<String, Commits>>);
 
 #[derive(Default)]
-pub(super) struct Blocks {
-    /// The address of each validator, which a node reports only while it answers.
-    addresses: Mutex<BTreeMap<Of, String>>,
-    strips: Mutex<BTreeMap<Of, Strip>>,
-    learned_at: Mutex<Option<Mono>>,
-}
-
-struct Strip {
-    marks: VecDeque<Mark>,
+struct Commits {
+    newest: VecDeque<Commit>,
+    /// That of the last one.
     height: u64,
     used_at: Mono,
 }
 
 impl Blocks {
-    /// Learns the addresses of new validators.
-    pub(super) async fn learn(&self, ctx: &Context) {
-        let mut unknown = Vec::new();
-        {
-            let (fleet, mut known, now) = (ctx.fleet(), lock(&self.addresses), ctx.clock.mono());
-            let mut present = Vec::new();
-            for policy in fleet.evaluated().iter().filter(|policy| policy.role == Role::Validator) {
-                let key = Key { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() };
-                for target in fleet.watched(&key, now) {
-                    let of = (key.clone(), target.slot());
-                    if !known.contains_key(&of) {
-                        unknown.extend(rpc(&target).map(|rpc| (of.clone(), rpc)));
-                    }
-                    present.push(of);
-                }
-            }
-            present.sort();
-            known.retain(|of, _| present.binary_search(of).is_ok());
-        }
-        let learn =
-            stream::iter(unknown).map(async |(of, (ip, port))| (of, signing_key(&ctx.probes, ip, port).await));
-        let learned: Vec<_> = learn.buffer_unordered(AT_ONCE).collect().await;
-        let address = |public: &[u8]| to_hex(&Sha256::digest(public)[..20]).to_uppercase();
-        let learned = learned.into_iter().filter_map(|(of, key)| Some((of, address(&key?.public))));
-        lock(&self.addresses).extend(learned);
-    }
-
-    /// The same for a page about a validator, unless it was tried a moment ago: silent nodes take seconds.
-    async fn learn_soon(&self, ctx: &Context) {
+    /// Reads the blocks that are new.
+    pub(super) async fn update(&self, ctx: &Context, network: &str) {
         let now = ctx.clock.mono();
-        let before = lock(&self.learned_at).replace(now);
-        if before.is_none_or(|before| now.since(before) >= LEARN_EVERY) {
-            self.learn(ctx).await;
-        } else {
-            *lock(&self.learned_at) = before;
-        }
+        let known = self.lock().get(network).map_or(0, |commits| commits.height);
+        let Some((head, base)) = find_node(ctx, network, now) else { return };
+        // The votes for the newest block are complete only in the next one.
+        let last = head.saturating_sub(1);
+        let from = (known + 1).max(last.saturating_sub(SHOWN as u64 - 1)).max(1);
+        let read = stream::iter(from..=last).map(|height| commit_at(&ctx.probes, &base, height)).buffered(AT_ONCE);
+        let read: Vec<_> = read.take_while(|commit| std::future::ready(commit.is_some())).collect().await;
+        self.lock().entry(network.to_owned()).or_default().add(from, read.into_iter().flatten().collect(), now);
     }
 
-    /// What a validator did in the last blocks, and the height of the last one. Empty for other targets.
-    pub(super) async fn of(&self, ctx: &Context, policy: &Key, slot: &str) -> (Vec<Mark>, u64) {
-        let of = (policy.clone(), slot.to_owned());
-        if !lock(&self.addresses).contains_key(&of) {
-            self.learn_soon(ctx).await;
-        }
-        let Some(address) = lock(&self.addresses).get(&of).cloned() else { return (Vec::new(), 0) };
-        let now = ctx.clock.mono();
-        let known = {
-            let mut strips = lock(&self.strips);
-            strips.retain(|_, strip| now.since(strip.used_at) < KEPT);
-            strips.get(&of).map_or(0, |strip| strip.height)
-        };
-        if let Some((head, (ip, port))) = node(ctx, policy, now) {
-            // The votes for the newest block are complete only in the next one.
-            let last = head.saturating_sub(1);
-            let from = (known + 1).max(last.saturating_sub(SHOWN as u64 - 1)).max(1);
-            let read = stream::iter(from..=last).map(|height| commit(&ctx.probes, ip, port, height));
-            let read: Vec<_> =
-                read.buffered(AT_ONCE).take_while(|commit| std::future::ready(commit.is_some())).collect().await;
-            let marks = read.iter().flatten().map(|commit| mark(commit, &address));
-            self.add(&of, from, marks.collect(), now);
-        }
-        let strips = lock(&self.strips);
-        let shown = strips.get(&of).filter(|strip| !strip.marks.iter().all(|mark| is_missed(*mark)));
-        shown.map_or((Vec::new(), 0), |strip| (strip.marks.iter().copied().collect(), strip.height))
+    /// What a validator did in the last blocks, and the height of the last one.
+    pub(super) fn list_marks(&self, network: &str, address: &str) -> (Vec<Mark>, u64) {
+        let list = |of: &Commits| (of.newest.iter().map(|commit| mark(commit, address)).collect(), of.height);
+        self.lock().get(network).map(list).unwrap_or_default()
     }
 
-    /// `from`: the height of the first new block.
-    fn add(&self, of: &Of, from: u64, marks: Vec<Mark>, now: Mono) {
-        let mut strips = lock(&self.strips);
-        let strip = strips.entry(of.clone()).or_insert(Strip { marks: VecDeque::new(), height: 0, used_at: now });
-        strip.used_at = now;
-        // Another page may have added them meanwhile.
-        let new = usize::try_from((strip.height + 1).saturating_sub(from)).unwrap_or(usize::MAX);
-        if from > strip.height + 1 {
-            strip.marks.clear();
-        }
-        let last = from + marks.len() as u64;
-        strip.marks.extend(marks.into_iter().skip(new));
-        strip.height = strip.height.max(last.saturating_sub(1));
-        while strip.marks.len() > SHOWN {
-            strip.marks.pop_front();
-        }
+    pub(super) fn forget_unused(&self, now: Mono) {
+        self.lock().retain(|_, commits| now.since(commits.used_at) < KEPT);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Commits>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-const fn is_missed(mark: Mark) -> bool {
-    matches!(mark, Mark::MissedAlone | Mark::MissedWithMany)
+impl Commits {
+    /// `from`: the height of the first new block.
+    fn add(&mut self, from: u64, commits: Vec<Commit>, now: Mono) {
+        self.used_at = now;
+        // Another page may have added them meanwhile.
+        let new = usize::try_from((self.height + 1).saturating_sub(from)).unwrap_or(usize::MAX);
+        if from > self.height + 1 {
+            self.newest.clear();
+        }
+        self.height = self.height.max((from + commits.len() as u64).saturating_sub(1));
+        self.newest.extend(commits.into_iter().skip(new));
+        self.newest.drain(..self.newest.len().saturating_sub(SHOWN));
+    }
 }
 
 fn mark(commit: &Commit, address: &str) -> Mark {
@@ -150,35 +92,20 @@ fn mark(commit: &Commit, address: &str) -> Mark {
     }
 }
 
-/// A healthy node of the policy's network, and its height.
-fn node(ctx: &Context, policy: &Key, now: Mono) -> Option<(u64, (IpAddr, u16))> {
+/// The height and the URL of a healthy node of the network; a validator only if there is no other.
+fn find_node(ctx: &Context, network: &str, now: Mono) -> Option<(u64, String)> {
     let fleet = ctx.fleet();
-    let policies = fleet.evaluated();
-    let own = policies.iter().find(|of| of.id.namespace == policy.namespace && of.id.name == policy.name)?;
-    // Only in the namespaces that may use the network: all of its policies are.
-    policies.iter().filter(|of| of.network == own.network).find_map(|of| {
-        let key = Key { namespace: of.id.namespace.clone(), name: of.id.name.clone() };
-        fleet.watched(&key, now).find_map(|target| {
-            let height = target.micros(Signal::Head).and_then(|micros| u64::try_from(micros / 1_000_000).ok())?;
-            let well = target.health().kind == HealthState::Healthy;
-            Some((height, rpc(&target)?)).filter(|_| well)
+    let mut policies = fleet.evaluated();
+    policies.retain(|policy| policy.network == network);
+    policies.sort_by_key(|policy| policy.reads_commits());
+    policies.iter().find_map(|policy| {
+        let ((port, path), key) = (policy.find_rpc()?, Key::of(policy));
+        let mut healthy = fleet.watched(&key, now).filter(|of| of.health().kind == HealthState::Healthy);
+        healthy.find_map(|target| {
+            let height = u64::try_from(target.micros(Signal::Head)? / 1_000_000).ok()?;
+            Some((height, ctx.pod_url(target.pod, port).ok().filter(|_| !target.pod.host_network)? + path))
         })
     })
-}
-
-/// The `CometBFT` RPC of a target.
-fn rpc(target: &Watched<'_>) -> Option<(IpAddr, u16)> {
-    let port = target.policy.sources.iter().find_map(|source| match &source.kind {
-        SourceKind::CometBft { port, .. } => Some(port),
-        _ => None,
-    })?;
-    let pod = target.pod;
-    let ip = pod.ip.as_deref().filter(|_| !pod.host_network)?.parse().ok()?;
-    Some((ip, resolve_port(port, &pod.ports).ok()?))
-}
-
-fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
-    of.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -206,14 +133,11 @@ mod tests {
 
     #[test]
     fn blocks_are_added_once_and_a_gap_starts_anew() {
-        let (blocks, of) = (Blocks::default(), (Key::default(), "val-0".to_owned()));
-        let shown = || lock(&blocks.strips)[&of].marks.len();
-        blocks.add(&of, 5, vec![Mark::Signed; 3], Mono(0));
-        blocks.add(&of, 6, vec![Mark::Proposed; 3], Mono(0));
-        assert_eq!((shown(), lock(&blocks.strips)[&of].height), (4, 8));
-        blocks.add(&of, 20, vec![Mark::Signed; 2], Mono(0));
-        assert_eq!((shown(), lock(&blocks.strips)[&of].height), (2, 21));
-        blocks.add(&of, 22, vec![Mark::Signed; 200], Mono(0));
-        assert_eq!(shown(), SHOWN);
+        let mut commits = Commits::default();
+        let mut add = |from, count| {
+            commits.add(from, vec![Commit::default(); count], Mono(0));
+            (commits.newest.len(), commits.height)
+        };
+        assert_eq!([add(5, 3), add(6, 3), add(20, 2), add(22, 200)], [(3, 7), (4, 8), (2, 21), (SHOWN, 221)]);
     }
 }

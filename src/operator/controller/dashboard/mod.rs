@@ -1,32 +1,37 @@
-//! The data of the dashboard, from the caches and the fleet state. Nothing is kept for it while no page is open.
+//! The data of the dashboard, from the caches and the fleet state. Only the last hour of the signals is kept for it while no
+//! page is open.
 
 mod blocks;
+mod policy;
+mod target;
 
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
+use mainstay_analysis::{
+    incidents::History,
+    signal_history::{FINE, SignalHistory},
+};
 use mainstay_core::{
-    fleet::Watched,
-    health::HealthState,
     plan::Stop,
-    policy::words,
-    signal::{Mono, Now, Reading, SIGNALS, Signal, Unit, Unknown, Value, Wall},
+    signal::{Mono, Now, Signal, Wall},
 };
 use mainstay_net::ServeError;
-use mainstay_resources::policy::Role;
 use tokio_util::sync::CancellationToken;
 
-use super::context::Context;
+use super::{context::Context, report::timestamp};
 use crate::{
     cluster::{read_stop, watch::Key},
-    dashboard::{self, Details, Filter, LiveNetwork, RelayerValues, SignalValue, State, TargetRow},
+    dashboard::{self, Filter, FoundTargets, LiveNetwork, Look, Lookup, PolicyDetails, RelayerValues, State},
     server,
 };
 
+/// The siblings in a chart.
+const SIBLINGS: usize = 6;
 /// For how long open pages share one state (milliseconds).
 const SHARED: u64 = 500;
 /// How often the emergency stop is read while a page is open (milliseconds).
@@ -38,6 +43,8 @@ pub struct Source {
     state: Mutex<(Option<Mono>, Arc<State>)>,
     stop: tokio::sync::Mutex<(Option<Mono>, Option<String>)>,
     blocks: blocks::Blocks,
+    signals: Mutex<SignalHistory>,
+    incidents: Arc<Mutex<History>>,
 }
 
 /// Serves the dashboard at `address` until `stop`.
@@ -46,16 +53,9 @@ pub async fn serve(source: Arc<Source>, address: &str, stop: CancellationToken) 
     let address = listener.local_addr().map_err(ServeError::Serve)?;
     let loopback = address.ip().is_loopback();
     tracing::info!(%address, "serves the dashboard");
-    let router = dashboard::router(Arc::clone(&source) as Arc<dyn dashboard::Source>, loopback);
-    let learn = async {
-        loop {
-            source.blocks.learn(&source.ctx).await;
-            tokio::time::sleep(Duration::from_secs(10)).await;
-        }
-    };
+    let router = dashboard::router(source, loopback);
     tokio::select! {
         ended = dashboard::serve(listener, router) => ended.map_err(ServeError::Serve),
-        () = learn => Ok(()),
         () = stop.cancelled() => Ok(()),
     }
 }
@@ -63,23 +63,46 @@ pub async fn serve(source: Arc<Source>, address: &str, stop: CancellationToken) 
 impl Source {
     pub fn new(ctx: Arc<Context>) -> Self {
         let (state, stop, blocks) = (Mutex::default(), tokio::sync::Mutex::default(), blocks::Blocks::default());
-        Self { ctx, state, stop, blocks }
+        Self { ctx, state, stop, blocks, signals: Mutex::default(), incidents: Arc::default() }
     }
 
-    /// Lets `mainstay dashboard` read the details of targets.
+    /// Keeps the values of the signals for the charts. Runs until it is cancelled.
+    pub async fn record(self: Arc<Self>) {
+        let ctx = &self.ctx;
+        loop {
+            tokio::time::sleep(Duration::from_millis(FINE)).await;
+            let policies = ctx.fleet().evaluated();
+            for policy in policies {
+                let now = ctx.clock.mono();
+                self.signals().sample(&policy, ctx.fleet().watched(&Key::of(&policy), now), now);
+                tokio::task::yield_now().await;
+            }
+            self.signals().retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
+            self.blocks.forget_unused(ctx.clock.mono());
+        }
+    }
+
+    /// Where both locks are needed, this one is taken before that of the fleet state.
+    fn signals(&self) -> MutexGuard<'_, SignalHistory> {
+        self.signals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lets `mainstay dashboard` read the details of policies and targets.
     pub fn describe(self: &Arc<Self>, api: &server::DetailsApi) {
+        use dashboard::Source as _;
         let source = Arc::clone(self);
         api.opens(move |policy, pod| {
             let source = Arc::clone(&source);
             Box::pin(async move {
-                let (key, pod) = {
-                    let (fleet, now) = (source.ctx.fleet(), source.ctx.clock.mono());
-                    let policy = fleet.evaluated().into_iter().find(|of| of.id.uid == policy)?;
-                    let key = Key::of(&policy);
-                    let pod = fleet.watched(&key, now).find(|target| target.pod.uid == pod)?.pod.name.clone();
-                    (key, pod)
+                let key = Key::of(&*source.ctx.fleet().evaluated().into_iter().find(|of| of.id.uid == policy)?);
+                let Some(uid) = pod else {
+                    return serde_json::to_value(source.policy(&key.namespace, &key.name).await).ok();
                 };
-                let details = dashboard::Source::details(source.as_ref(), &key.namespace, &key.name, &pod).await?;
+                let now = source.ctx.clock.mono();
+                let pod = source.ctx.fleet().watched(&key, now).find(|of| of.pod.uid == uid)?.pod.name.clone();
+                let Lookup::Found(details) = source.target(&key.namespace, &key.name, &pod).await else {
+                    return None;
+                };
                 serde_json::to_value(details).ok()
             })
         });
@@ -100,14 +123,14 @@ impl Source {
                 .push("No replica holds the leader lease: nothing is restarted, and no alert is sent.".to_owned());
         }
         if let Some(waiting) = stores.waiting() {
-            banners.push(format!("The data is incomplete: the operator waits for {waiting}."));
+            banners.push(format!("The data is incomplete: Mainstay waits for {waiting}."));
         }
         let fleet = ctx.fleet();
         let live = fleet.networks().into_iter().filter_map(|plan| {
             let head = fleet.network(&plan.name, now.mono)?.head?;
             Some((
                 plan.name.clone(),
-                LiveNetwork { height: head.height, risen_at: head.rise().map(|rise| at(now, rise)) },
+                LiveNetwork { height: head.height, risen_at: head.rise().map(|rise| time_of(now, rise)) },
             ))
         });
         let relayers = fleet.evaluated().into_iter().filter(|policy| !policy.joins.is_empty()).map(|policy| {
@@ -124,14 +147,15 @@ impl Source {
         });
         State {
             relayers: relayers.collect(),
-            now: wall(now.wall),
+            now: timestamp(now.wall),
             networks: stores.networks.list(),
             policies: stores.policies.list(),
             remediations: stores.remediations.list(),
             groups: stores.failover.iter().flat_map(|failover| failover.groups.list()).collect(),
             live: live.collect(),
             banners,
-            notes: Vec::new(),
+            history: Arc::clone(&self.incidents),
+            ..State::default()
         }
     }
 
@@ -168,121 +192,73 @@ impl dashboard::Source for Source {
         })
     }
 
-    fn targets(&self, filter: &Filter, most: usize) -> Option<(Vec<TargetRow>, usize)> {
-        let now = self.ctx.clock.mono();
-        let policies = self.ctx.stores.policies.list();
-        let mut found = Vec::new();
+    fn find<'a>(&'a self, filter: &'a Filter, most: usize) -> BoxFuture<'a, FoundTargets> {
+        let (now, policies) = (self.ctx.clock.mono(), self.ctx.stores.policies.list());
         let fleet = self.ctx.fleet();
-        for policy in policies.iter().filter(|policy| filter.accepts(policy)) {
-            let Some((namespace, name)) = policy.metadata.namespace.clone().zip(policy.metadata.name.clone())
-            else {
-                continue;
-            };
-            for target in fleet.watched(&Key { namespace, name }, now) {
-                if filter.finds(&target.pod.name) && filter.wants(target.health().kind.name()) {
-                    found.push((rank(target.health().kind), target));
-                }
-            }
+        let keys = policies.iter().filter(|policy| filter.accepts(policy)).filter_map(|policy| {
+            Some(Key { namespace: policy.metadata.namespace.clone()?, name: policy.metadata.name.clone()? })
+        });
+        let mut found = Vec::new();
+        for key in keys {
+            let has_name = |pod: &str| filter.finds(pod) || filter.finds(&key.name);
+            found.extend(
+                fleet
+                    .watched(&key, now)
+                    .filter(|of| has_name(&of.pod.name) && filter.wants(of.health().kind.name())),
+            );
         }
-        let all = found.len();
-        found.sort_by(|(a, one), (b, other)| (a, &one.pod.name).cmp(&(b, &other.pod.name)));
-        Some((found.into_iter().take(most).map(|(_, target)| row(&target)).collect(), all))
+        found.sort_by_key(|target| (Look::of(target.health().kind.name()), &target.pod.name));
+        let targets = found.iter().take(most).map(policy::describe_row).collect();
+        Box::pin(std::future::ready(FoundTargets { targets, count: found.len(), note: None }))
     }
 
-    fn details<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Option<Details>> {
-        let key = Key { namespace: namespace.to_owned(), name: policy.to_owned() };
-        let now = self.ctx.now();
-        let details =
-            self.ctx.fleet().watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
-                let validator = (target.policy.role == Role::Validator).then(|| target.slot());
-                (details(&target, now), validator)
-            });
+    fn policy<'a>(&'a self, namespace: &'a str, name: &'a str) -> BoxFuture<'a, PolicyDetails> {
         Box::pin(async move {
-            let (mut details, validator) = details?;
+            let (key, now) = (Key { namespace: namespace.to_owned(), name: name.to_owned() }, self.ctx.now());
+            let stop = self.stop(now.mono).await;
+            let (mut details, addresses) = policy::describe(&self.ctx, &key, stop.as_deref(), now);
+            let object = self.ctx.stores.policies.get(namespace, name);
+            if let Some(object) = object.filter(|_| addresses.iter().any(Option::is_some)) {
+                self.blocks.update(&self.ctx, &object.spec.network).await;
+                for (row, address) in details.targets.iter_mut().zip(addresses) {
+                    let Some(address) = address else { continue };
+                    (row.blocks, details.height) = self.blocks.list_marks(&object.spec.network, &address);
+                }
+            }
+            details
+        })
+    }
+
+    fn target<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Lookup> {
+        let (key, now) = (Key { namespace: namespace.to_owned(), name: policy.to_owned() }, self.ctx.now());
+        let found = {
+            let (history, fleet) = (self.signals(), self.ctx.fleet());
+            fleet.watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
+                let others = fleet.watched(&key, now.mono).map(|other| other.slot());
+                let siblings: Vec<_> = others.filter(|replica| *replica != target.slot()).take(SIBLINGS).collect();
+                let signer =
+                    target.signing_address().map(|address| (target.network.name.clone(), address.to_owned()));
+                (target::describe(&target, &siblings, &history, now), signer)
+            })
+        };
+        Box::pin(async move {
+            let Some((mut details, signer)) = found else { return Lookup::Absent };
             if let Some(findings) = self.ctx.foresight().findings(&key) {
                 let forecasts = findings.forecasts.iter().filter(|of| of.pod == pod);
                 details.forecasts = forecasts.map(|of| (of.goal.event.clone(), of.arrival)).collect();
-                details.anomalies = findings
-                    .anomalies
-                    .iter()
-                    .filter(|of| of.pod == pod)
-                    .map(|of| (wall(of.at), of.sentence()))
-                    .collect();
+                let anomalies = findings.anomalies.iter().filter(|of| of.pod == pod);
+                details.anomalies = anomalies.map(|of| (timestamp(of.at), of.sentence())).collect();
             }
-            if let Some(slot) = validator {
-                (details.blocks, details.height) = self.blocks.of(&self.ctx, &key, &slot).await;
+            if let Some((network, address)) = signer {
+                self.blocks.update(&self.ctx, &network).await;
+                (details.blocks, details.height) = self.blocks.list_marks(&network, &address);
             }
-            Some(details)
+            Lookup::Found(Box::new(details))
         })
     }
 }
 
-const fn rank(health: HealthState) -> u8 {
-    match health {
-        HealthState::Unhealthy => 0,
-        HealthState::Suspect => 1,
-        HealthState::Unknown => 2,
-        HealthState::Healthy => 3,
-    }
-}
-
-fn row(target: &Watched<'_>) -> TargetRow {
-    let known = |signal| match target.read(signal) {
-        Reading::Known(sample) => Some(amount(signal, &sample.value)),
-        Reading::Unknown(_) => None,
-    };
-    TargetRow {
-        namespace: target.pod.namespace.clone(),
-        policy: target.policy.id.name.clone(),
-        pod: target.pod.name.clone(),
-        health: target.health().kind.name().to_owned(),
-        // A node may be ahead of the quorum by the newest block.
-        behind: target.micros(Signal::HeadLag).map(|lag| (lag.max(0) / 1_000_000).to_string()),
-        peers: known(Signal::Peers),
-        disk: known(Signal::DiskUsedRatio),
-    }
-}
-
-fn details(target: &Watched<'_>, now: Now) -> Details {
-    let rules = &target.policy.rules;
-    let own = rules.iter().map(|rule| rule.signal).filter(|signal| matches!(signal, Signal::Custom(_)));
-    let mut signals: Vec<_> = SIGNALS.iter().copied().chain(own).collect();
-    signals.dedup();
-    let shown = signals.into_iter().filter_map(|signal| {
-        let value = match target.read(signal) {
-            Reading::Known(sample) => Ok(amount(signal, &sample.value)),
-            // Most software does not offer most signals.
-            Reading::Unknown(Unknown::Unsupported | Unknown::NotYet) => return None,
-            Reading::Unknown(why) => Err(why.to_string()),
-        };
-        let rules = rules.iter().filter(|rule| rule.signal == signal).map(words::sentence).collect();
-        Some(SignalValue { name: signal.name().to_owned(), value, rules })
-    });
-    Details {
-        health: target.health().kind.name().to_owned(),
-        signals: shown.collect(),
-        observed_since: Some(at(now, target.observed_since)),
-        changes: target.changes().map(|(since, health)| (at(now, since), health.name().to_owned())).collect(),
-        ..Details::default()
-    }
-}
-
-/// A value with its unit.
-fn amount(signal: Signal, value: &Value) -> String {
-    match (signal.unit(), value) {
-        (Unit::Flag, Value::Whole(flag)) => if *flag == 1 { "yes" } else { "no" }.to_owned(),
-        (Unit::Ratio, Value::Micros(share)) => format!("{}.{} %", share / 10_000, (share / 1_000 % 10).abs()),
-        (Unit::Seconds, value) => format!("{value} s"),
-        (Unit::PerSecond, value) => format!("{value}/s"),
-        (Unit::Text, Value::Text(text)) if text.is_empty() => "none".to_owned(),
-        (_, value) => value.to_string(),
-    }
-}
-
-fn at(now: Now, mono: Mono) -> Timestamp {
-    wall(now.wall_of(mono))
-}
-
-fn wall(at: Wall) -> Timestamp {
-    super::report::timestamp(at)
+/// In whole seconds, so that a page stays the same although the two clocks are read one after the other.
+fn time_of(now: Now, at: Mono) -> Timestamp {
+    timestamp(Wall(now.wall_of(at).0 / 1000 * 1000))
 }

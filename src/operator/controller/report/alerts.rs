@@ -9,19 +9,19 @@ use std::{
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use mainstay_analysis::incidents::Account;
 use mainstay_core::{
     fleet::PolicySnapshot,
     health::HealthState,
     signal::{Now, Wall},
 };
 use mainstay_resources::reported::{AlertLabel, Cause, ConditionType, RemediationReason};
-use mainstay_resources::{ALERT_ENDED, FailoverGroup, NodeRemediation, Phase};
+use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase};
 
-use super::{alert_texts, timestamp};
+use super::{step_texts, timestamp};
 use crate::{
     cluster::{clients::Skew, journal},
-    controller::{context::Context, observation::pod_of},
-    dashboard::describe_signer,
+    controller::context::Context,
     notify::{Alert, Notice, Severity},
 };
 
@@ -156,15 +156,15 @@ fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wal
     let status = object.status.clone().unwrap_or_default();
     let page = object.spec.action.page.is_some();
     let alert = match (status.phase, page) {
-        (Phase::AwaitingApproval, _) => return Entry::Firing(alert_texts::question(object, sinks)),
+        (Phase::AwaitingApproval, _) => return Entry::Firing(step_texts::question(object, sinks)),
         // A manual request names its own sinks; otherwise the policy's current ones apply.
-        (Phase::Succeeded, true) if object.spec.by_hand() => alert_texts::page(object),
-        (Phase::Succeeded, true) => Alert { sinks: sinks.to_vec(), ..alert_texts::page(object) },
+        (Phase::Succeeded, true) if object.spec.by_hand() => step_texts::page(object),
+        (Phase::Succeeded, true) => Alert { sinks: sinks.to_vec(), ..step_texts::page(object) },
         (Phase::Failed, false) if status.reason == RemediationReason::Unverified.name() => {
-            alert_texts::unverified(object, sinks)
+            step_texts::unverified(object, sinks)
         }
         (phase, true) if !phase.is_final() => {
-            return Entry::Undecided(alert_texts::page(object).notice.dedupe_key);
+            return Entry::Undecided(step_texts::page(object).notice.dedupe_key);
         }
         _ => return Entry::Nothing,
     };
@@ -198,19 +198,25 @@ pub(super) fn has_active_alert(
     }
 }
 
-/// Updates the alerts of a policy.
+/// Updates the alerts of a policy. `accounts`: those of the replicas with an outage and a remediation.
 pub(super) async fn of_policy(
     ctx: &Context,
     snapshot: &PolicySnapshot,
     journal: &[Arc<NodeRemediation>],
     (mut firing, mut over): (Vec<Alert>, Vec<Alert>),
+    accounts: &BTreeMap<String, Account>,
     now: Now,
 ) {
     let (mut undecided, mut missing, mut ended) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for object in journal {
         let health = Health::of(snapshot, &object.spec.target.slot, now);
         match evaluate(object, &snapshot.policy.sinks, health, now.wall) {
-            Entry::Firing(alert) => firing.push(begin_with_signer(ctx, object, alert)),
+            Entry::Firing(mut alert) => {
+                if let Some(account) = accounts.get(&object.spec.target.slot) {
+                    step_texts::write(&mut alert.notice, object, account, timestamp(now.wall));
+                }
+                firing.push(alert);
+            }
             Entry::Resolved { alert, for_good } => {
                 if for_good {
                     ended.push(Arc::clone(object));
@@ -235,21 +241,6 @@ pub(super) async fn of_policy(
             tracing::warn!(remediation = object.metadata.name, %error, "could not record the end of an alert");
         }
     }
-}
-
-/// A page about a member of a failover group first says whether another one signs.
-pub fn begin_with_signer(ctx: &Context, object: &NodeRemediation, mut alert: Alert) -> Alert {
-    let (namespace, target) = (object.metadata.namespace.as_ref(), &object.spec.target);
-    let is_member = |group: &Arc<FailoverGroup>| {
-        let mut pods = group.spec.members.iter().filter_map(|member| pod_of(group, member));
-        pods.any(|pod| Some(&pod.namespace) == namespace && pod.name == target.pod)
-    };
-    let groups = ctx.stores.failover.iter().filter(|_| object.spec.action.page.is_some());
-    if let Some(group) = groups.flat_map(|stores| stores.groups.list()).find(is_member) {
-        let name = group.metadata.name.as_deref().unwrap_or_default();
-        alert.notice.text = format!("Failover group {name}: {}.\n{}", describe_signer(&group), alert.notice.text);
-    }
-    alert
 }
 
 /// Updates the alerts of `owner`. `others`: whether alerts that are not among these go on.

@@ -6,13 +6,16 @@ mod conditions;
 mod counters;
 mod forecasts;
 mod governance;
+mod incidents;
 mod limitations;
 mod network;
 mod outages;
 mod policy;
+mod refresh;
 mod remediation;
 mod repairs;
 mod rollouts;
+mod step_texts;
 mod unnoticed;
 mod unreadable;
 mod upgrades;
@@ -23,8 +26,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use super::context::Context;
 use crate::cluster::status::{StatusRef, apply};
 
-pub use alert_texts::page;
-pub use alerts::begin_with_signer;
 pub use alerts::{alert_labels, clocks, owner};
 pub use conditions::{NewCondition, condition};
 pub use counters::{effect, reconcile_error, refusal};
@@ -32,6 +33,7 @@ pub use network::{invalid_network, network, network_owner};
 pub use outages::observe;
 pub use policy::{Decided, not_evaluated, policy};
 pub use remediation::{journal_status, labels, proposed, reference, transition};
+pub use step_texts::current_page;
 
 pub use unreadable::{unreadable_group, unreadable_network, unreadable_policy};
 

@@ -3,18 +3,22 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use mainstay_analysis::foresight::Findings;
-use mainstay_core::{chain::Split, fleet::NetworkSnapshot, signal::Now};
+use mainstay_analysis::{
+    foresight::Findings,
+    incidents::{Account, UpgradeCare, describe_chain},
+};
+use mainstay_core::{chain::Split, fleet::NetworkSnapshot, health::span, signal::Now};
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
-    DEFAULT_BLOCK_TIME, Duration, Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
+    DEFAULT_BLOCK_TIME, Duration, IncidentStatus, Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,
+    policy::Role,
 };
 
 use super::{
-    alert_texts::{self, UpgradeCare},
+    alert_texts,
     alerts::{Subject, alert_labels, update},
     conditions::{NewCondition, condition, time},
-    forecasts, governance, show, upgrades, witnesses,
+    forecasts, governance, refresh, show, timestamp, upgrades, witnesses,
 };
 use crate::{cluster::clients::Skew, controller::context::Context};
 
@@ -59,8 +63,11 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .chain(external(ctx, object, snapshot, &known.conditions, now))
         .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
         .collect();
-    let flipped = conditions != known.conditions;
-    alert(ctx, snapshot, &conditions, &known.conditions, now);
+    let mut incidents = alert(ctx, snapshot, &conditions, &known.conditions, now);
+    refresh::keep_times(&mut incidents, &known.incidents);
+    // An older CRD would refuse every status with this field.
+    incidents.retain(|_| ctx.own_facts().schema_current);
+    let flipped = conditions != known.conditions || incidents != known.incidents;
     let fresh = known
         .reference_head
         .as_ref()
@@ -91,6 +98,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
                 problem: reported.as_ref().err().map(ToString::to_string),
             })
             .collect(),
+        incidents,
         conditions,
     };
     show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
@@ -123,23 +131,15 @@ fn frozen(reported: NewCondition, known: &[Condition]) -> NewCondition {
 }
 
 fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewCondition {
-    const STALLED: &str = "no new block for longer than stalledAfter: no node is restarted";
     let stalled = snapshot.stalled_since.is_some();
     NewCondition {
         kind,
         holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
         reason: if stalled { ConditionReason::HeadRests } else { ConditionReason::HeadRises },
-        message: match (stalled, snapshot.references.iter().any(|(_, head)| head.is_ok())) {
-            (false, _) => String::new(),
-            _ if snapshot.lacks_peers => format!(
-                "{STALLED}. Your nodes have no peers, so the chain may go on without them: check their seeds, their \
-                 persistent peers and the firewall"
-            ),
-            (true, true) => format!("{STALLED}. Follow the announcements of the chain"),
-            (true, false) => format!(
-                "{STALLED}. No reference confirms it, so your nodes may be stuck instead: compare their height with a \
-                 public node's"
-            ),
+        message: if stalled {
+            format!("no new block for more than {}: no node is restarted", span(snapshot.plan.stalled_after))
+        } else {
+            String::new()
         },
     }
 }
@@ -180,7 +180,7 @@ fn diverged(split: Option<&Split>) -> NewCondition {
         },
         message: split.map_or_else(String::new, |split| {
             let sides: Vec<_> = split.sides.iter().take(3).map(side).collect();
-            let held = if split.decided { "" } else { ": no node is restarted until an operator decides" };
+            let held = if split.decided { "" } else { ": no node is restarted until a person decides" };
             format!("at height {} the block is {}{held}", split.height, sides.join("; "))
         }),
     }
@@ -201,8 +201,14 @@ pub fn network_owner(name: &str) -> String {
     format!("network/{name}")
 }
 
-/// Updates the alerts of a network. They go to the sinks of all its policies.
-fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &[Condition], now: Now) {
+/// Updates the alerts of a network. They go to the sinks of all its policies. Returns its incidents.
+fn alert(
+    ctx: &Context,
+    snapshot: &NetworkSnapshot,
+    next: &[Condition],
+    known: &[Condition],
+    now: Now,
+) -> Vec<IncidentStatus> {
     let name = &snapshot.plan.name;
     let policies = ctx.fleet().evaluated();
     let of_network = policies.iter().filter(|policy| policy.network == *name);
@@ -221,8 +227,20 @@ fn alert(ctx: &Context, snapshot: &NetworkSnapshot, next: &[Condition], known: &
     } else {
         UpgradeCare::Manual
     };
-    let alerts = subject.alerts(&alert_texts::network(snapshot.cause_of_stall(), upgrade), next, known, now);
-    update(ctx, &network_owner(name), alerts, false, now);
+    let has_validators = policies.iter().any(|policy| policy.network == *name && policy.role == Role::Validator);
+    let incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
+    let (mut firing, mut over) = (Vec::new(), Vec::new());
+    for matter in alert_texts::network(snapshot.cause_of_stall(), upgrade) {
+        let account = incidents.iter().find(|of| of.condition == matter.kind.name()).map(Account::of_status);
+        let (mut active, ended) = subject.alerts(&[matter], next, known, now);
+        if let Some((alert, account)) = active.first_mut().zip(account) {
+            (alert.notice.title, alert.notice.text) = (account.title(), account.to_text(timestamp(now.wall)));
+        }
+        firing.extend(active);
+        over.extend(ended);
+    }
+    update(ctx, &network_owner(name), (firing, over), false, now);
+    incidents
 }
 
 /// Reports that a stored network is invalid, and why.

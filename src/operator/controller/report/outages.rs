@@ -2,9 +2,13 @@
 //!
 //! The leader keeps the outages in memory, and lists them in the status so that the next leader continues their alerts.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages};
 use mainstay_core::{
     fleet::{Key, PolicySnapshot},
     health::HealthState,
@@ -14,16 +18,17 @@ use mainstay_core::{
     steps::{acted_at, standby},
 };
 use mainstay_resources::{
-    NodeHealthPolicy, NodeRemediation, Phase,
+    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Phase,
     policy::{NodeHealthPolicyStatus, OutageStatus},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
 use super::{
-    Decided,
+    Decided, alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, time},
-    timestamp,
+    incidents::{Incidents, list_groups},
+    refresh, timestamp,
 };
 use crate::{
     cluster,
@@ -44,12 +49,18 @@ const BEGINS_WITHIN: u64 = 60_000;
 const NEXT_STEP_WITHIN: u64 = 15_000;
 /// A state sync that has no block after this time (milliseconds) may have found no snapshot.
 const STATE_WITHIN: u64 = 3_600_000;
+/// Further incidents that the alert about a whole policy names.
+const OTHER_CAUSES: usize = 3;
 const PAGE: &str = "page";
 const MESSAGE: &str = "notify";
 
 /// What the watch adds to the report of a policy.
 pub(super) struct Reviewed {
     pub listed: Vec<OutageStatus>,
+    pub incidents: Vec<IncidentStatus>,
+    pub paged: Vec<PagedIncident>,
+    /// Of the replicas whose remediation has an alert.
+    pub accounts: BTreeMap<String, Account>,
     pub down: NewCondition,
     pub had_pods: bool,
     pub firing: Vec<Alert>,
@@ -62,11 +73,16 @@ pub(super) struct Reviewed {
 /// Notes which replicas work, and gives the others their cause. Comes before the decisions, which record it.
 pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut PolicySnapshot, now: Now) {
     let (key, uid) = (Key::of(&snapshot.policy), snapshot.policy.id.uid.clone());
-    let known = ctx.known.outages().remove(&key);
-    let known = known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
-    let mut outages = known.map_or_else(|| resume(object.status.as_ref(), now), |(_, outages)| outages);
+    // It stays in its place during the reads: a page that is sent meanwhile is written from it.
+    let (machines, absent) = {
+        let mut all = ctx.known.outages();
+        let known = all.remove(&key);
+        let known =
+            known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
+        let outages = known.map_or_else(|| resume(object.status.as_ref(), now), |(_, outages)| outages);
+        all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
+    };
     let mut seen = ctx.fleet().observations(snapshot, now.mono);
-    let (machines, absent) = outages.open_questions(now.mono);
     let client = &ctx.clients.actuator;
     // A failed read leaves a cause less exact, and delays no alert.
     for machine in machines.into_iter().take(MOST_READS) {
@@ -81,8 +97,9 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             Err(_) => break,
         }
     }
-    outages.observe(snapshot, &seen, now);
-    ctx.known.outages().insert(key, (uid, outages));
+    if let Some((_, outages)) = ctx.known.outages().get_mut(&key) {
+        outages.observe(snapshot, &seen, now);
+    }
 }
 
 fn resume(status: Option<&NodeHealthPolicyStatus>, now: Now) -> Outages {
@@ -127,17 +144,45 @@ pub(super) fn review(
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
     let handling = handling(ctx, snapshot, decided, journal, |replica| outages.of(replica).is_some(), now);
-    let handling = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
-    let next = outages.review(snapshot, snapshot.policy.pages(), handling, now.mono);
+    let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
+    let next = outages.review(snapshot, snapshot.policy.pages(), of_replica, now.mono);
+
+    let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
+    let has_sink = !ctx.sinks_of(policy).is_empty();
+    let described = Incidents::new(
+        PolicyOutages { policy, outages, groups: &groups, has_sink, now },
+        &handling,
+        decided,
+        journal,
+    );
+    let incidents = described.list();
+    let paged = note_pages(&known.paged_incidents, &incidents, &time(now.wall));
+    let mut incidents: Vec<_> = incidents.into_iter().map(|(incident, _)| incident).collect();
+    refresh::keep_times(&mut incidents, &known.incidents);
+    let words = |account: &Account| {
+        (
+            account.title(),
+            alert_texts::describe(account, &policy.id.namespace, &policy.id.name, timestamp(now.wall)),
+        )
+    };
+    let with_steps = journal.iter().map(|entry| entry.spec.target.slot.as_str());
+    let alerted: BTreeSet<_> =
+        with_steps.filter(|replica| matches!(of_replica(replica), Handling::Alerted)).collect();
+    let accounts =
+        alerted.into_iter().filter_map(|of| Some((of.to_owned(), described.describe_replica(of, &paged)?)));
+    let accounts = accounts.collect();
 
     let mut lasting: Vec<_> = outages.all().collect();
     let lasts = |of: &Outage| (of.fails() || of.flaps()) && now.mono.since(of.since) >= LISTED_AFTER;
     lasting.retain(|(_, outage)| outage.urgency.is_some() || lasts(outage));
     lasting.sort_by_key(|(_, outage)| (outage.urgency != Some(Urgency::Page), outage.urgency.is_none()));
     let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
-    let texts = lasting.iter().map(|(_, outage)| text(outage));
-    let mut firing: Vec<_> = listed.iter().zip(texts).filter_map(|(of, text)| alert(subject, of, text)).collect();
-    let mut over: Vec<_> = known.outages.iter().filter_map(|of| alert(subject, of, String::new())).collect();
+    let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
+    let mut firing: Vec<_> = with_alert
+        .filter_map(|(of, (replica, _))| alert(subject, of, words(&described.describe_replica(replica, &paged)?)))
+        .collect();
+    let ended = |of: &OutageStatus| alert(subject, of, (format!("{} does not work", of.pod), String::new()));
+    let mut over: Vec<_> = known.outages.iter().filter_map(ended).collect();
     listed.truncate(MOST_LISTED);
 
     let shared = outages.shared();
@@ -151,13 +196,20 @@ pub(super) fn review(
     let about_policy = |text, since, cause| {
         subject.notice(ConditionType::TelemetryLost.name(), (Severity::Page, title), text, since, cause)
     };
-    firing
-        .extend(shared.map(|of| about_policy(of.text.clone(), timestamp(now.wall_of(of.since)), Some(of.cause))));
+    firing.extend(shared.map(|of| {
+        let mut alert = about_policy(of.text.clone(), timestamp(now.wall_of(of.since)), Some(of.cause));
+        if let Some((first, others)) = incidents.split_first() {
+            (alert.notice.title, alert.notice.text) = words(&described.add_steps(first, &paged));
+            let others = others.iter().take(OTHER_CAUSES).map(Account::of_status);
+            alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
+        }
+        alert
+    }));
     over.extend(shared_since(known).map(|since| about_policy(String::new(), since.0, None)));
     over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
-    Reviewed { listed, down, had_pods: outages.had_pods(), firing, over, next }
+    Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
 }
 
 /// What is being done about each replica for which anything is.
@@ -269,31 +321,16 @@ fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now
     }
 }
 
-fn text(outage: &Outage) -> String {
-    let Outage { diagnosis, current, obstacle, .. } = outage;
-    if outage.urgency != Some(Urgency::Page) {
-        return format!("{current}\nAnother pod does its work. A page follows if it stops making progress.");
-    }
-    let lines = [
-        Some(diagnosis.to_string()),
-        (current.evidence != diagnosis.evidence).then(|| format!("Now: {}", current.evidence)),
-        outage.flaps().then(|| "It works for moments, and then fails again.".to_owned()),
-        (!obstacle.is_empty()).then(|| format!("No repair is under way: {obstacle}")),
-        Some(format!("What to do: {}", if current.depth() == 0 { &current.advice } else { &diagnosis.advice })),
-    ];
-    lines.into_iter().flatten().collect::<Vec<_>>().join("\n")
-}
-
-fn alert(subject: &Subject, listed: &OutageStatus, text: String) -> Option<Alert> {
-    let (kind, severity, title) = match urgency(listed)? {
-        Urgency::Page => ("outage", Severity::Page, "needs an operator"),
-        Urgency::Message => ("progress", Severity::Notify, "does not work yet, and makes progress"),
+fn alert(subject: &Subject, listed: &OutageStatus, (title, text): (String, String)) -> Option<Alert> {
+    let (kind, severity) = match urgency(listed)? {
+        Urgency::Page => ("outage", Severity::Page),
+        Urgency::Message => ("progress", Severity::Notify),
     };
     let key = format!("{}/{kind}", listed.replica);
     let Alert { sinks, mut notice } =
-        subject.notice(&key, (severity, title), text, listed.since.0, Cause::parse(&listed.cause));
+        subject.notice(&key, (severity, ""), text, listed.since.0, Cause::parse(&listed.cause));
     notice
         .labels
         .extend(alert_labels([(AlertLabel::Pod, listed.pod.clone()), (AlertLabel::Slot, listed.replica.clone())]));
-    Some(Alert { sinks, notice: Notice { title: format!("{} {title}", listed.pod), ..notice } })
+    Some(Alert { sinks, notice: Notice { title, ..notice } })
 }

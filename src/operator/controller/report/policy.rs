@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mainstay_core::{
     fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
     health::HealthState,
-    plan::{self, Blocked, Decision, Guard, Step},
+    plan::{self, Blocked, Decision, Guard, Outlook, Step},
     policy::Policy,
     signal::Now,
 };
@@ -18,8 +18,8 @@ use mainstay_resources::{
 use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
-    conditions::{NewCondition, condition, listed, message_of, time},
-    forecasts, limitations, outages, repairs, rollouts, show, try_to_show, unnoticed,
+    conditions::{NewCondition, condition, listed, time},
+    forecasts, limitations, outages, refresh, repairs, rollouts, show, try_to_show, unnoticed,
 };
 use crate::controller::{context::Context, ports};
 
@@ -36,6 +36,8 @@ const BLIND: &str = "the health of most targets is unknown: check the telemetry 
 pub struct Decided<'a> {
     pub target: &'a TargetSnapshot,
     pub decision: Decision,
+    /// For a target that does not work.
+    pub outlook: Option<Outlook>,
     /// Whether its slot has a running remediation.
     pub acting: bool,
     /// Whether that remediation waits for approval.
@@ -148,14 +150,12 @@ pub async fn policy(
     let (known, policy) = (object.status.clone().unwrap_or_default(), &snapshot.policy);
     let mut next = policy_status(snapshot, decided, now);
     for target in &mut next.targets {
-        freeze(target, &known.targets);
+        // The same instant may fall into another second each time that it is converted.
+        let before = known.targets.iter().find(|of| of.pod == target.pod && of.verdict == target.verdict);
+        target.since = before.map_or(&target.since, |before| &before.since).clone();
     }
     let subject = Subject::of_policy(object);
-    let mut reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), now);
-    let before = message_of(&known.conditions, ConditionType::Down);
-    if let Some(before) = before.filter(|before| words(before) == words(&reviewed.down.message)) {
-        before.clone_into(&mut reviewed.down.message);
-    }
+    let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), now);
     let limited = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
     let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
@@ -175,6 +175,7 @@ pub async fn policy(
     // An older CRD would refuse every status with this field.
     next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
     if ctx.own_facts().schema_current {
+        (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
         next.learned_ports = ports::list_learned(ctx, object, policy);
         let mut fleet = ctx.fleet();
         // The first report of a process may come before its sync has seen the status.
@@ -182,14 +183,19 @@ pub async fn policy(
         next.signers = fleet.list_signers(&Key::of(policy));
     } else {
         next.signers.clone_from(&known.signers);
+        next.paged_incidents.clone_from(&known.paged_incidents);
     }
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
     let (firing, over) = subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &known.conditions, now);
     let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
-    alerts::of_policy(ctx, snapshot, journal, standing, now).await;
-    write_status(ctx, object, next).await;
+    alerts::of_policy(ctx, snapshot, journal, standing, &reviewed.accounts, now).await;
+    let written_at = ctx.known.written_at().get(&Key::of(policy)).copied();
+    if refresh::is_due(&next, &known, written_at.map_or(u64::MAX, |at| now.mono.since(at))) {
+        ctx.known.written_at().insert(Key::of(policy), now.mono);
+        write_status(ctx, object, next).await;
+    }
     reviewed.next.map(|at| at.since(now.mono))
 }
 
@@ -201,6 +207,8 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     }
     let whole = status.clone();
     (status.outages, status.answered_before, status.learned_ports) = Default::default();
+    (status.incidents, status.paged_incidents) =
+        (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
     status.signers = known.map(|known| known.signers.clone()).unwrap_or_default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
@@ -348,32 +356,6 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
     }
 }
 
-/// A message without its numbers.
-fn words(message: &str) -> String {
-    message.split(' ').filter(|word| !word.contains(char::is_numeric)).collect()
-}
-
-/// Keeps the first message while the same reason blocks the same target, so that changing numbers do not cause writes.
-fn freeze(target: &mut TargetStatus, known: &[TargetStatus]) {
-    let before = known.iter().find(|before| before.pod == target.pod && before.verdict == target.verdict);
-    let Some(before) = before else { return };
-    target.since.clone_from(&before.since);
-    if words(&before.cause_message) == words(&target.cause_message) {
-        target.cause_message.clone_from(&before.cause_message);
-    }
-    if before.guard == target.guard && words(&before.guard_message) != words(&target.guard_message) {
-        return;
-    }
-    let names = |of: &TargetStatus| of.holding.iter().map(|held| held.guard.clone()).collect::<Vec<_>>();
-    if names(before) == names(target) {
-        target.holding.clone_from(&before.holding);
-    }
-    if before.guard == target.guard {
-        target.guard_message.clone_from(&before.guard_message);
-        target.until.clone_from(&before.until);
-    }
-}
-
 /// Reports that a stored policy is not evaluated, and why: it is invalid, its network does not allow its namespace, or memory
 /// does not suffice. Other policies are not affected.
 pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
@@ -447,6 +429,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let next = NodeHealthPolicyStatus {
         observed_generation: meta.generation,
         conditions,
+        paged_incidents: known.paged_incidents,
         ..NodeHealthPolicyStatus::default()
     };
     show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;
@@ -461,21 +444,4 @@ fn problem(object: &NodeHealthPolicy, network: Option<mainstay_resources::Family
         ));
     };
     mainstay_core::policy::validate(object, family).err().map(|problem| problem.to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn message_follows_its_reason_and_not_its_numbers() {
-        let blocked = |why: &str| -> TargetStatus {
-            serde_json::from_value(serde_json::json!({"pod": "a", "verdict": "Unhealthy", "since": "2026-01-01T00:00:00Z", "guardMessage": why})).unwrap()
-        };
-        for (new, shown) in [("no block for 9 s", "no block for 5 s"), ("network b halted", "network b halted")] {
-            let mut target = blocked(new);
-            freeze(&mut target, &[blocked("no block for 5 s")]);
-            assert_eq!(target.guard_message, shown);
-        }
-    }
 }

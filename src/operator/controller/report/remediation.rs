@@ -18,7 +18,6 @@ use super::alert_labels;
 use crate::{
     cluster::event::Note,
     controller::context::Context,
-    notify::{Notice, Severity},
     server::{ActionResult, Stage},
 };
 
@@ -55,7 +54,7 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
 /// A step that is not taken yet, or only as a dry run, says what it would change.
 fn explain(object: &NodeRemediation, entry: &Entry) -> String {
     let is_proposal = matches!(entry.phase, Phase::DryRun | Phase::AwaitingApproval);
-    let change = super::alert_texts::describe_change(object).filter(|_| is_proposal);
+    let change = super::step_texts::describe_change(object).filter(|_| is_proposal);
     change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message))
 }
 
@@ -95,7 +94,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
     };
     ctx.events.report(&object.object_ref(&()), reported).await;
     if entry.phase.is_final() || is_accepted {
-        tell_sinks(ctx, object, entry, now);
+        send_message(ctx, object, entry, now);
     }
 }
 
@@ -110,8 +109,8 @@ pub(super) fn uid(object: &NodeRemediation) -> String {
     object.metadata.uid.clone().unwrap_or_default()
 }
 
-/// Sends a message about each accepted action and each end. An end that needs an operator has an alert: see [`super::alert_texts::unverified`].
-fn tell_sinks(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
+/// Sends a message about each accepted action and each end. An end that needs a person has an alert: see [`super::step_texts::unverified`].
+fn send_message(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
     let spec = &object.spec;
     let sinks = sinks(ctx, object);
     if sinks.is_empty() || spec.action.page.is_some() || entry.reason == RemediationReason::Unverified.name() {
@@ -121,15 +120,7 @@ fn tell_sinks(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) 
     if spec.action.pull.is_some() {
         return;
     }
-    let notice = Notice {
-        dedupe_key: format!("{}/{:?}", uid(object), entry.phase),
-        severity: Severity::Notify,
-        title: format!("{} {}: {}", action(object), spec.target.pod, entry.reason),
-        text: entry.message.clone() + &super::alert_texts::evidence(object),
-        cause: super::alert_texts::cause(object),
-        labels: labels(object),
-        starts_at: super::timestamp(now.wall),
-    };
+    let notice = super::step_texts::message(ctx, object, super::timestamp(now.wall));
     // Not awaited: the notifier retries by itself.
     drop(ctx.notifier.send(&sinks, notice));
 }

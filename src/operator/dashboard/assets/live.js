@@ -2,6 +2,7 @@
 "use strict";
 {
   const connection = document.getElementById("connection");
+  const isPaused = "paused" in document.body.dataset;
   let heard = Date.now();
 
   const duration = (seconds) => {
@@ -15,9 +16,11 @@
   // The clock of the server, which the times in the page are from.
   let ahead = Date.parse(document.body.dataset.now) - Date.now();
   const count = () => {
-    for (const time of document.querySelectorAll("time[data-since], time[data-age]")) {
-      const text = duration(Math.floor((Date.now() + ahead - Date.parse(time.dateTime)) / 1000));
-      time.textContent = "since" in time.dataset ? `for ${text}` : text;
+    const now = (isPaused ? heard : Date.now()) + ahead;
+    for (const time of document.querySelectorAll("time[data-age], time[data-left]")) {
+      const { age, left } = time.dataset;
+      const seconds = Math.trunc((now - Date.parse(time.dateTime)) / 1000);
+      time.textContent = (age ?? left).replace("%", duration(age ? seconds : -seconds));
     }
     const silent = Math.floor((Date.now() - heard) / 1000);
     const lost = silent > 10;
@@ -27,7 +30,7 @@
     if (lost) connection.textContent = `Connection lost: this is from ${duration(silent)} ago`;
   };
 
-  const rows = (part) => new Map([...part.querySelectorAll("li, td, dd, h1")].map((row) => [row, wording(row)]));
+  const rows = (part) => new Map([...part.querySelectorAll("td, dd, h1, h3")].map((row) => [row, wording(row)]));
   const wording = (row) => {
     const copy = row.cloneNode(true);
     copy.querySelectorAll("time").forEach((time) => time.remove());
@@ -42,12 +45,13 @@
   const replace = (part, html) => {
     const before = new Set(rows(part).values());
     const focused = part.contains(document.activeElement) ? document.activeElement : null;
-    const unfolded = [...part.querySelectorAll("details[open]")].map((details) => details.id);
-    const [link, fold] = [focused?.getAttribute("href"), focused?.closest("details")?.id];
+    const folds = [...part.querySelectorAll("details")].map(({ id, open }) => [id, open]);
+    const [link, command, fold] = [focused?.getAttribute("href"), focused?.dataset.copy, focused?.closest("details")?.id];
     part.innerHTML = html;
-    for (const id of unfolded) document.getElementById(id)?.setAttribute("open", "");
+    for (const [id, open] of folds) document.getElementById(id)?.toggleAttribute("open", open);
     for (const [row, text] of rows(part)) row.classList.toggle("changed", !before.has(text) && !row.closest("[data-quiet]"));
     if (link) part.querySelector(`[href="${CSS.escape(link)}"]`)?.focus();
+    else if (command) part.querySelector(`[data-copy="${CSS.escape(command)}"]`)?.focus();
     else if (fold) document.getElementById(fold)?.querySelector("summary").focus();
   };
 
@@ -62,11 +66,30 @@
     }
   };
 
+  // The clipboard needs https or localhost. Elsewhere the command is selected, and copied the older way.
+  const copy = async (button) => {
+    try {
+      await navigator.clipboard.writeText(button.dataset.copy);
+      return true;
+    } catch {
+      const before = button.previousElementSibling;
+      getSelection().selectAllChildren(before.querySelector("code") ?? before);
+      return document.execCommand("copy");
+    }
+  };
+  document.body.classList.add("scripted");
+  document.addEventListener("click", async ({ target }) => {
+    if (!target.matches("button[data-copy]")) return;
+    const result = (await copy(target)) ? "Copied" : "Selected";
+    [target.textContent, document.getElementById("copied").textContent] = [result, result];
+    setTimeout(() => (target.textContent = "Copy"), 2000);
+  });
+
   const hear = (event) => {
     const { now, title, parts } = JSON.parse(event.data);
     heard = Date.now();
     ahead = Date.parse(now) - heard;
-    connection.textContent = `Live, ${now.slice(11, 19)} UTC`;
+    connection.textContent = `${isPaused ? "Paused" : "Live"}, ${now.slice(11, 19)} UTC`;
     if (title) document.title = title;
     for (const [id, html] of Object.entries(parts ?? {})) waiting.set(id, html);
     show();

@@ -3,7 +3,7 @@
 use mainstay_resources::{NodeHealthPolicy, policy::Role};
 use serde::Serialize;
 
-use super::{Look, RelayerValues, State, networks::outdated_since, overview::names};
+use super::{Look, RelayerValues, State, names, networks::outdated_since};
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -83,7 +83,8 @@ fn path(state: &State, policy: &NodeHealthPolicy) -> Path {
         .chain(others)
         .map(|name| End { name: name.clone(), halted: halted(name) })
         .collect();
-    let key = names(&policy.metadata);
+    let (namespace, name) = names(&policy.metadata);
+    let key = (namespace.to_owned(), name.to_owned());
     let values = state.relayers.get(&key).copied().unwrap_or_default();
     let (state, cause) = cause(policy, &networks, values);
     Path { namespace: key.0, policy: key.1, role: policy.spec.role, networks, state, cause, values }

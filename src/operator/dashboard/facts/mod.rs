@@ -1,14 +1,20 @@
-//! What the pages say, as plain data.
+//! What the pages and `mainstay status` are made of, as plain data.
 
 pub mod connected_chains;
-pub mod incidents;
+mod details;
+mod filter;
+mod matters;
 mod networks;
-pub mod overview;
-mod signer;
+mod overview;
 mod state;
 
+pub use details::{
+    Details, FoundTargets, Lookup, Mark, Partner, Partners, Period, PolicyDetails, SignalValue, TargetRow,
+    Threshold, UpgradeDetails, UpgradeOutlook,
+};
+pub use filter::Filter;
 pub use mainstay_analysis::format;
-pub use networks::NetworkRow;
-pub use overview::{Action, Filter, Look, Matter, Overview, Subject};
-pub use signer::describe_signer;
-pub use state::{Details, LiveNetwork, Mark, RelayerValues, SignalValue, Source, State, TargetRow};
+pub use matters::{Look, Matter, Subject, infer_health, list_of_policy};
+pub use networks::{NetworkRow, count_looks, row as describe_network};
+pub use overview::Overview;
+pub use state::{LiveNetwork, RelayerValues, Source, State, names};

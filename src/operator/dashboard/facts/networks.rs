@@ -1,37 +1,61 @@
 //! PURE. A network in one line.
 
 use jiff::Timestamp;
+use mainstay_analysis::incidents::Account;
 use mainstay_core::policy::validate_network;
-use mainstay_resources::Network;
+use mainstay_resources::{
+    Network, NodeHealthPolicy,
+    reported::{Attention, ConditionType},
+};
+use serde::{Serialize, Serializer};
 
-use super::{Action, Look, Matter, State, Subject};
+use super::{Look, Matter, State, Subject};
 
 /// A leader reports a new head or a stall well within this time (milliseconds).
 const REPORTED_WITHIN: u64 = 120_000;
 
-/// A network in one line.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct NetworkRow {
     pub name: String,
+    #[serde(rename = "chainId")]
     pub chain: String,
     /// The number of targets with each look.
+    #[serde(serialize_with = "write_as_map")]
     pub targets: Vec<(Look, usize)>,
     pub height: Option<i64>,
     /// When it last rose; without the operator's memory, known only while it does not.
+    #[serde(rename = "noBlockSince")]
     pub risen_at: Option<Timestamp>,
-    /// How many references answer, and how many there are.
-    pub references: (usize, usize),
-    /// The name of the next upgrade, and when it is due.
-    pub upgrade: Option<(String, i64, Option<i64>)>,
+    pub references: References,
+    #[serde(rename = "nextUpgrade")]
+    pub upgrade: Option<NextUpgrade>,
     pub stalled: bool,
 }
 
-pub fn row(state: &State, network: &Network) -> NetworkRow {
-    let name = network.metadata.name.clone().unwrap_or_default();
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct References {
+    pub answering: usize,
+    pub declared: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NextUpgrade {
+    pub name: String,
+    pub height: i64,
+    pub due_at: Option<Timestamp>,
+}
+
+fn write_as_map<S: Serializer>(targets: &[(Look, usize)], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(targets.iter().copied())
+}
+
+/// The number of their targets with each look.
+pub fn count_looks<'a>(policies: impl IntoIterator<Item = &'a NodeHealthPolicy>) -> Vec<(Look, usize)> {
     let mut looks =
         [Look::Unhealthy, Look::Suspect, Look::Unknown, Look::Repairing, Look::Healthy].map(|look| (look, 0));
-    for policy in state.policies.iter().filter(|policy| policy.spec.network == name && !state.is_canary(policy)) {
-        let Some(counts) = policy.status.as_ref().map(|status| status.counts) else { continue };
+    for counts in policies.into_iter().filter_map(|policy| Some(policy.status.as_ref()?.counts)) {
         // A target that is being repaired is unhealthy, or healthy since a moment ago.
         let ill = size(counts.acting).min(size(counts.unhealthy));
         let well = (size(counts.acting) - ill).min(size(counts.healthy));
@@ -44,33 +68,35 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
         ];
         looks.iter_mut().zip(values).for_each(|((_, sum), value)| *sum += value);
     }
+    looks.into()
+}
+
+pub fn row(state: &State, network: &Network) -> NetworkRow {
+    let name = network.metadata.name.clone().unwrap_or_default();
+    let policies = state.policies.iter().filter(|policy| policy.spec.network == name && !state.is_canary(policy));
     let status = network.status.clone().unwrap_or_default();
-    let live = state.live.get(&name);
-    let head = status.reference_head;
-    let height = live.and_then(|live| i64::try_from(live.height).ok()).or(head.as_ref().map(|head| head.height));
-    let stalled = status.conditions.iter().any(|of| of.type_ == "ChainStalled" && of.status == "True");
-    let block_time = i64::try_from(status.block_time.unwrap_or(network.spec.block_time).as_millis()).unwrap_or(0);
+    let (live, head) = (state.live.get(&name), status.reference_head);
+    let stalled = ConditionType::ChainStalled.find_true(&status.conditions).is_some();
+    let stall = status.incidents.iter().find(|of| of.condition == ConditionType::ChainStalled.name());
+    let risen_at = match live {
+        Some(live) => live.risen_at,
+        // The status is written once a minute: of a chain that makes blocks it says nothing newer.
+        None if stalled => head.as_ref().and_then(|head| Some(head.risen_at.as_ref()?.0)),
+        None => outdated_since(state, network),
+    };
     NetworkRow {
         chain: network.spec.chain_id.clone(),
-        targets: looks.into(),
-        height,
-        risen_at: match live {
-            Some(live) => live.risen_at,
-            // The status is written once a minute: of a chain that makes blocks it says nothing newer.
-            None => head
-                .filter(|_| stalled)
-                .and_then(|head| head.risen_at)
-                .map(|time| time.0)
-                .or_else(|| outdated_since(state, network)),
+        targets: count_looks(policies.map(AsRef::as_ref)),
+        height: live.and_then(|live| i64::try_from(live.height).ok()).or(head.map(|head| head.height)),
+        risen_at: risen_at.or_else(|| Some(stall?.since.as_ref()?.0)),
+        references: References {
+            answering: status.references.iter().filter(|of| of.height.is_some()).count(),
+            declared: network.spec.references.len(),
         },
-        references: (
-            status.references.iter().filter(|of| of.height.is_some()).count(),
-            network.spec.references.len(),
-        ),
-        upgrade: status.upgrade.map(|upgrade| {
-            let left = height.map(|height| (upgrade.height - height).max(0).saturating_mul(block_time) / 1000);
-            let left = upgrade.due_at.map(|at| (at.0.as_second() - state.now.as_second()).max(0)).or(left);
-            (upgrade.name, upgrade.height, left)
+        upgrade: status.upgrade.map(|of| NextUpgrade {
+            name: of.name,
+            height: of.height,
+            due_at: of.due_at.map(|at| at.0),
         }),
         stalled,
         name,
@@ -88,15 +114,16 @@ pub fn outdated_since(state: &State, network: &Network) -> Option<Timestamp> {
 }
 
 pub fn outdated(state: &State, network: &Network) -> Option<Matter> {
-    Some(Matter {
+    let name = network.metadata.name.as_ref()?;
+    let account = Account {
         since: Some(outdated_since(state, network)?),
-        look: Look::Unknown,
-        word: "Outdated".into(),
-        subject: Subject::Network,
-        network: network.metadata.name.clone()?,
         evidence: "its status is no longer updated, so the health of its targets may have changed".into(),
-        action: Action::None("check that the operator, or the shard of this network, has a leader".into()),
-    })
+        next: "perhaps nothing: Mainstay may not be running".into(),
+        attention: Attention::Now,
+        advice: "check that Mainstay, or the shard of this network, has a leader".into(),
+        ..Account::new(format!("network {name} is not known to be watched"))
+    };
+    Some(Matter::new((Look::Unknown, "Outdated"), Subject::Network, name, account))
 }
 
 /// A count of a status, which is never negative.

@@ -1,30 +1,37 @@
-//! What the pages are made of.
+//! The objects that the pages are made of, and where they come from.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+};
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use mainstay_analysis::incidents::{History, Incident};
 use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, policy::Mode};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-use super::Filter;
+use super::{Filter, FoundTargets, Lookup, PolicyDetails};
 
 /// Where the pages get their data from. Every method must be quick.
 pub trait Source: Send + Sync + 'static {
     fn state(&self) -> BoxFuture<'_, Arc<State>>;
 
-    /// The targets that match, at most `most`, and how many there are. `None`: only the objects are known, which list the
-    /// targets that are not healthy.
-    fn targets(&self, filter: &Filter, most: usize) -> Option<(Vec<TargetRow>, usize)>;
+    /// The targets that match, also healthy ones: at most `most`, the worst first.
+    fn find<'a>(&'a self, filter: &'a Filter, most: usize) -> BoxFuture<'a, FoundTargets>;
 
-    /// The latest values of a target, if they are known.
-    fn details<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Option<Details>>;
+    fn policy<'a>(&'a self, namespace: &'a str, name: &'a str) -> BoxFuture<'a, PolicyDetails>;
+
+    fn target<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Lookup>;
 }
 
 /// The objects at one moment.
 #[derive(Clone, Debug, Default)]
 pub struct State {
     pub now: Timestamp,
+    /// Whether the clock stands still, as in a drill.
+    pub is_paused: bool,
     pub networks: Vec<Arc<Network>>,
     pub policies: Vec<Arc<NodeHealthPolicy>>,
     pub remediations: Vec<Arc<NodeRemediation>>,
@@ -37,11 +44,34 @@ pub struct State {
     pub banners: Vec<String>,
     /// What the visitor may not read.
     pub notes: Vec<String>,
+    /// Shared by the states of a source, so that each decision is read once.
+    pub history: Arc<Mutex<History>>,
+    /// Filled by the first page that needs them.
+    pub incidents: OnceLock<Vec<Incident>>,
 }
 
 impl State {
+    /// Past and present ones, oldest first.
+    pub fn incidents(&self) -> &[Incident] {
+        self.incidents.get_or_init(|| {
+            let mut history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
+            history.group(self.remediations.iter().map(AsRef::as_ref), self.policies.iter().map(AsRef::as_ref))
+        })
+    }
+
+    pub fn find_policy(&self, namespace: &str, name: &str) -> Option<&NodeHealthPolicy> {
+        self.policies
+            .iter()
+            .map(AsRef::as_ref)
+            .find(|of: &&NodeHealthPolicy| names(&of.metadata) == (namespace, name))
+    }
+
+    pub fn find_network(&self, name: &str) -> Option<&Network> {
+        self.networks.iter().map(AsRef::as_ref).find(|of: &&Network| names(&of.metadata).1 == name)
+    }
+
     /// Whether it is a dry run on the pods of a policy that acts, which counts them already.
-    pub(super) fn is_canary(&self, policy: &NodeHealthPolicy) -> bool {
+    pub fn is_canary(&self, policy: &NodeHealthPolicy) -> bool {
         self.original_of(policy).is_some()
     }
 
@@ -60,6 +90,11 @@ impl State {
     }
 }
 
+/// The namespace and the name.
+pub fn names(meta: &ObjectMeta) -> (&str, &str) {
+    (meta.namespace.as_deref().unwrap_or_default(), meta.name.as_deref().unwrap_or_default())
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct LiveNetwork {
     pub height: u64,
@@ -74,59 +109,4 @@ pub struct RelayerValues {
     pub backlog: Option<i64>,
     pub backlog_age_seconds: Option<i64>,
     pub client_expiry_seconds: Option<i64>,
-}
-
-/// A target in a list.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TargetRow {
-    pub namespace: String,
-    pub policy: String,
-    pub pod: String,
-    /// The name of its health state.
-    pub health: String,
-    /// Blocks behind, peers, and used share of the disk, as far as they are known.
-    pub behind: Option<String>,
-    pub peers: Option<String>,
-    pub disk: Option<String>,
-}
-
-/// The latest values of a target.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct Details {
-    pub health: String,
-    pub signals: Vec<SignalValue>,
-    /// Since when the operator process observes the policy.
-    pub observed_since: Option<Timestamp>,
-    /// Its changes of health in the last hour, with the new state of each.
-    pub changes: Vec<(Timestamp, String)>,
-    /// What a validator did in the last blocks, oldest first.
-    pub blocks: Vec<Mark>,
-    /// Height of the last one.
-    pub height: u64,
-    /// Each event with its time.
-    pub forecasts: Vec<(String, mainstay_core::signal::Arrival)>,
-    pub anomalies: Vec<(Timestamp, String)>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct SignalValue {
-    pub name: String,
-    /// With its unit, or why it is unknown.
-    pub value: Result<String, String>,
-    /// The rules about it, in words.
-    pub rules: Vec<String>,
-}
-
-/// What a validator did in a block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Mark {
-    Proposed,
-    Signed,
-    /// Most others signed.
-    MissedAlone,
-    /// Many others did not sign either.
-    MissedWithMany,
 }

@@ -1,164 +1,114 @@
-//! The first page: what needs attention, and all networks, worst first.
+//! The first page: what needs attention, all networks, worst first, and what Mainstay has done.
 
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::{Links, Page, action, ago, dots, incident, legend, network::target_table, since, state};
-use crate::dashboard::facts::{
-    Filter, Matter, NetworkRow, Overview, Source, State, format, incidents, overview::Subject,
+use super::{
+    Links, Page, account, connected_chains, incidents, target_table,
+    widgets::{ago, countdown, dots, legend, name, prose},
+    worth,
+};
+use crate::dashboard::{
+    facts::{Filter, NetworkRow, State, format},
+    views::first::First,
 };
 
-/// Listed incidents and found targets at most.
-const INCIDENTS: usize = 5;
-const FOUND: usize = 50;
+const MOST_NETWORKS: usize = 200;
 
-pub(super) fn page(state: &State, source: &dyn Source, filter: &Filter, links: &Links) -> Page {
-    let overview = Overview::of(state, filter);
-    let headline = overview.headline();
-    let all = format::count(overview.targets, "target", "targets");
-    let found = if filter.q.trim().is_empty() { None } else { source.targets(filter, FOUND) };
+pub(super) fn draw(view: &First, state: &State, filter: &Filter, links: &Links) -> Page {
+    let now = state.now;
+    let headline = html! {
+        h1 { (view.summary) }
+        @if view.networks.is_empty() && !filter.is_set() {
+            p { "Each chain that a Network describes gets a line here. " code { "mainstay discover" } " proposes Networks and policies." }
+        } @else {
+            p.soft { (format::count(view.targets, "target", "targets")) " in " (format::count(view.networks.len(), "network", "networks")) }
+        }
+        @for paused in &view.paused { p.note { "Paused: " (prose(paused)) } }
+    };
+    let found = html! { @if let Some(found) = &view.found {
+        h2 { "Found " small { (format::count(found.count, "target", "targets")) @if found.count > found.targets.len() { ", of which these are the first" } } }
+        @if let Some(note) = &found.note { p.note { (prose(note)) } }
+        (target_table::draw(&found.targets, true, links))
+    } };
     let parts = vec![
-        (
-            "headline",
-            html! {
-                h1 { (headline) }
-                p.soft { (all) " in " (format::count(overview.networks.len(), "network", "networks")) }
-                @for paused in &overview.paused { p.note { "Paused: " (paused) } }
-            },
-        ),
-        ("search", search(filter, state)),
-        (
-            "found",
-            html! {
-                @if found.is_none() && !filter.q.trim().is_empty() {
-                    p.note { "Only targets that need attention can be found here: the names of the others are in the operator's memory." }
-                }
-                @if let Some((rows, number)) = found {
-                    h2 { "Found " small { (format::count(number, "target", "targets")) } }
-                    (target_table(&rows, links))
-                }
-            },
-        ),
-        ("attention", attention(&overview, state, links)),
-        ("networks", networks(&overview.networks, state, links)),
-        ("paths", super::connected_chains::section(state, &filter.network, links)),
-        (
-            "incidents",
-            html! {
-                h2 { "Latest incidents" }
-                (incident::table(&incidents::recent(state, filter, INCIDENTS).0, state.now, links))
-            },
-        ),
+        ("headline", headline),
+        ("attention", account::draw_matters(&view.attention, view.attention_not_listed, now, links)),
+        ("search", draw_search(filter, state)),
+        ("found", found),
+        ("networks", draw_networks(&view.networks, now, links)),
+        ("paths", connected_chains::draw(&view.paths, false, links)),
+        ("worth", worth::draw(&view.worth, filter, now, links)),
+        ("incidents", incidents::draw_table("Latest incidents", &view.incidents, now, links)),
     ];
-    Page { title: headline, parts }
+    Page { title: view.summary.clone(), parts }
 }
 
-fn search(filter: &Filter, state: &State) -> Markup {
-    let namespaces: std::collections::BTreeSet<_> =
+fn draw_search(filter: &Filter, state: &State) -> Markup {
+    let namespaces: BTreeSet<_> =
         state.policies.iter().filter_map(|policy| policy.metadata.namespace.as_deref()).collect();
-    let choice = |label: &str, name: &str, chosen: &str, all: &str, values: &[&str]| {
+    let choice = |label: &str, name: &str, chosen: &str, values: &[&str]| {
         html! {
             label { span { (label) } select name=(name) {
-                option value="" { (all) }
+                option value="" { "all" }
                 @for value in values { option value=(value) selected[chosen == *value] { (value) } }
             } }
         }
     };
-    let namespaces: Vec<_> = namespaces.into_iter().collect();
     let roles = ["FullNode", "Sentry", "Validator", "Signer", "Relayer", "Oracle"];
     html! {
         form.search role="search" {
-            label { span { "Name" } input type="search" name="q" value=(filter.q) placeholder="pod or policy"; }
-            (choice("Namespace", "namespace", &filter.namespace, "all", &namespaces))
-            (choice("Role", "role", &filter.role, "all", &roles))
-            (choice("State", "health", &filter.health, "all", &["Unhealthy", "Suspect", "Unknown", "Warning"]))
+            label.wide { span { "Name" } input type="search" name="q" value=(filter.q) placeholder="pod or policy"; }
+            (choice("Namespace", "namespace", &filter.namespace, &Vec::from_iter(namespaces)))
+            (choice("Role", "role", &filter.role, &roles))
+            (choice("State", "health", &filter.health, &["Unhealthy", "Suspect", "Unknown", "Warning", "Healthy"]))
+            @if !filter.network.is_empty() { input type="hidden" name="network" value=(filter.network); }
             button { "Show" }
         }
     }
 }
 
-pub(super) fn attention(overview: &Overview, now: &State, links: &Links) -> Markup {
-    html! {
-        h2 { "Needs attention" }
-        @if overview.matters.is_empty() && overview.more == 0 {
-            p.card.pad.soft { "Nothing. Unhealthy, suspect and unknown targets would be listed here, with what Mainstay does about them." }
-        } @else {
-            ul.attention.card { @for matter in &overview.matters { (row(matter, now, links)) } }
-            @if overview.more > 0 { p.soft { "and " (format::count(overview.more, "more target", "more targets")) ": open a network or search for a name" } }
-        }
-    }
-}
-
-fn row(matter: &Matter, now: &State, links: &Links) -> Markup {
-    let href = match &matter.subject {
-        Subject::Target { namespace, policy, pod } => links.target(namespace, policy, pod),
-        Subject::Policy { .. } | Subject::Group { .. } | Subject::Network => {
-            links.to(&["networks", &matter.network])
-        }
-    };
-    let kind = match &matter.subject {
-        Subject::Target { .. } => matter.network.clone(),
-        Subject::Policy { namespace, .. } => format!("policy in {namespace}"),
-        Subject::Group { namespace, .. } => format!("failover group in {namespace}"),
-        Subject::Network => "network".to_owned(),
-    };
-    html! {
-        li {
-            (state(matter.look, &matter.word))
-            div { a href=(href) { bdi { (matter.name()) } } " " span.soft { (kind) } }
-            div { p { (matter.evidence) } p { (action(&matter.action)) } }
-            @if let Some(at) = matter.since { (since(at, now.now)) } @else { span {} }
-        }
-    }
-}
-
-fn networks(rows: &[NetworkRow], now: &State, links: &Links) -> Markup {
-    html! {
+fn draw_networks(rows: &[NetworkRow], now: Timestamp, links: &Links) -> Markup {
+    html! { @if !rows.is_empty() {
         h2 { "Networks " small { "worst first" } }
-        @if rows.is_empty() {
-            p.card.pad.soft { "None. Each chain that a Network describes would have a line here." }
-        } @else {
-            div.card { table {
-                thead { tr { th { "Network" } th { "Targets" } th.num { "Height" } th.num { "Newest block" } th.num { "References" } th { "Next upgrade" } } }
-                tbody { @for row in rows { tr {
-                    th scope="row" { a href=(links.to(&["networks", &row.name])) { bdi { (row.name) } } span.soft { (row.chain) } }
-                    td data-label="Targets" { (dots(&row.targets)) }
-                    td.num data-quiet data-label="Height" { @if let Some(height) = row.height { (format::number(height)) } @else { span.soft { "unknown" } } }
-                    td.num data-label="Newest block" { (newest(row, now)) }
-                    td.num data-label="References" { (references(row)) }
-                    td data-label="Next upgrade" { (upgrade(row)) }
-                } } }
-            } }
-            (legend())
-        }
-    }
+        div.card { table {
+            thead { tr { th { "Network" } th { "Targets" } th.num { "Height" } th.num { "Newest block" } th.num { "References" } th { "Next upgrade" } } }
+            tbody { @for row in rows.iter().take(MOST_NETWORKS) { tr {
+                th scope="row" { a href=(links.to(&["networks", &row.name])) { (name(&row.name)) } span.soft { (name(&row.chain)) } }
+                td data-label="Targets" { (dots(&row.targets)) }
+                td.num data-quiet data-label="Height" { (draw_height(row)) }
+                td.num data-quiet data-label="Newest block" { (draw_newest_block(row, now)) }
+                td.num data-label="References" { (draw_references(row)) }
+                td data-quiet data-label="Next upgrade" { div {
+                    @if let Some(upgrade) = &row.upgrade {
+                        (name(&upgrade.name)) @if let Some(at) = upgrade.due_at.filter(|at| *at > now) { " " (countdown(at, now)) }
+                        span.soft.line { "at height " (format::number(upgrade.height)) }
+                    } @else { span.soft { "none planned" } }
+                } }
+            } } }
+        } }
+        @if rows.len() > MOST_NETWORKS { p.soft { "The worst " (MOST_NETWORKS) " of " (rows.len()) "." } }
+        (legend())
+    } }
 }
 
-pub(super) fn newest(row: &NetworkRow, now: &State) -> Markup {
+pub(super) fn draw_height(row: &NetworkRow) -> Markup {
+    html! { @if let Some(height) = row.height { (format::number(height)) } @else { "unknown" } }
+}
+
+pub(super) fn draw_newest_block(row: &NetworkRow, now: Timestamp) -> Markup {
     html! {
         @match row.risen_at {
-            Some(at) if row.stalled => { span.bad { (ago(at, now.now)) } }
-            Some(at) => { (ago(at, now.now)) }
+            Some(at) => { span.bad[row.stalled] { (ago(at, now)) } }
             None if row.height.is_some() && !row.stalled => { "in the last minute" }
-            None => { span.soft { "unknown" } }
+            None => { "unknown" }
         }
     }
 }
 
-pub(super) fn references(row: &NetworkRow) -> Markup {
-    let (answering, all) = row.references;
-    html! {
-        @if all == 0 { span.soft { "none" } }
-        @else if answering == all { (answering) " of " (all) " answer" }
-        @else { span.warn { (answering) " of " (all) " answer" } }
-    }
-}
-
-pub(super) fn upgrade(row: &NetworkRow) -> Markup {
-    html! {
-        @if let Some((name, height, left)) = &row.upgrade {
-            bdi { (name) }
-            @if let Some(left) = left { " in about " (format::duration(*left)) }
-            span.soft { "at height " (format::number(*height)) }
-        } @else { span.soft { "none planned" } }
-    }
+pub(super) fn draw_references(row: &NetworkRow) -> Markup {
+    let (answering, all) = (row.references.answering, row.references.declared);
+    html! { @if all == 0 { "none" } @else { span.warn[answering < all] { (answering) " of " (all) " answer" } } }
 }

@@ -1,153 +1,77 @@
-//! One network: its chain, and the targets of each policy.
+//! One network: what needs attention, its chain, and the targets of each policy.
 
-use crate::dashboard::describe_signer;
-use mainstay_resources::{FailoverGroup, NodeHealthPolicy};
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::{Links, Page, action, dots, first, incident, legend, state};
-use crate::dashboard::facts::{
-    Filter, Look, Overview, Source, State, Subject, TargetRow, format, incidents,
-    overview::{self, names},
+use super::{
+    Links, Page, account, blocks, connected_chains, first, incidents, partners, policies, target_table, upgrade,
+    widgets::{describe_mode, dots, name, prose},
 };
+use crate::dashboard::views::network::{NetworkView, PolicyTargets};
 
-/// Targets on one page.
-const TARGETS: usize = 200;
-const INCIDENTS: usize = 10;
-
-pub(super) fn page(
-    state: &State,
-    source: &dyn Source,
-    name: &str,
-    filter: &Filter,
-    links: &Links,
-) -> Option<Page> {
-    let filter = Filter { network: name.to_owned(), ..filter.clone() };
-    let overview = Overview::of(state, &Filter { network: name.to_owned(), ..Filter::default() });
-    let row = overview.networks.first()?;
-    let matters = overview.matters.len() + overview.more;
-    let mut whole = overview.clone();
-    whole.matters.retain(|matter| matches!(matter.subject, Subject::Network | Subject::Group { .. }));
-    whole.more = 0;
-    let facts = html! {
+pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Page {
+    let row = &view.network;
+    let head = html! {
         p.trail { a href=(links.to(&[""])) { "Networks" } " /" }
-        h1 { bdi { (row.name) } " " span.soft { (row.chain) } }
+        h1 { (name(&row.name)) " " span.soft { (name(&row.chain)) } }
+    };
+    let notes: BTreeSet<_> = view.policies.iter().filter_map(|policy| policy.details.note.as_ref()).collect();
+    let facts = html! {
         dl.facts.card {
-            div data-quiet { dt { "Height" } dd { @if let Some(height) = row.height { (format::number(height)) } @else { "unknown" } } }
-            div { dt { "Newest block" } dd { (first::newest(row, state)) } }
-            div { dt { "References" } dd { (first::references(row)) } }
-            div { dt { "Next upgrade" } dd { (first::upgrade(row)) } }
+            div data-quiet { dt { "Height" } dd { (first::draw_height(row)) } }
+            div data-quiet { dt { "Newest block" } dd { (first::draw_newest_block(row, now)) } }
+            div { dt { "References" } dd { (first::draw_references(row)) } }
             div { dt { "Targets" } dd { (dots(&row.targets)) } }
         }
+        @for reference in &view.references { @if let Some(problem) = &reference.problem {
+            p.note { "Reference " (name(&reference.name)) ": " (prose(problem)) }
+        } }
+        @for note in notes { p.note { (prose(note)) } }
     };
-    let listed = source.targets(&filter, TARGETS);
-    let targets = html! {
-        @if let Some((rows, all)) = &listed {
-            h2 { "Targets " small { (format::count(*all, "target", "targets")) } }
-            (target_table(rows, links))
-            @if *all > rows.len() { p.soft { "The first " (rows.len()) ", those that are not healthy before others. Search for a name to see another one." } }
+    let news = html! { @for (heading, message) in &view.news {
+        h2 { (heading) }
+        ul.card.pad.plain { @for part in message.split("; ") { li { (prose(part)) } } }
+    } };
+    let policies = html! {
+        @for policy in &view.policies { (draw_policy(policy, links)) }
+        @if view.policies_not_listed > 0 {
+            p.soft { "And " a href={ (links.to(&["policies"])) "?network=" (super::encode(&row.name)) } { (view.policies_not_listed) " more policies" } "." }
         }
-        (legend())
     };
-    let policies: Vec<_> = state.policies.iter().filter(|policy| policy.spec.network == name).collect();
     let parts = vec![
+        ("head", head),
+        ("attention", account::draw_matters(&view.attention, view.attention_not_listed, now, links)),
         ("facts", facts),
-        ("attention", html! { @if !whole.matters.is_empty() { (first::attention(&whole, state, links)) } }),
-        ("paths", super::connected_chains::section(state, name, links)),
-        ("outside", outside(state, name)),
-        (
-            "groups",
-            html! { @for group in state.groups.iter().filter(|of| of.spec.network == name) { (self::group(group)) } },
-        ),
-        ("policies", html! { @for policy in policies { (self::policy(state, policy, links)) } }),
-        ("targets", targets),
-        (
-            "incidents",
-            html! {
-                h2 { "Incidents" }
-                (incident::table(&incidents::recent(state, &filter, INCIDENTS).0, state.now, links))
-            },
-        ),
+        ("upgrade", upgrade::draw(view, now, links)),
+        ("groups", blocks::draw_groups(view, links)),
+        ("validators", blocks::draw_validators(view, links)),
+        ("partners", partners::draw(view, links)),
+        ("paths", connected_chains::draw(&view.paths, true, links)),
+        ("policies", policies),
+        ("news", news),
+        ("incidents", incidents::draw_table("Incidents", &view.incidents, now, links)),
     ];
-    let title = if matters > 0 {
-        format!("{matters} in {name} {} attention", if matters == 1 { "needs" } else { "need" })
-    } else {
-        name.to_owned()
+    let title = match view.attention.len() + view.attention_not_listed {
+        0 => row.name.clone(),
+        1 => format!("1 in {} needs attention", row.name),
+        matters => format!("{matters} in {} need attention", row.name),
     };
-    Some(Page { title, parts })
+    Page { title, parts }
 }
 
-/// The conditions of governance and witnesses that need no attention.
-fn outside(state: &State, name: &str) -> Markup {
-    let network = state.networks.iter().find(|network| network.metadata.name.as_deref() == Some(name));
-    let conditions =
-        || network.and_then(|network| network.status.as_ref()).into_iter().flat_map(|status| &status.conditions);
-    let sections = [
-        ("Proposals", "Open proposals"),
-        ("UpgradePlanned", "Planned upgrade"),
-        ("Forecast", "Forecast"),
-        ("Slashing", "Slashing"),
-        ("Witnessed", "Witnesses"),
-    ];
-    html! { @for (kind, title) in sections { @if let Some(condition) = conditions().find(|of| of.type_ == kind) {
-        h2 { (title) }
-        ul.card.pad.plain { @for part in condition.message.split("; ") { li { (part) } } }
-    } } }
-}
-
-/// A failover group: who signs, and who could take over.
-fn group(group: &FailoverGroup) -> Markup {
-    let (namespace, name) = names(&group.metadata);
-    let status = group.status.clone().unwrap_or_default();
+fn draw_policy(PolicyTargets { summary, details }: &PolicyTargets, links: &Links) -> Markup {
+    let counts = summary.counts;
     html! {
-        h2 { bdi { (name) } " " small { "failover group in " (namespace) } }
-        div.card.pad {
-            p { strong { (describe_signer(group)) } }
-            ul.plain { @for member in &status.members { li {
-                (member.name) ": " @if member.message.is_empty() { "ready to take over" } @else { (member.message) }
-            } } }
+        h2 { (name(&summary.name)) " " small {
+            "policy in " (name(&summary.namespace)) ", " (describe_mode(summary.mode)) "; "
+            @if counts.targets == 0 { "no pod" } @else { (counts.healthy) " of " (counts.targets) " healthy" }
+        } }
+        (target_table::draw(&details.targets, false, links))
+        @if details.count > details.targets.len() {
+            p.soft { (details.targets.len()) " of " (details.count) ", those that are not healthy first. " a href={ (links.to(&[""])) "#search" } { "Search for a name" } " to see another one." }
         }
-    }
-}
-
-/// A policy with the targets that are not healthy.
-fn policy(now: &State, policy: &NodeHealthPolicy, links: &Links) -> Markup {
-    let (namespace, name) = names(&policy.metadata);
-    let status = policy.status.clone().unwrap_or_default();
-    let counts = status.counts;
-    html! {
-        h2 { bdi { (name) } " " small { "in " (namespace) ", mode " (format!("{:?}", policy.spec.mode)) ", " (counts.healthy) " of " (counts.targets) " healthy" } }
-        @for condition in status.conditions.iter().filter(|of| of.status == "True" && !["Ready", "Healthy", "Acting", "SinksReady"].contains(&of.type_.as_str())) {
-            p.note { strong { (condition.type_) } " " (condition.message) }
-        }
-        @if status.targets.is_empty() {
-            p.card.pad.soft { "No target of this policy needs attention." }
-        } @else {
-            ul.attention.card { @for target in &status.targets { li {
-                (state(Look::of(&target.verdict), &target.verdict))
-                div { a href=(links.target(&namespace, &name, &target.pod)) { bdi { (target.pod) } } }
-                div { p { (target.why()) } p { (action(&overview::action(now, policy, target))) } }
-                @if let Some(at) = &target.since { (super::since(at.0, now.now)) } @else { span {} }
-            } } }
-        }
-    }
-}
-
-pub(super) fn target_table(rows: &[TargetRow], links: &Links) -> Markup {
-    let cell = |label: &str, value: &Option<String>| {
-        html! { td.num data-label=(label) { @if let Some(value) = value { (value) } @else { span.soft { "–" } } } }
-    };
-    html! {
-        @if rows.is_empty() {
-            p.card.pad.soft { "No target matches." }
-        } @else {
-            div.card { table {
-                thead { tr { th { "Target" } th { "Health" } th.num { "Blocks behind" } th.num { "Peers" } th.num { "Disk used" } } }
-                tbody { @for row in rows { tr {
-                    th scope="row" { a href=(links.target(&row.namespace, &row.policy, &row.pod)) { bdi { (row.pod) } } span.soft { (row.namespace) "/" (row.policy) } }
-                    td data-label="Health" { (state(Look::of(&row.health), &row.health)) }
-                    (cell("Blocks behind", &row.behind)) (cell("Peers", &row.peers)) (cell("Disk used", &row.disk))
-                } } }
-            } }
-        }
+        (policies::draw_limitations(summary))
     }
 }

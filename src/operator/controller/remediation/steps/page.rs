@@ -9,7 +9,7 @@ pub(super) struct Page;
 
 impl Perform for Page {
     async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        let alert = report::begin_with_signer(running.ctx, &running.object, report::page(&running.object));
+        let alert = report::current_page(running.ctx, &running.object);
         let key = alert.notice.dedupe_key.clone();
         match running
             .ctx

@@ -1,0 +1,172 @@
+//! The incidents of a chain as a whole: a halt, a split, and an upgrade that is near.
+
+use jiff::Timestamp;
+use mainstay_core::{
+    fleet::NetworkSnapshot,
+    signal::{Mono, Now, words::number},
+};
+use mainstay_resources::{
+    Condition, IncidentStatus, Time,
+    reported::{Activity, Attention, ConditionType},
+};
+
+use super::conditions::describe_effect;
+
+/// What the nodes of a network need at the height of an upgrade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UpgradeCare {
+    /// The height is near, and every node passes it without a person.
+    Unattended,
+    /// Mainstay switches nodes, and `UpgradeAtRisk` says what hinders that.
+    Hindered,
+    /// A person switches them, and is paged when the time has come.
+    Manual,
+}
+
+impl UpgradeCare {
+    /// Validators of other parties may take this long to switch (milliseconds).
+    pub const LONGEST_HALT: i64 = 30 * 60_000;
+}
+
+struct Words {
+    evidence: String,
+    next: &'static str,
+    attention: Attention,
+    advice: &'static str,
+}
+
+/// One for each condition that is true, the most urgent first. `has_validators`: whether a policy watches any.
+pub fn describe_chain(
+    network: &NetworkSnapshot,
+    conditions: &[Condition],
+    (care, has_validators): (UpgradeCare, bool),
+    now: Now,
+) -> Vec<IncidentStatus> {
+    use ConditionType::{ChainStalled, Diverged, UpgradeAtRisk, Upgrading};
+    let time_of = |at: Mono| Time(Timestamp::from_second(now.wall_of(at).0.div_euclid(1000)).unwrap_or_default());
+    let due_at =
+        network.next_upgrade(now.wall).filter(|(_, left)| *left > 0).map(|(_, left)| time_of(now.mono.plus(left)));
+    let describe = |kind: ConditionType| {
+        let condition = kind.find_true(conditions)?;
+        let evidence = condition.message.clone();
+        let words = match kind {
+            ChainStalled => {
+                let lasted = now.wall.0 - condition.last_transition_time.0.as_millisecond();
+                explain_stall(
+                    network,
+                    care == UpgradeCare::Unattended && lasted < UpgradeCare::LONGEST_HALT,
+                    has_validators,
+                )
+            }
+            Diverged => explain_split(evidence, network.split.as_ref().is_some_and(|split| split.decided)),
+            UpgradeAtRisk => Words {
+                evidence,
+                next: "these nodes stop at the upgrade, and a restart will not help them",
+                attention: Attention::Now,
+                advice: "give each of these nodes what the cause names",
+            },
+            _ => explain_upgrade(evidence, care),
+        };
+        let stalled_since = network.stalled_since.filter(|_| kind == ChainStalled);
+        let height = network
+            .head
+            .filter(|_| kind == ChainStalled)
+            .map(|head| format!(" at height {}", number(head.height)));
+        Some(IncidentStatus {
+            effect: format!(
+                "network {} {}{}",
+                network.plan.name,
+                describe_effect(kind),
+                height.unwrap_or_default()
+            ),
+            since: Some(stalled_since.map_or_else(|| condition.last_transition_time.clone(), time_of)),
+            condition: kind.name().into(),
+            cause_message: words.evidence,
+            activity: if words.attention == Attention::None { Activity::Waiting } else { Activity::None }
+                .name()
+                .into(),
+            next: words.next.into(),
+            next_at: due_at.clone().filter(|_| matches!(kind, UpgradeAtRisk | Upgrading)),
+            attention: words.attention.name().into(),
+            advice: words.advice.into(),
+            ..IncidentStatus::default()
+        })
+    };
+    [UpgradeAtRisk, ChainStalled, Diverged, Upgrading].into_iter().filter_map(describe).collect()
+}
+
+fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bool) -> Words {
+    let confirming = network.references.iter().filter(|(_, head)| head.is_ok()).count();
+    let next = "nothing: no node is restarted while the chain stands, as that would not help";
+    let (evidence, attention, advice) = if is_planned {
+        let evidence = "it has halted for its upgrade, and goes on when most validators run the new release";
+        (evidence.to_owned(), Attention::None, "nothing: you are paged if the halt lasts for 30 min")
+    } else if network.lacks_peers {
+        let evidence = "your nodes have no peers, so the chain may go on without them";
+        (evidence.to_owned(), Attention::Now, "check their seeds, their persistent peers and the firewall")
+    } else if confirming == 0 {
+        let evidence =
+            "your nodes get no new block; no reference shows whether the chain has halted, or they are stuck";
+        (evidence.to_owned(), Attention::Now, "compare their height with a public node's")
+    } else {
+        let evidence = format!(
+            "the chain itself has halted: with {confirming} of {} references answering, most nodes stand at this height",
+            network.references.len()
+        );
+        if has_validators {
+            (
+                evidence,
+                Attention::Now,
+                "follow the announcements of the chain: its restart may need your validator",
+            )
+        } else {
+            (
+                evidence,
+                Attention::Later,
+                "follow the announcements of the chain; your nodes may need a new release",
+            )
+        }
+    };
+    Words { evidence, next, attention, advice }
+}
+
+fn explain_split(evidence: String, has_majority: bool) -> Words {
+    let advice =
+        "compare that block with a public node's, and roll back or restore the nodes that have the wrong one";
+    if has_majority {
+        Words {
+            evidence,
+            next: "nothing: the nodes of the minority are not restarted",
+            attention: Attention::Later,
+            advice,
+        }
+    } else {
+        Words {
+            evidence,
+            next: "nothing: no node is restarted until you decide",
+            attention: Attention::Now,
+            advice,
+        }
+    }
+}
+
+fn explain_upgrade(evidence: String, care: UpgradeCare) -> Words {
+    let next = "the nodes switch to the new release when they stop at that height";
+    match care {
+        UpgradeCare::Unattended => Words {
+            evidence,
+            next,
+            attention: Attention::None,
+            advice: "nothing: you are paged if a node does not pass it",
+        },
+        UpgradeCare::Hindered => {
+            Words { evidence, next, attention: Attention::Now, advice: "prepare the nodes that will not pass it" }
+        }
+        UpgradeCare::Manual => Words {
+            evidence,
+            next: "the nodes stop at that height, and Mainstay may not switch them",
+            attention: Attention::Now,
+            advice: "install the new release on each node when it has stopped",
+        },
+    }
+}

@@ -1,0 +1,86 @@
+//! Who signs for a failover group, by its status.
+
+use std::sync::Arc;
+
+use mainstay_resources::{
+    FailoverGroup,
+    reported::{ConditionType, GroupPhase},
+};
+
+/// What the status shows of the member that was the active signer last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Signing {
+    Signs,
+    /// Its handover does not show signatures.
+    IsActive,
+    /// Its signing term is being ended.
+    MaySign,
+    Stopped,
+}
+
+/// That member; `None` before the first signing term.
+pub fn find_signer(group: &FailoverGroup) -> Option<(&str, Signing)> {
+    let status = group.status.as_ref()?;
+    let is_active = status.phase.as_deref() == Some(GroupPhase::Active.name());
+    let signing = match ConditionType::Signing.find(&status.conditions).map(|of| of.status.as_str()) {
+        Some("True") => Signing::Signs,
+        _ if is_active && ConditionType::Ready.find_true(&status.conditions).is_some() => Signing::IsActive,
+        Some("False") => Signing::Stopped,
+        _ => Signing::MaySign,
+    };
+    Some((status.holder.as_deref()?, signing))
+}
+
+/// Such as `member b signs, and no other can take over`.
+pub fn describe_signer(group: &FailoverGroup) -> String {
+    let Some(status) = &group.status else { return "it is unknown who signs".into() };
+    let Some((holder, signing)) = find_signer(group) else { return "no member signs".into() };
+    let has_standby = status.members.iter().any(|member| member.fit && member.name != holder);
+    let alone = if has_standby { "" } else { ", and no other can take over" };
+    match signing {
+        Signing::Signs => format!("member {holder} signs{alone}"),
+        Signing::IsActive => format!("member {holder} is the active signer{alone}"),
+        Signing::Stopped => "no member signs".into(),
+        Signing::MaySign => format!("member {holder} may still sign"),
+    }
+}
+
+/// The group of a pod, and whether another member does the signing.
+pub(super) fn find_group<'a>(
+    groups: &'a [Arc<FailoverGroup>],
+    namespace: &str,
+    pod: &str,
+) -> Option<(&'a FailoverGroup, bool)> {
+    groups.iter().filter(|group| group.metadata.namespace.as_deref() == Some(namespace)).find_map(|group| {
+        let member = group.spec.members.iter().find(|member| member.pod_name().as_deref() == Some(pod))?;
+        let another_signs = find_signer(group).is_some_and(|(holder, signing)| {
+            holder != member.name && matches!(signing, Signing::Signs | Signing::IsActive)
+        });
+        Some((&**group, another_signs))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn member_is_said_to_sign_only_if_its_condition_shows_that() {
+        for (signing, phase, is_fit, expected) in [
+            ("True", "Active", true, "member b signs"),
+            ("True", "Active", false, "member b signs, and no other can take over"),
+            ("Unknown", "Revoking", true, "member b may still sign"),
+            ("False", "Revoking", true, "no member signs"),
+        ] {
+            let condition = json!({"type": "Signing", "status": signing, "reason": "", "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            let members = json!([{"name": "a", "fit": is_fit}, {"name": "b", "fit": true}]);
+            let group = json!({"metadata": {}, "spec": {"network": "n", "identity": "i", "members": [], "handover": {"gate": {}}},
+                "status": {"holder": "b", "phase": phase, "members": members, "conditions": [condition]}});
+            assert_eq!(describe_signer(&serde_json::from_value(group).unwrap()), expected);
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! What the fault of a target means for its work.
+
+use mainstay_resources::{Family, policy::Role};
+use serde::{Deserialize, Serialize};
+
+use super::{Case, Cause};
+use crate::{
+    health::HealthState,
+    plan::Pace,
+    signal::{Signal, Unknown, words::number},
+};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Effect {
+    pub kind: EffectKind,
+    /// The blocks that it has missed, or that it is behind; 0 if that is unknown.
+    #[serde(default)]
+    pub blocks: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum EffectKind {
+    Down,
+    Starting,
+    NoAnswers,
+    UnreliableAnswers,
+    Errors,
+    NoBlocks,
+    Behind,
+    Diverged,
+    StoppedAtUpgrade,
+    Jailed,
+    NoSignatures,
+    NoAttestations,
+    NoVotes,
+    MissesBlocks,
+    SignsWithoutAnswers,
+    NoRelaying,
+    NoFeedUpdates,
+    LowFunds,
+    LowDisk,
+    LowMemory,
+    ClientExpires,
+    Unobserved,
+    /// Also any kind of a later version.
+    #[default]
+    #[serde(other)]
+    Fails,
+}
+
+impl From<EffectKind> for Effect {
+    fn from(kind: EffectKind) -> Self {
+        Self { kind, blocks: 0 }
+    }
+}
+
+impl Effect {
+    pub fn find(case: &Case<'_>, diagnosed: Cause) -> Self {
+        let on_node = find_effect_on_node(case, diagnosed);
+        let is_idle = !matches!(
+            on_node.kind,
+            EffectKind::LowFunds | EffectKind::ClientExpires | EffectKind::Unobserved | EffectKind::Starting
+        );
+        match case.policy.role {
+            Role::Validator => find_effect_on_validator(case, on_node),
+            Role::Relayer if is_idle => EffectKind::NoRelaying.into(),
+            Role::Oracle if is_idle => EffectKind::NoFeedUpdates.into(),
+            _ => on_node,
+        }
+    }
+
+    /// That of the breach of a rule.
+    pub const fn of_signal(signal: Signal) -> EffectKind {
+        use Signal as S;
+        match signal {
+            S::Reachable => EffectKind::NoAnswers,
+            S::RpcLatency => EffectKind::UnreliableAnswers,
+            S::Head | S::HeadAge | S::Round | S::RoundAge => EffectKind::NoBlocks,
+            S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => EffectKind::Behind,
+            S::BlockHash | S::AppHash => EffectKind::Diverged,
+            S::Jailed | S::Tombstoned => EffectKind::Jailed,
+            S::LastSignedAge | S::Signing | S::SignerAnswers | S::BeaconNodes => EffectKind::NoSignatures,
+            S::MissedBlocks | S::MissedRatio => EffectKind::MissesBlocks,
+            S::RelayBacklog | S::RelayBacklogAge | S::RelayEventsAge | S::RelayWorkers | S::RelayLag => {
+                EffectKind::NoRelaying
+            }
+            S::FeedAge | S::FeedOverdue => EffectKind::NoFeedUpdates,
+            S::WalletBalance | S::WalletRunway => EffectKind::LowFunds,
+            S::DiskUsedRatio => EffectKind::LowDisk,
+            S::MemoryUsedRatio => EffectKind::LowMemory,
+            S::ClientExpiry => EffectKind::ClientExpires,
+            S::FatalExit => EffectKind::Down,
+            _ => EffectKind::Fails,
+        }
+    }
+
+    /// Whether it says by itself if a validator signs.
+    pub const fn is_about_signatures(self) -> bool {
+        use EffectKind::{Jailed, MissesBlocks, NoAttestations, NoSignatures, NoVotes, SignsWithoutAnswers};
+        matches!(self.kind, Jailed | NoSignatures | NoAttestations | NoVotes | MissesBlocks | SignsWithoutAnswers)
+    }
+
+    /// That of several pods: the kind that most of them have, and of two such the first.
+    pub fn summarize(effects: &[Self]) -> Self {
+        let alike = |kind| effects.iter().filter(move |of| of.kind == kind);
+        let kinds = effects.iter().take(32).rev().map(|of| of.kind);
+        let kind = kinds.max_by_key(|kind| alike(*kind).count()).unwrap_or_default();
+        Self { kind, blocks: alike(kind).map(|of| of.blocks).max().unwrap_or(0) }
+    }
+
+    /// What follows the names of so many pods, such as `does not sign, 28 blocks missed`.
+    pub fn describe(self, pods: usize) -> String {
+        let (is, does_not) = if pods == 1 { ("is", "does not") } else { ("are", "do not") };
+        let blocks = format!("{} {}", number(self.blocks), if self.blocks == 1 { "block" } else { "blocks" });
+        let blocks = if pods == 1 { blocks } else { format!("up to {blocks}") };
+        let (verb, rest) = match self.kind {
+            EffectKind::NoBlocks if self.blocks > 0 => {
+                return format!("{does_not} get new blocks, {blocks} behind");
+            }
+            EffectKind::NoSignatures if self.blocks > 0 => return format!("{does_not} sign, {blocks} missed"),
+            EffectKind::Behind if self.blocks > 0 => return format!("{is} {blocks} behind"),
+            EffectKind::Down => (is, "down"),
+            EffectKind::Starting => (is, "still starting"),
+            EffectKind::NoAnswers => (does_not, "answer"),
+            EffectKind::UnreliableAnswers => (does_not, "answer reliably"),
+            EffectKind::Errors => (is, "answering with errors"),
+            EffectKind::NoBlocks => (does_not, "get new blocks"),
+            EffectKind::Behind => (is, "behind the chain"),
+            EffectKind::Diverged => (does_not, "agree with the chain"),
+            EffectKind::StoppedAtUpgrade => (is, "stopped at an upgrade"),
+            EffectKind::Jailed => (is, "out of the validator set"),
+            EffectKind::NoSignatures => (does_not, "sign"),
+            EffectKind::NoAttestations => (does_not, "attest"),
+            EffectKind::NoVotes => (does_not, "vote"),
+            EffectKind::MissesBlocks => (is, "missing many blocks"),
+            EffectKind::SignsWithoutAnswers => (is, "signing, but not answering"),
+            EffectKind::NoRelaying => (does_not, "relay"),
+            EffectKind::NoFeedUpdates => (does_not, "update the feed"),
+            EffectKind::LowFunds => (is, "running out of funds"),
+            EffectKind::LowDisk => (is, "running out of disk space"),
+            EffectKind::LowMemory => (is, "running out of memory"),
+            EffectKind::ClientExpires => (is, "about to lose a light client"),
+            EffectKind::Unobserved => (is, "not known to work"),
+            EffectKind::Fails => (does_not, "work"),
+        };
+        format!("{verb} {rest}")
+    }
+}
+
+fn find_effect_on_node(case: &Case<'_>, diagnosed: Cause) -> Effect {
+    let (symptoms, health, pod) = (case.symptoms, &case.target.facts.health, &case.symptoms.pod);
+    let is_silent = symptoms.silent_since.is_some();
+    let is_stopped = pod.terminating || (!pod.waiting_reason.is_empty() && !pod.initialises());
+    let by_rule = || {
+        let kinds: Vec<_> = health.critical().filter_map(|of| of.signal).map(Effect::of_signal).collect();
+        // A node that stands still is behind as well.
+        kinds.iter().copied().find(|kind| *kind != EffectKind::Behind).or(kinds.first().copied())
+    };
+    let kind = match diagnosed {
+        Cause::UpgradeNeeded if case.target.upgrade.stop.is_some() => EffectKind::StoppedAtUpgrade,
+        Cause::MachineLost => EffectKind::Down,
+        _ if is_stopped => EffectKind::Down,
+        Cause::Starting if is_silent || !pod.ready => EffectKind::Starting,
+        _ if matches!(symptoms.problem, Some(Unknown::Invalid(_))) => EffectKind::Errors,
+        _ if health.is_intermittent() => EffectKind::UnreliableAnswers,
+        _ if is_silent && (pod.ready || diagnosed == Cause::Hung) => EffectKind::NoAnswers,
+        _ if is_silent => EffectKind::Down,
+        _ => by_rule().unwrap_or(match diagnosed {
+            Cause::Behind => EffectKind::Behind,
+            Cause::Stalled | Cause::ChainHalted => EffectKind::NoBlocks,
+            _ if health.kind == HealthState::Unknown && symptoms.missing_delivery.is_none() => {
+                EffectKind::Unobserved
+            }
+            Cause::Starting => EffectKind::Starting,
+            _ => EffectKind::Fails,
+        }),
+    };
+    let is_lag = matches!(kind, EffectKind::NoBlocks | EffectKind::Behind);
+    Effect { kind, blocks: symptoms.lag.filter(|_| is_lag).unwrap_or(0) }
+}
+
+fn find_effect_on_validator(case: &Case<'_>, on_node: Effect) -> Effect {
+    let (policy, facts, blocks) = (case.policy, &case.target.facts, case.target.missed_blocks);
+    let shows = |kind| facts.health.critical().any(|of| of.signal.map(Effect::of_signal) == Some(kind));
+    // The member of a failover group may be a standby.
+    let cannot_sign = matches!(on_node.kind, EffectKind::Down | EffectKind::StoppedAtUpgrade)
+        && policy.escalation.failover.is_none();
+    if shows(EffectKind::Jailed) {
+        EffectKind::Jailed.into()
+    } else if facts.pace == Some(Pace::Signs) {
+        EffectKind::SignsWithoutAnswers.into()
+    } else if case.symptoms.missing_delivery.is_some() && facts.health.critical().next().is_none() {
+        EffectKind::MissesBlocks.into()
+    } else if blocks == 0 && !cannot_sign && !shows(EffectKind::NoSignatures) {
+        on_node
+    } else {
+        match policy.family {
+            Family::EthereumConsensus => EffectKind::NoAttestations.into(),
+            Family::Solana => EffectKind::NoVotes.into(),
+            _ => Effect { kind: EffectKind::NoSignatures, blocks },
+        }
+    }
+}

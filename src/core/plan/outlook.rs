@@ -1,0 +1,33 @@
+//! What is left of the escalation for a target. For display only.
+
+use super::{Facts, Guard, Step, all, current_record, ledger, next_steps};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Outlook {
+    /// The steps that may still follow, in their order.
+    pub steps: Vec<Step>,
+    /// The repairs of the policy that a guard blocks now, each with its reason.
+    pub blocked: Vec<(Step, String)>,
+}
+
+impl Outlook {
+    pub fn of(facts: &Facts<'_>) -> Self {
+        let (record, escalation) = (current_record(facts), &facts.policy.escalation);
+        let can_help = |step: &Step| {
+            let results = all(facts, *step);
+            !results.iter().any(|of| of.held.is_some() && matches!(of.guard, Guard::Exhausted | Guard::Cause))
+        };
+        let mut steps: Vec<_> = facts.target.triggers.iter().map(|trigger| trigger.step).collect();
+        let mut escalating: Vec<_> = next_steps(facts).into_iter().filter(|step| !steps.contains(step)).collect();
+        escalating.retain(|step| can_help(step) && (*step != Step::Page || !facts.target.outage.alerted));
+        escalating.sort_by_key(|step| !(*step == Step::Failover && escalation.fails_over_first()));
+        steps.extend(escalating);
+        // That a failover cannot be repeated would read as if it had failed.
+        let is_done = |step: &Step| *step == Step::Failover && ledger::attempts(&record, *step) > 0;
+        let find_reason = |step| Some((step, all(facts, step).into_iter().find_map(|result| result.held)?.why));
+        Self {
+            steps,
+            blocked: escalation.repairs().filter(|step| !is_done(step)).filter_map(find_reason).collect(),
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Counts the incidents that have ended, as the dashboard and reports group them.
+
+use std::{sync::Arc, time::Duration};
+
+use jiff::{SignedDuration, Timestamp};
+use mainstay_analysis::{
+    foresight::float,
+    incidents::{History, Incident, Outcome},
+};
+use mainstay_resources::{NodeHealthPolicy, NodeRemediation, reported::Cause};
+
+use super::{context::Context, report::timestamp};
+use crate::server::{IncidentEnd, Metrics};
+
+const EVERY: Duration = Duration::from_secs(30);
+/// An incident is counted this long after its end: a page about the former signer may follow a failover.
+const SETTLES_WITHIN: SignedDuration = SignedDuration::from_mins(3);
+const ENDS: [Outcome; 3] = [Outcome::Repaired, Outcome::RepairedOnRequest, Outcome::OperatorAlerted];
+
+/// Runs until it is cancelled.
+pub(super) async fn follow(ctx: Arc<Context>) {
+    // Begin at 0, so that the first incident is an increase.
+    for (cause, outcome) in Cause::ALL.iter().flat_map(|cause| ENDS.map(|outcome| (*cause, outcome))) {
+        drop(ctx.metrics.incidents.get_or_create(&label(cause, outcome)));
+    }
+    let mut counted_until = None;
+    loop {
+        tokio::time::sleep(EVERY).await;
+        let now = timestamp(mainstay_core::signal::Wall(ctx.now().server.0));
+        let until = now.saturating_sub(SETTLES_WITHIN).unwrap_or(now);
+        // Only the leader counts, so that the replicas can be added up.
+        if let Some(from) = counted_until.filter(|_| ctx.leads()) {
+            count(&ctx, from, until);
+        }
+        counted_until = counted_until.max(Some(until));
+    }
+}
+
+/// Those that ended after `from`, and no later than `until`.
+fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
+    let is_new = |at: Timestamp| from < at && at <= until;
+    let has_changed = |entry: &&Arc<NodeRemediation>| {
+        entry.status.iter().filter_map(|status| status.timeline.last()).any(|last| is_new(last.at.0))
+    };
+    let has_ended_page = |policy: &&Arc<NodeHealthPolicy>| {
+        let mut pages = policy.status.iter().flat_map(|status| &status.paged_incidents);
+        pages.any(|page| page.until.as_ref().is_some_and(|at| is_new(at.0)))
+    };
+    let (journal, policies) = (ctx.stores.remediations.list(), ctx.stores.policies.list());
+    let of_steps = journal.iter().filter(has_changed).map(|entry| &entry.spec.network);
+    let of_pages = policies.iter().filter(has_ended_page).map(|policy| &policy.spec.network);
+    for network in of_steps.chain(of_pages).collect::<std::collections::BTreeSet<_>>() {
+        if ctx.is_foreign(network) {
+            continue;
+        }
+        let incidents = History::default().group(
+            journal.iter().filter(|entry| entry.spec.network == *network).map(AsRef::as_ref),
+            policies.iter().filter(|policy| policy.spec.network == *network).map(AsRef::as_ref),
+        );
+        incidents.iter().filter(|of| of.ended.is_some_and(is_new)).for_each(|of| note(&ctx.metrics, of));
+    }
+}
+
+fn note(metrics: &Metrics, incident: &Incident) {
+    let cause = incident.account.cause.unwrap_or(Cause::Unknown);
+    metrics.incidents.get_or_create(&label(cause, incident.outcome)).inc();
+    metrics.pages_avoided.inc_by(incident.page_avoided.into());
+    if let Some(seconds) = incident.seconds_to_recover.filter(|_| incident.outcome == Outcome::Repaired) {
+        metrics.incident_repair.observe(float(seconds));
+    }
+}
+
+const fn label(cause: Cause, outcome: Outcome) -> IncidentEnd {
+    let outcome = match outcome {
+        Outcome::Repaired => "repaired",
+        Outcome::RepairedOnRequest => "repaired_on_request",
+        Outcome::OperatorAlerted => "paged",
+        Outcome::Unverified => "unverified",
+    };
+    IncidentEnd { cause: cause.name(), outcome }
+}

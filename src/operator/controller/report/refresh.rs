@@ -1,0 +1,70 @@
+//! Keeps the numbers in a status current, without a write for each of their changes.
+
+use mainstay_resources::{IncidentStatus, Time, policy::NodeHealthPolicyStatus, reported::ConditionType};
+
+/// A little less than the longest time between two reconciles (milliseconds).
+const DURING_AN_INCIDENT: u64 = 25_000;
+/// A warning may last for weeks.
+const OTHERWISE: u64 = 300_000;
+
+/// Whether to write a status that was last written `age` milliseconds ago.
+pub(super) fn is_due(next: &NodeHealthPolicyStatus, known: &NodeHealthPolicyStatus, age: u64) -> bool {
+    age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT }
+        || remove_numbers(next.clone()) != remove_numbers(known.clone())
+}
+
+/// The two clocks are read one after the other, so the same instant may fall into another second; and estimates waver.
+pub(super) fn keep_times(incidents: &mut [IncidentStatus], known: &[IncidentStatus]) {
+    let keep = |time: &mut Option<Time>, before: &Option<Time>, within: u64| {
+        if time.iter().zip(before).any(|(time, before)| time.0.as_second().abs_diff(before.0.as_second()) < within)
+        {
+            time.clone_from(before);
+        }
+    };
+    for incident in incidents {
+        let is_same = |of: &&IncidentStatus| {
+            of.condition == incident.condition && of.replicas.first() == incident.replicas.first()
+        };
+        if let Some(before) = known.iter().find(is_same) {
+            keep(&mut incident.since, &before.since, 3);
+            keep(&mut incident.next_at, &before.next_at, if incident.condition.is_empty() { 3 } else { 60 });
+        }
+    }
+}
+
+fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus {
+    let clear =
+        |text: &mut String| *text = text.split(' ').filter(|word| !word.contains(char::is_numeric)).collect();
+    for target in &mut status.targets {
+        [&mut target.evidence, &mut target.cause_message, &mut target.guard_message].into_iter().for_each(clear);
+        target.until = None;
+        for guard in &mut target.holding {
+            clear(&mut guard.message);
+            guard.until = None;
+        }
+    }
+    for incident in &mut status.incidents {
+        let IncidentStatus { effect, cause_message, next, .. } = incident;
+        [effect, cause_message, next].into_iter().for_each(clear);
+        (incident.next_at, incident.observed_at) = (None, None);
+    }
+    let down = status.conditions.iter_mut().filter(|of| of.type_ == ConditionType::Down.name());
+    down.for_each(|condition| clear(&mut condition.message));
+    status
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn new_words_are_written_at_once_and_new_numbers_after_a_while() {
+        let status = |effect: &str| serde_json::from_value(json!({"incidents": [{"effect": effect}]})).unwrap();
+        let known = status("a is 5 blocks behind");
+        assert!(!is_due(&status("a is 9 blocks behind"), &known, 2_000));
+        assert!(is_due(&status("a is 9 blocks behind"), &known, 30_000));
+        assert!(is_due(&status("a is down"), &known, 0));
+    }
+}

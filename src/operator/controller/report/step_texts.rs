@@ -1,0 +1,124 @@
+//! The alerts and messages about remediations.
+
+use jiff::Timestamp;
+use mainstay_analysis::incidents::{Account, History, StepState, TakenStep};
+use mainstay_core::{
+    cause::label,
+    plan::{RecordedEvidence, Step},
+};
+use mainstay_resources::{NodeRemediation, Phase, reported::Activity};
+
+use super::{
+    incidents::describe_outage_of,
+    remediation::{labels, uid},
+};
+use crate::{
+    controller::context::Context,
+    notify::{Alert, Notice, Severity},
+};
+
+/// The alert about a step that waits for approval: one key for each replica of the workload.
+pub(super) fn question(object: &NodeRemediation, sinks: &[String]) -> Alert {
+    alert(object, sinks, format!("{}/{}/approval", object.spec.policy.uid, object.spec.target.slot))
+}
+
+/// The alert of a step `page`, to the sinks in its journal entry.
+pub(super) fn page(object: &NodeRemediation) -> Alert {
+    let spec = &object.spec;
+    let sinks = spec.action.page.as_ref().map_or(&[][..], |page| &page.sinks);
+    alert(object, sinks, format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object)))
+}
+
+/// The same with what is known of its outage now.
+pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
+    let mut alert = page(object);
+    if let Some(account) = describe_outage_of(ctx, object) {
+        write(&mut alert.notice, object, &account, super::timestamp(ctx.now().wall));
+    }
+    alert
+}
+
+/// The alert about a step whose outcome is unknown: Mainstay does not try again.
+pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
+    alert(object, sinks, format!("{}/{:?}", uid(object), object.phase()))
+}
+
+/// The message about a step that was accepted or has ended.
+pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -> Notice {
+    let journal = ctx.stores.remediations.list();
+    let mut account = History::describe_step(object, journal.iter().map(AsRef::as_ref)).account;
+    let step = TakenStep::of(object);
+    let spec = step.step.spec();
+    let has_recovered = step.state == StepState::Done && spec.recovers && !spec.moves_the_work;
+    if !has_recovered && let Some(current) = describe_outage_of(ctx, object) {
+        account.context = current.context;
+        account.advice = "nothing: you are paged if Mainstay cannot repair it".into();
+    }
+    if step.state != StepState::Running && !has_recovered && account.activity == Activity::None {
+        account.add_context(&format!("Result of the {}: {}.", spec.words.noun, step.message));
+    }
+    let title = if has_recovered && account.cause.is_some() {
+        let cause = account.cause.map(label).unwrap_or_default();
+        format!("{} works again: {} ({cause})", step.pod, spec.words.done)
+    } else {
+        let mut result =
+            if step.state == StepState::Running { spec.words.doing.to_owned() } else { step.summarize() };
+        result[..1].make_ascii_uppercase();
+        format!("{result}: {}", account.title())
+    };
+    Notice {
+        dedupe_key: format!("{}/{:?}", uid(object), object.phase()),
+        severity: Severity::Notify,
+        title,
+        text: account.to_text(now) + &add_change(object),
+        cause: find_cause(object),
+        labels: labels(object),
+        starts_at: now,
+    }
+}
+
+/// Gives the alert of a remediation the words of an account.
+pub(super) fn write(notice: &mut Notice, object: &NodeRemediation, account: &Account, now: Timestamp) {
+    let (spec, namespace) = (&object.spec, object.metadata.namespace.as_deref().unwrap_or_default());
+    let text = super::alert_texts::describe(account, namespace, &spec.policy.name, now);
+    (notice.title, notice.text) = match &spec.action.page {
+        // Without a recorded decision, its own text is all that is known.
+        Some(page) if spec.by_hand() || account.evidence.is_empty() => {
+            (account.title(), format!("{}\n{text}", page.text))
+        }
+        None if object.phase() == Phase::AwaitingApproval => {
+            (format!("{}: {}", account.title(), TakenStep::of(object).summarize()), text + &add_change(object))
+        }
+        _ => (account.title(), text),
+    };
+}
+
+/// For a step whose changes depend on more than the policy.
+pub(super) fn describe_change(object: &NodeRemediation) -> Option<String> {
+    let step = Step::of(&object.spec.action).spec();
+    (step.describe)(&object.spec.action).filter(|_| step.is_planned)
+}
+
+fn add_change(object: &NodeRemediation) -> String {
+    describe_change(object).map(|change| format!("\nChange: {change}")).unwrap_or_default()
+}
+
+fn find_cause(object: &NodeRemediation) -> Option<mainstay_resources::reported::Cause> {
+    RecordedEvidence::of(&object.spec.decision).diagnosis.map(|diagnosis| diagnosis.cause)
+}
+
+/// With the words of the recorded decision.
+fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Alert {
+    let began = object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
+    let mut notice = Notice {
+        dedupe_key,
+        severity: Severity::Page,
+        title: String::new(),
+        text: String::new(),
+        cause: find_cause(object),
+        labels: labels(object),
+        starts_at: began,
+    };
+    write(&mut notice, object, &History::describe_step(object, []).account, began);
+    Alert { sinks: sinks.to_vec(), notice }
+}

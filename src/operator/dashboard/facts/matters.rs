@@ -1,0 +1,266 @@
+//! PURE. What needs attention in one policy, one network or one failover group.
+
+use std::collections::BTreeSet;
+
+use mainstay_analysis::incidents::{Account, History, signer::describe_signer};
+use mainstay_core::steps::Step;
+use mainstay_resources::{
+    Condition, FailoverGroup, Network, NodeHealthPolicy, NodeRemediation,
+    reported::{Attention, ConditionType},
+};
+use serde::Serialize;
+
+use super::{State, names, networks::size};
+
+/// How a state is shown, worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Look {
+    Unhealthy,
+    Suspect,
+    Unknown,
+    Repairing,
+    Healthy,
+}
+
+/// Something that needs attention.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Matter {
+    pub look: Look,
+    /// The state in a word.
+    #[serde(rename = "state")]
+    pub word: String,
+    #[serde(flatten)]
+    pub subject: Subject,
+    pub network: String,
+    /// The first of its pods.
+    pub pods: Vec<String>,
+    /// The number of all of them.
+    pub pod_count: usize,
+    pub account: Account,
+    /// The policy of the failing pod that its pods need.
+    #[serde(skip)]
+    pub caused_by: String,
+}
+
+/// What a matter is about.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind")]
+pub enum Subject {
+    #[serde(rename = "Pod")]
+    Target {
+        namespace: String,
+        policy: String,
+        pod: String,
+    },
+    #[serde(rename = "NodeHealthPolicy")]
+    Policy {
+        namespace: String,
+        policy: String,
+    },
+    #[serde(rename = "FailoverGroup")]
+    Group {
+        namespace: String,
+        name: String,
+    },
+    Network,
+}
+
+impl Look {
+    pub fn of(health: &str) -> Self {
+        match health {
+            "Unhealthy" => Self::Unhealthy,
+            "Suspect" => Self::Suspect,
+            "Healthy" => Self::Healthy,
+            _ => Self::Unknown,
+        }
+    }
+
+    /// The name of its style.
+    pub const fn class(self) -> &'static str {
+        match self {
+            Self::Unhealthy => "unhealthy",
+            Self::Suspect => "suspect",
+            Self::Unknown => "unknown",
+            Self::Repairing => "repairing",
+            Self::Healthy => "healthy",
+        }
+    }
+}
+
+impl Matter {
+    pub(super) fn new((look, word): (Look, &str), subject: Subject, network: &str, account: Account) -> Self {
+        let pods: Vec<_> = if let Subject::Target { pod, .. } = &subject { vec![pod.clone()] } else { Vec::new() };
+        let (word, network) = (word.to_owned(), network.to_owned());
+        Self { look, word, subject, network, pod_count: pods.len(), pods, account, caused_by: String::new() }
+    }
+
+    fn of_condition(subject: Subject, (name, network): (&str, &str), condition: &Condition) -> Option<Self> {
+        let account = Account::of_condition(name, condition)?;
+        let kind = if condition.status == "True" { &condition.type_ } else { &condition.reason };
+        Some(Self::new((look_of(&account), &split_words(kind)), subject, network, account))
+    }
+
+    pub fn name(&self) -> &str {
+        match &self.subject {
+            Subject::Target { pod, .. } => pod,
+            Subject::Policy { policy, .. } => policy,
+            Subject::Group { name, .. } => name,
+            Subject::Network => &self.network,
+        }
+    }
+}
+
+/// `open_steps`: the remediations that have not ended.
+pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&NodeRemediation]) -> Vec<Matter> {
+    use ConditionType::{
+        Conflict, Invalid, MemoryExhausted, PortMismatch, RolloutStopped, RunningOut, StormActive, TelemetryLost,
+    };
+    let ((namespace, name), network) = (names(&policy.metadata), &policy.spec.network);
+    let Some(status) = &policy.status else { return Vec::new() };
+    let of_policy = || Subject::Policy { namespace: namespace.into(), policy: name.into() };
+    let of_pod = |pod: &str| Subject::Target { namespace: namespace.into(), policy: name.into(), pod: pod.into() };
+    let mut matters = Vec::new();
+    for (incident, account) in Account::list_of_policy(policy, state.remediations.iter().map(AsRef::as_ref)) {
+        let shown = match incident.health.as_str() {
+            "Healthy" => (Look::Repairing, "Recovering"),
+            health => (Look::of(health), health),
+        };
+        matters.push(Matter {
+            pods: incident.pods.clone(),
+            pod_count: size(incident.count.unwrap_or(0)),
+            caused_by: incident.caused_by.clone(),
+            ..Matter::new(shown, incident.pods.first().map_or_else(of_policy, |pod| of_pod(pod)), network, account)
+        });
+    }
+    let has_incidents = !matters.is_empty();
+    let mut covered: BTreeSet<_> =
+        status.incidents.iter().flat_map(|of| of.pods.iter().chain(&of.replicas)).collect();
+    for entry in open_steps.iter().filter(|of| Some(&of.spec.policy.uid) == policy.metadata.uid.as_ref()) {
+        let target = &entry.spec.target;
+        if Step::of(&entry.spec.action) != Step::Pull
+            && !covered.contains(&target.slot)
+            && covered.insert(&target.pod)
+        {
+            let account = History::describe_step(entry, state.remediations.iter().map(AsRef::as_ref)).account;
+            matters.push(Matter::new((Look::Repairing, "Repairing"), of_pod(&target.pod), network, account));
+        }
+    }
+    let is_counted = |cause: &str| {
+        status.incidents.iter().any(|of| of.cause == cause && size(of.count.unwrap_or(0)) > of.pods.len())
+    };
+    for target in status.targets.iter().filter(|of| !covered.contains(&of.pod) && !is_counted(&of.cause)) {
+        let shown = match target.verdict.as_str() {
+            "Healthy" => (Look::Suspect, "Warning"),
+            health => (Look::of(health), health),
+        };
+        matters.push(Matter::new(
+            shown,
+            of_pod(&target.pod),
+            network,
+            Account::of_target(target, policy.spec.mode),
+        ));
+    }
+    // An incident says what blocks its steps.
+    let is_reported =
+        |condition: &&Condition| match (ConditionType::parse(&condition.type_), condition.status.as_str()) {
+            (Some(ConditionType::Healthy), "False") => status.counts.targets == 0 && !has_incidents,
+            (Some(TelemetryLost | StormActive), "True") => !has_incidents,
+            (Some(RunningOut | PortMismatch | Conflict | Invalid | MemoryExhausted | RolloutStopped), "True") => {
+                true
+            }
+            _ => false,
+        };
+    let label = format!("policy {namespace}/{name}");
+    let conditions = status.conditions.iter().filter(is_reported);
+    matters.extend(
+        conditions.filter_map(|condition| Matter::of_condition(of_policy(), (&label, network), condition)),
+    );
+    matters
+}
+
+/// All that concerns one upgrade is one matter.
+pub(super) fn list_of_network(network: &Network) -> Vec<Matter> {
+    use ConditionType::{ChainStalled, UpgradeAtRisk, UpgradeUnprepared, Upgrading};
+    let name = names(&network.metadata).1;
+    let Some(status) = &network.status else { return Vec::new() };
+    let holds = |kind: ConditionType| kind.find_true(&status.conditions).is_some();
+    let is_repeated = |kind: ConditionType| match kind {
+        ChainStalled => holds(UpgradeAtRisk) && holds(Upgrading),
+        Upgrading => holds(UpgradeAtRisk) || holds(ChainStalled),
+        UpgradeUnprepared => holds(UpgradeAtRisk),
+        _ => false,
+    };
+    let conditions = status.conditions.iter().filter(|of| of.status == "True");
+    let matters = conditions.filter(|of| !ConditionType::parse(&of.type_).is_some_and(is_repeated)).filter_map(
+        |condition| {
+            let general = Matter::of_condition(Subject::Network, (&format!("network {name}"), name), condition)?;
+            let Some(incident) = status.incidents.iter().find(|of| of.condition == condition.type_) else {
+                return Some(general);
+            };
+            let account = Account::of_status(incident);
+            Some(Matter { look: look_of(&account), account, ..general })
+        },
+    );
+    matters.collect()
+}
+
+pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
+    use ConditionType::{Blocked, DuplicateKey, Invalid, Unlatched};
+    let (namespace, name) = names(&group.metadata);
+    let conditions = group.status.as_ref().map_or(&[][..], |status| &status.conditions);
+    let describe = |kind: ConditionType| {
+        let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
+        let label = format!("failover group {namespace}/{name}");
+        let mut matter =
+            Matter::of_condition(subject, (&label, &group.spec.network), kind.find_true(conditions)?)?;
+        matter.account.add_context(&format!("At present {}.", describe_signer(group)));
+        if kind == Unlatched {
+            "No finalizer".clone_into(&mut matter.word);
+        }
+        Some(matter)
+    };
+    [Blocked, Invalid, DuplicateKey, Unlatched].into_iter().filter_map(describe).collect()
+}
+
+/// The health of a pod that a policy selects, by its status alone, and why.
+pub fn infer_health<'a>(policy: &'a NodeHealthPolicy, pod: &str) -> (&'a str, &'a str) {
+    let Some(status) = &policy.status else {
+        return ("Unknown", "the policy has no status: check that Mainstay runs, and manages this namespace");
+    };
+    let listed = status.targets.iter().filter(|of| of.verdict != "Healthy").count();
+    if let Some(target) = status.targets.iter().find(|target| target.pod == pod) {
+        (&target.verdict, &target.evidence)
+    } else if status.observed_generation < policy.metadata.generation {
+        ("Unknown", "the status is older than the last change of the policy")
+    } else if status.counts.healthy == 0 {
+        ("Unknown", "the status does not list it, and has no healthy target")
+    } else if size(status.counts.targets - status.counts.healthy) > listed {
+        ("Unknown", "the status lists only some of the targets that are not healthy")
+    } else {
+        ("Healthy", "no rule fires, so no step is needed")
+    }
+}
+
+const fn look_of(account: &Account) -> Look {
+    match account.attention {
+        Attention::Now => Look::Unhealthy,
+        Attention::Later => Look::Suspect,
+        Attention::None => Look::Repairing,
+    }
+}
+
+/// `ChainStalled` as `Chain stalled`.
+fn split_words(kind: &str) -> String {
+    let mut words = String::new();
+    for c in kind.chars() {
+        if c.is_ascii_uppercase() && !words.is_empty() {
+            words.push(' ');
+            words.push(c.to_ascii_lowercase());
+        } else {
+            words.push(c);
+        }
+    }
+    words
+}
