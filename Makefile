@@ -18,7 +18,7 @@ WITHOUT_TESTS = api local-cluster test-support
 # Many tests wait most of their time, so more run at once than there are cores. Still more would starve the compiler.
 TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 4 $(FILTER)
 
-.PHONY: help demo demo-cluster demo-failover down image dist test test-unit test-integration suites suite test-slow test-long release-check bench lint generate
+.PHONY: help demo demo-cluster demo-failover down image dist test test-unit test-integration suites suite test-slow test-long release-check bench lint generate pictures
 
 help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
@@ -94,3 +94,6 @@ lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and
 
 generate: ## Writes the CRDs, the pins of released names and the generated pages of docs/.
 	@scripts/generate
+
+pictures: ## Draws the pictures of README from a drill, in Chromium.
+	@scripts/suites run bench-pictures

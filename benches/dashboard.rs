@@ -28,6 +28,7 @@ use tokio::net::TcpListener;
 const NETWORKS: usize = 50;
 const POLICIES: usize = 4;
 const PODS: usize = 50;
+const INCIDENTS: usize = 2_000;
 const VISITORS: u32 = 10;
 const MEASURED: Duration = Duration::from_secs(20);
 
@@ -47,7 +48,8 @@ async fn main() {
     run.abort();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let url = format!("http://localhost:{}", listener.local_addr().unwrap().port());
-    tokio::spawn(server.serve(listener));
+    tokio::spawn(server.clone().serve(listener));
+    add_journal(&server, &url).await;
     let folder = tempfile::tempdir().unwrap();
     let kubeconfig = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "x",
@@ -79,8 +81,12 @@ async fn main() {
         );
         if dashboard {
             let address = format!("http://127.0.0.1:{}", ports[1]);
+            let bytes: f64 = read_metric(&metrics, "mainstay_signal_history_bytes ").await.unwrap();
+            println!("the last hour of the signals: {:.1} MB", bytes / 1e6);
             load("/metrics", &metrics).await;
             load("first page", &format!("{address}/")).await;
+            load("first page as JSON", &format!("{address}/api/")).await;
+            load("page of a target", &format!("{address}/targets/n/network-0-0/network-0-0-0")).await;
             load("page of a network", &format!("{address}/networks/network-0")).await;
             let objects = "/apis/mainstay.dev/v1alpha1/nodehealthpolicies";
             load("for comparison, the policies as JSON", &format!("{url}{objects}")).await;
@@ -155,20 +161,46 @@ fn fleet(port: u16) -> ApiServer {
     server
 }
 
+/// Restarts of the last days, each with its recorded decision.
+async fn add_journal(server: &ApiServer, url: &str) {
+    let example: Value = serde_json::from_str(include_str!("../examples/report/journal.json")).unwrap();
+    let (policies, client) =
+        (server.list("mainstay.dev", "v1alpha1", "nodehealthpolicies"), reqwest::Client::new());
+    for number in 0..INCIDENTS {
+        let (mut entry, policy) = (example["items"][0].clone(), &policies[number % policies.len()]);
+        let meta = &policy["metadata"];
+        let pod = format!("{}-{}", meta["name"].as_str().unwrap(), number / policies.len());
+        let began = jiff::Timestamp::now() - Duration::from_secs(250 * (number as u64 + 1));
+        entry["metadata"] = json!({"name": pod, "namespace": "n"});
+        entry["spec"]["network"] = policy["spec"]["network"].clone();
+        entry["spec"]["policy"] = json!({"name": meta["name"], "uid": meta["uid"], "generation": 1});
+        (entry["spec"]["target"]["pod"], entry["spec"]["target"]["slot"]) = (json!(pod), json!(pod));
+        entry["spec"]["breachAt"] = json!(began.as_millisecond());
+        let last = json!({"phase": "Succeeded", "reason": "Healthy", "at": began + Duration::from_secs(200)});
+        let status = json!({"status": {"phase": "Succeeded", "reason": "Healthy", "timeline": [last]}});
+        server.create(entry).unwrap_or_else(|refusal| panic!("{}", refusal.message));
+        let request =
+            client.patch(format!("{url}/apis/mainstay.dev/v1alpha1/namespaces/n/noderemediations/{pod}/status"));
+        let request = request.header("content-type", "application/merge-patch+json").body(status.to_string());
+        request.send().await.unwrap().error_for_status().unwrap();
+    }
+}
+
+async fn read_metric(url: &str, series: &str) -> Option<f64> {
+    let page = reqwest::get(url).await.ok()?.text().await.ok()?;
+    page.lines().find_map(|line| line.strip_prefix(series))?.parse().ok()
+}
+
 /// Waits until every target was observed.
 async fn healthy(metrics: &str) {
     let begun = Instant::now();
     loop {
-        let page = match reqwest::get(metrics).await {
-            Ok(answer) => answer.text().await.unwrap_or_default(),
-            Err(_) => String::new(),
-        };
-        let line = page.lines().find_map(|line| line.strip_prefix("mainstay_targets{verdict=\"Healthy\"} "));
-        if line.and_then(|count| count.parse().ok()) == Some(NETWORKS * POLICIES * PODS) {
+        let count = read_metric(metrics, "mainstay_targets{verdict=\"Healthy\"} ").await.unwrap_or(0.0);
+        if count >= (NETWORKS * POLICIES * PODS) as f64 {
             return;
         }
-        assert!(begun.elapsed() < Duration::from_secs(400), "{line:?} targets are healthy");
-        eprintln!("{} targets are healthy", line.unwrap_or("no"));
+        assert!(begun.elapsed() < Duration::from_secs(400), "{count} targets are healthy");
+        eprintln!("{count} targets are healthy");
         tokio::time::sleep(Duration::from_secs(10)).await;
     }
 }
@@ -180,9 +212,12 @@ async fn load(what: &str, url: &str) {
         let begun = Instant::now();
         bytes = reqwest::get(url).await.unwrap().bytes().await.unwrap().len();
         times.push(begun.elapsed());
+        // Requests within half a second share their work.
+        tokio::time::sleep(Duration::from_millis(600)).await;
     }
     times.sort();
-    println!("{what}: {:.0} kB in {:.0} ms (median of 10)", bytes as f64 / 1e3, times[5].as_secs_f64() * 1e3);
+    let [median, longest] = [times[5], times[9]].map(|time| time.as_secs_f64() * 1e3);
+    println!("{what}: {:.0} kB in {median:.0} ms (median of 10), at most {longest:.0} ms", bytes as f64 / 1e3);
 }
 
 /// The processor time of an update: with open pages, less the time without.

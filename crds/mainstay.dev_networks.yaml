@@ -363,6 +363,79 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              incidents:
+                description: What is wrong with the chain now, the most urgent first.
+                items:
+                  description: What is wrong now, in the words of its alert. Replicas that stop working together, for one cause, are one incident.
+                  properties:
+                    activity:
+                      description: 'What Mainstay does: `Repairing`, `Waiting`, `Blocked` or `None`.'
+                      type: string
+                    advice:
+                      description: What that person has to do.
+                      type: string
+                    attention:
+                      description: 'When a person has to act: `Now`, `Later` or `None`.'
+                      type: string
+                    cause:
+                      description: Its cause, such as `Hung`, `DiskFull` or `UpgradeNeeded`.
+                      type: string
+                    causeMessage:
+                      description: The evidence for the cause, in plain words.
+                      type: string
+                    causedBy:
+                      description: The policy of the failing pod that its pods need.
+                      type: string
+                    condition:
+                      description: 'Of a network: the type of the condition that it explains.'
+                      type: string
+                    context:
+                      description: What still works.
+                      type: string
+                    count:
+                      description: The number of its replicas.
+                      format: int32
+                      type: integer
+                    effect:
+                      description: What does not work, such as `val-0 does not sign, 28 blocks missed`.
+                      type: string
+                    health:
+                      description: The worst health state of its pods.
+                      type: string
+                    next:
+                      description: What comes next, or why nothing does.
+                      type: string
+                    nextAt:
+                      description: When that is due; for a repair or a guard, when it ends.
+                      format: date-time
+                      type: string
+                    observedAt:
+                      description: When its evidence was read.
+                      format: date-time
+                      type: string
+                    pods:
+                      description: Their pods, which may be gone.
+                      items:
+                        type: string
+                      type: array
+                    replicas:
+                      description: Its replicas, at most 32.
+                      items:
+                        type: string
+                      type: array
+                    since:
+                      description: When it began.
+                      format: date-time
+                      type: string
+                    steps:
+                      description: The steps that may still follow, in their order.
+                      items:
+                        type: string
+                      type: array
+                  required:
+                  - effect
+                  type: object
+                type: array
               lastUpgrade:
                 description: The last planned upgrade that the chain has reached.
                 properties:

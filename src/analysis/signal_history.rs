@@ -98,7 +98,11 @@ impl SignalHistory {
                 }
             });
             if !is_healthy || replica.step == FINE || now.since(replica.sampled_at) >= COARSE / 2 {
-                replica.note(&history.signals, |signal| target.micros(signal), now);
+                // A node that is polled just after a block is ahead of the network's last known head.
+                let read = |signal| {
+                    target.micros(signal).map(|value| if signal == Signal::HeadLag { value.max(0) } else { value })
+                };
+                replica.note(&history.signals, read, now);
             }
         }
         history.replicas.retain(|_, replica| {

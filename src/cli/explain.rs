@@ -113,7 +113,7 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
             explanations.push(Explanation {
                 namespace: found.policy.metadata.namespace.clone().unwrap_or_default(),
                 text: live::explain(&found, target.as_deref(), style)?,
-                data: live::to_data(&found, target.as_deref()),
+                data: live::to_data(&found, target.as_deref(), style.now),
                 is_unwatched: false,
             });
         }

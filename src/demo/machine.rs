@@ -427,7 +427,11 @@ impl signer::Chain for Machines {
     }
 
     fn signed(&self, signature: Signature) {
+        let reaches_the_chain = self.is_connected(&signature.member);
         let mut state = self.state();
+        if reaches_the_chain {
+            state.votes.note_signature(signature.height);
+        }
         if state.signatures.last() != Some(&signature) {
             state.signatures.push(signature);
         }

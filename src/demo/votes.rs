@@ -4,6 +4,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use sha2::{Digest, Sha256};
 
+use crate::machine::IDENTITY;
+
 /// Validators of other operators, which always vote.
 const OTHERS: usize = 16;
 
@@ -13,9 +15,12 @@ pub(super) struct Votes {
     changes: Arc<BTreeMap<String, Vec<(u64, bool)>>>,
 }
 
-/// The public key of a validator.
+/// The public key of a validator. That of the signers is in the name of their identity.
 pub(super) fn key(name: &str) -> Vec<u8> {
-    Sha256::digest(name).to_vec()
+    let Some((_, key)) = name.split_once('.').filter(|_| name == IDENTITY) else {
+        return Sha256::digest(name).to_vec();
+    };
+    (0..key.len()).step_by(2).filter_map(|at| u8::from_str_radix(&key[at..at + 2], 16).ok()).collect()
 }
 
 impl Votes {
@@ -32,6 +37,18 @@ impl Votes {
         {
             changes.push((height + 1, votes));
         }
+    }
+
+    /// The validator with a standby votes only for the blocks that one of its signers has signed.
+    pub fn note_signature(&mut self, height: u64) {
+        self.add(IDENTITY, height);
+        let Some(changes) = Arc::make_mut(&mut self.changes).get_mut(IDENTITY) else { return };
+        match changes.last() {
+            Some((from, false)) if *from > height => return,
+            Some((from, false)) if *from == height => drop(changes.pop()),
+            _ => changes.push((height, true)),
+        }
+        changes.push((height + 1, false));
     }
 
     /// The last height up to this one that a validator voted for.
@@ -69,5 +86,15 @@ mod tests {
         let missed: Vec<_> =
             (1_005..1_020).filter(|height| votes.at(*height).contains(&("val-0".into(), false))).collect();
         assert_eq!(missed, [1_011, 1_012, 1_013]);
+    }
+
+    #[test]
+    fn signers_miss_the_blocks_between_their_signatures() {
+        let mut votes = Votes::default();
+        for height in [1_000, 1_001, 1_001, 1_004] {
+            votes.note_signature(height);
+        }
+        let misses = |height: &u64| votes.at(*height).contains(&(IDENTITY.into(), false));
+        assert_eq!((990..1_006).filter(misses).collect::<Vec<_>>(), [1_002, 1_003, 1_005]);
     }
 }

@@ -14,9 +14,9 @@ const patiently = { timeout: PATIENCE };
 async function checkFailover(address) {
   const story = await open(`${address}/`);
   await story.evaluate(() => (window.isKept = true));
-  const matter = story.locator(".matter", { hasText: "signer-a-0" });
-  await matter.waitFor(patiently);
-  await checkPage("failover-network", `${address}/networks/cosmos`, [".matter", "#groups .box", "#validators svg"]);
+  const matter = story.locator(".matter", { hasText: "signer-a-0 does not" });
+  await matter.getByText("Failing over").waitFor(patiently);
+  await checkPage("failover-network", `${address}/networks/cosmos`, [".matter", "#groups .box", "#validators .strip"]);
   await checkPage("failover-first", `${address}/`, [".matter"]);
   await matter.getByText("member b signs").waitFor(patiently);
   await matter.getByText("failed over").waitFor(patiently);
@@ -28,7 +28,7 @@ async function checkFailover(address) {
   );
   await checkPage("failed-over-first", `${address}/`, [".matter", "#worth .card"]);
   await checkPage("failed-over-network", `${address}/networks/cosmos`, ["#groups .box"]);
-  await checkPage("failed-over-target", target, [".steps", "#blocks svg", ".charts svg"]);
+  await checkPage("failed-over-target", target, [".steps", "#blocks .strip", ".charts svg"]);
   await checkPage("failed-over-incident", incident, [".steps"]);
   await checkPage("search", `${address}/?q=geth`, ["#found table"]);
   await checkPage("policies", `${address}/policies`);

@@ -33,6 +33,7 @@ await run(async () => {
   });
   await play("repair-resync", async (drill, { first, targets }) => {
     await drill.playUntil("/", hasStep("resync", "running"));
+    await drill.play(20);
     await checkPage("resync-first", first, [".matter"]);
     await checkPage("resync-target", `${targets}/nodes-1`, [".steps .running", ".steps .ahead", ".charts svg"]);
     await drill.playUntil("/", (view) => view.worth.ended === 1 && view.attention.length === 0);

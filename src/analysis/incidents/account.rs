@@ -19,6 +19,8 @@ use crate::format;
 pub(super) const SLACK: SignedDuration = SignedDuration::from_secs(5);
 /// A repair that ended this long before an incident may explain why no attempt is left.
 const RECENT: SignedDuration = SignedDuration::from_hours(1);
+/// After the start of a pod, or of Mainstay.
+const FIRST_ANSWERS_WITHIN: SignedDuration = SignedDuration::from_mins(2);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -92,7 +94,7 @@ impl Account {
     ) -> Self {
         let mut account = Self::of_status(status);
         let since = account.since.unwrap_or_default().saturating_sub(SLACK).unwrap_or_default();
-        let mut repaired_at = None;
+        let mut earlier = None;
         for entry in journal {
             let (step, is_own) = (Step::of(&entry.spec.action), status.replicas.contains(&entry.spec.target.slot));
             // The target of a switch is the node that works.
@@ -100,11 +102,15 @@ impl Account {
             if is_related && (created(entry) >= since || !entry.phase().is_final()) {
                 account.done.push(TakenStep::of(entry));
             } else if is_own && step.disrupts() && entry.phase() == Phase::Succeeded {
-                repaired_at = repaired_at.max(Some(changed(entry)).filter(|at| at.duration_until(since) < RECENT));
+                let repair = (changed(entry), step.spec().words.noun);
+                earlier = earlier.max(Some(repair).filter(|(at, _)| at.duration_until(since) < RECENT));
             }
         }
-        if let Some(at) = repaired_at {
-            account.add_context(&format!("An earlier fault was repaired at {}.", format::clock(at)));
+        if let Some((at, noun)) = earlier {
+            account.add_context(&format!(
+                "The {noun} that ended at {} had repaired it for a time.",
+                format::clock(at)
+            ));
         }
         let is_shared = |of: &&PagedIncident| of.replicas.iter().any(|replica| status.replicas.contains(replica));
         let page = paged.iter().filter(is_shared).rfind(|of| of.paged_at.0 >= since);
@@ -125,10 +131,15 @@ impl Account {
     }
 
     /// A target that is part of no incident: it still works, or an earlier version has written the status.
-    pub fn of_target(target: &TargetStatus, mode: Mode) -> Self {
+    pub fn of_target(target: &TargetStatus, mode: Mode, now: Timestamp) -> Self {
         let step = Step::ALL.into_iter().find(|step| step.name() == target.next);
         let noun = step.map_or("next step", |step| step.spec().words.noun);
+        let is_new = target.verdict == "Unknown"
+            && target.since.as_ref().is_some_and(|since| since.0.duration_until(now) < FIRST_ANSWERS_WITHIN);
+        let awaits_upgrade = step == Some(Step::Upgrade) && target.cause.is_empty();
         let (effect, attention) = match target.verdict.as_str() {
+            _ if awaits_upgrade => ("waits for its new release", Attention::None),
+            _ if is_new => ("is not known to work yet", Attention::None),
             "Healthy" => ("works, with a warning", Attention::Later),
             "Suspect" => ("may be failing", Attention::None),
             "Unhealthy" => ("does not work", Attention::Now),
@@ -138,6 +149,8 @@ impl Account {
             (Activity::Blocked, format!("the {noun} is blocked: {}", target.guard_message))
         } else if !target.next.is_empty() {
             (Activity::Repairing, format!("the {noun} is under way"))
+        } else if is_new {
+            (Activity::Waiting, "Mainstay waits for its answers".to_owned())
         } else if mode == Mode::Observe {
             (Activity::None, super::next::ONLY_OBSERVES.to_owned())
         } else if target.verdict == "Suspect" {
@@ -152,7 +165,7 @@ impl Account {
         Self {
             // That of a healthy target is the start of its health.
             since: target.since.as_ref().map(|at| at.0).filter(|_| !is_healthy),
-            cause: Cause::parse(&target.cause),
+            cause: if awaits_upgrade { Some(Cause::UpgradeNeeded) } else { Cause::parse(&target.cause) },
             evidence: if target.cause.is_empty() { &target.evidence } else { &target.cause_message }.clone(),
             activity,
             next,

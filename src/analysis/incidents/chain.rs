@@ -63,22 +63,19 @@ pub fn describe_chain(
                 evidence,
                 next: "these nodes stop at the upgrade, and a restart will not help them",
                 attention: Attention::Now,
-                advice: "give each of these nodes what the cause names",
+                advice: "make the change that the cause names, before the upgrade",
             },
             _ => explain_upgrade(evidence, care),
         };
         let stalled_since = network.stalled_since.filter(|_| kind == ChainStalled);
+        let effect =
+            if kind == Upgrading && due_at.is_none() { "is being upgraded" } else { describe_effect(kind) };
         let height = network
             .head
             .filter(|_| kind == ChainStalled)
             .map(|head| format!(" at height {}", number(head.height)));
         Some(IncidentStatus {
-            effect: format!(
-                "network {} {}{}",
-                network.plan.name,
-                describe_effect(kind),
-                height.unwrap_or_default()
-            ),
+            effect: format!("network {} {}{}", network.plan.name, effect, height.unwrap_or_default()),
             since: Some(stalled_since.map_or_else(|| condition.last_transition_time.clone(), time_of)),
             condition: kind.name().into(),
             cause_message: words.evidence,

@@ -72,12 +72,12 @@ impl<'a> PolicyOutages<'a> {
         let mut members: Vec<_> = all
             .filter(|(_, outage, of)| outage.fails() || outage.urgency.is_some() || of.open_step.is_some())
             .collect();
-        members.sort_by_key(|(_, outage, _)| (outage.diagnosis.cause.name(), outage.since));
+        members.sort_by_key(|(_, outage, _)| (outage.diagnosis.cause.name(), outage.fault_since));
         let mut incidents: Vec<Vec<Member<'a>>> = Vec::new();
         for member in members {
             let belongs = |first: &Outage| {
                 first.diagnosis.cause == member.1.diagnosis.cause
-                    && member.1.since.since(first.since) <= TOGETHER.unsigned_abs() * 1000
+                    && member.1.fault_since.since(first.fault_since) <= TOGETHER.unsigned_abs() * 1000
             };
             match incidents.last_mut().filter(|last| belongs(last[0].1)) {
                 Some(last) => last.push(member),
@@ -149,7 +149,7 @@ impl<'a> PolicyOutages<'a> {
                 effect.describe(members.len())
             ),
             context: self.describe_context(members, effect),
-            since: members.iter().map(|(_, outage, _)| outage.since).min().map(|since| self.time_of(since)),
+            since: members.iter().map(|(_, outage, _)| outage.fault_since).min().map(|since| self.time_of(since)),
             observed_at: Some(self.time_of(self.now.mono)),
             replicas: listed.iter().map(|(replica, ..)| (*replica).to_owned()).collect(),
             pods,
@@ -247,7 +247,7 @@ impl<'a> PolicyOutages<'a> {
     fn describe_context(&self, members: &[Member<'a>], effect: Effect) -> String {
         let any = |test: fn(&Outage) -> bool| members.iter().any(|(_, outage, _)| test(outage));
         let ((working, all), name) = (self.outages.count_working(), self.name());
-        let (it, gets) = if members.len() == 1 { ("it", "it gets") } else { ("them", "the others get") };
+        let (it, gets) = if members.len() == 1 { ("it", "It gets") } else { ("them", "They get") };
         let group = find_group(self.groups, &self.policy.id.namespace, &members[0].1.pod);
         let others = match (group, self.policy.role) {
             (Some((group, _)), _) => {
@@ -265,13 +265,13 @@ impl<'a> PolicyOutages<'a> {
             (_, role) => {
                 let requests = match role {
                     Role::FullNode if any(|of| of.fails() && of.gets_requests) => {
-                        format!(", but clients still reach {it}")
+                        format!("Clients still reach {it}. ")
                     }
-                    Role::FullNode => format!(", and {gets} no requests"),
+                    Role::FullNode => format!("{gets} no requests. "),
                     _ => String::new(),
                 };
                 format!(
-                    "{working} of {all} pods of policy {name} {}{requests}.",
+                    "{requests}{working} of {all} pods of policy {name} {}.",
                     if working == 1 { "works" } else { "work" }
                 )
             }

@@ -19,6 +19,7 @@ use super::{
     name_pods,
     next::Next,
     steps::{changed, created, instant},
+    switches::add_switches,
 };
 
 /// How reports name the journal as a source.
@@ -42,6 +43,8 @@ pub struct Incident {
     /// When its work was done again, if that is known.
     pub ended: Option<Timestamp>,
     pub outcome: Outcome,
+    /// Whether its steps were taken on pods that worked, as on request. It then counts for nothing in [`Worth`](super::Worth).
+    pub planned: bool,
     /// Whether it needed a repair, and got one without a page or a person.
     pub page_avoided: bool,
     pub account: Account,
@@ -106,8 +109,9 @@ impl History {
         let policies: BTreeMap<_, _> =
             policies.into_iter().map(|of| (of.metadata.uid.as_deref().unwrap_or_default(), of)).collect();
         let mut known = std::mem::take(self);
-        let mut all = Vec::new();
+        let (mut all, mut switches) = (Vec::new(), Vec::new());
         for mut entries in replicas(journal) {
+            switches.extend(entries.iter().filter(|entry| Step::of(&entry.spec.action) == Step::SwitchUpstream));
             entries.retain(|entry| is_about_a_fault(entry));
             let policy = entries.first().and_then(|first| policies.get(first.spec.policy.uid.as_str()));
             for entries in entries.chunk_by(|before, next| continues(before, next)) {
@@ -143,6 +147,7 @@ impl History {
             rest = later;
         }
         incidents.sort_by_key(|incident| incident.began);
+        add_switches(&mut incidents, &switches, &policies.values().copied());
         incidents
     }
 
@@ -359,6 +364,7 @@ fn describe(together: &[ReplicaSteps<'_>], policy: Option<&NodeHealthPolicy>) ->
         began: first.began,
         ended,
         outcome,
+        planned: first.effect.is_none() && is_unpaged,
         page_avoided: outcome == Outcome::Repaired
             && is_unpaged
             && first.effect.is_some()
@@ -388,13 +394,15 @@ fn describe_record(together: &[ReplicaSteps<'_>], pods: &[String], ended: Option
     let effect = match first.effect {
         Some(_) => format!("{subject} {}", Effect::summarize(&effects).describe(pods.len())),
         None if entry.spec.by_hand() => format!("{subject}: {noun} on request"),
+        None if Step::of(&entry.spec.action) == Step::SwitchUpstream => format!("{subject} becomes the upstream"),
         None => format!("{subject}: planned {noun}"),
     };
     let RecordedEvidence { diagnosis, trigger, rules, .. } = &*first.evidence;
     let of_rule = rules.first().map(|(_, evidence)| evidence);
     let evidence = diagnosis.as_ref().map(|of| &of.evidence).or(trigger.as_ref()).or(of_rule);
     let mut account = Account {
-        since: Some(first.began),
+        // The journal has whole seconds, and the length of the incident is rounded.
+        since: first.began.round(jiff::Unit::Second).ok(),
         until: ended,
         cause: first.cause,
         evidence: evidence.cloned().unwrap_or_default(),
@@ -439,6 +447,7 @@ fn describe_page(policy: &NodeHealthPolicy, page: &PagedIncident) -> Incident {
         began,
         ended,
         outcome: Outcome::OperatorAlerted,
+        planned: false,
         page_avoided: false,
         account: find_current(Some(policy).filter(|_| ended.is_none()), (replica, page.paged_at.0), [])
             .unwrap_or(recorded),

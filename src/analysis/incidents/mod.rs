@@ -12,6 +12,7 @@ mod next;
 mod paged;
 pub mod signer;
 mod steps;
+mod switches;
 #[cfg(test)]
 mod tests;
 mod worth;
@@ -24,6 +25,7 @@ pub use history::{History, Incident, JOURNAL, Outcome};
 pub use paged::note_pages;
 pub(crate) use steps::created;
 pub use steps::{StepState, TakenStep};
+pub use switches::find_upstream_policy;
 pub use worth::{Recurrence, Worth};
 
 /// Replicas with one cause that stop working within this time (seconds) are one incident.

@@ -118,9 +118,11 @@ pub(super) fn describe(steps: &[TakenStep], now: Timestamp) -> Option<String> {
     let is_taken = |of: &&TakenStep| !matches!(of.state, StepState::AwaitsApproval | StepState::Withdrawn);
     let taken: Vec<_> = steps.iter().filter(is_taken).filter(|of| !of.is_a_page()).collect();
     let first = taken.first()?;
-    let has_several_pods = taken.iter().any(|of| of.pod != first.pod);
+    // The result of a switch names its pod.
+    let is_named = |of: &TakenStep| of.step != Step::SwitchUpstream;
+    let has_several_pods = taken.iter().any(|of| of.pod != first.pod && is_named(of));
     let describe_one = |of: &TakenStep| {
-        let pod = if has_several_pods { format!("{}: ", of.pod) } else { String::new() };
+        let pod = if has_several_pods && is_named(of) { format!("{}: ", of.pod) } else { String::new() };
         let moves_the_work =
             matches!(of.step.spec().verification, Verification::Handover) || of.step == Step::SwitchUpstream;
         let result = if moves_the_work && of.state == StepState::Done {

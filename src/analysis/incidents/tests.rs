@@ -43,7 +43,8 @@ fn all_steps_on_pods_that_failed_together_are_one_incident() {
         step("c", "restart", (500, 700), "Succeeded"),
         step("b", "restart", (900, 1_100), "Succeeded"),
     ]);
-    let summary: Vec<_> = incidents.iter().map(|of| (of.pods.join(" "), of.steps.len(), of.seconds_to_recover)).collect();
+    let summary: Vec<_> =
+        incidents.iter().map(|of| (of.pods.join(" "), of.steps.len(), of.seconds_to_recover)).collect();
     assert_eq!(summary, [("a b".into(), 3, Some(620)), ("c".into(), 1, Some(220)), ("b".into(), 1, Some(220))]);
 }
 
@@ -77,7 +78,8 @@ fn every_step_is_in_exactly_one_incident() {
             })
             .collect();
         let incidents = group(&journal);
-        let mut listed: Vec<_> = incidents.iter().flat_map(|of| &of.steps).map(|of| of.remediation.clone()).collect();
+        let mut listed: Vec<_> =
+            incidents.iter().flat_map(|of| &of.steps).map(|of| of.remediation.clone()).collect();
         let mut names: Vec<_> = journal.iter().filter_map(|of| of.metadata.name.clone()).collect();
         listed.sort();
         names.sort();

@@ -45,7 +45,7 @@ pub struct Recurrence {
 impl Worth {
     pub fn of<'a>(incidents: impl IntoIterator<Item = &'a Incident>) -> Self {
         let (mut worth, mut times, mut causes) = (Self::default(), Vec::new(), BTreeMap::new());
-        for incident in incidents {
+        for incident in incidents.into_iter().filter(|incident| !incident.planned) {
             worth.incidents += 1;
             worth.pages_avoided += usize::from(incident.page_avoided);
             worth.paged += usize::from(incident.account.paged_at().is_some());

@@ -98,7 +98,7 @@ async fn gather_one(client: &Client, policy: NodeHealthPolicy, journal: &[NodeRe
 
 /// Explains the policy, or only one of its targets.
 pub fn explain(found: &Found, target: Option<&str>, style: Style) -> Result<String, LiveError> {
-    let accounts = list_accounts(found, target);
+    let accounts = list_accounts(found, target, style.now);
     if let (Some(pod), true) = (target, accounts.is_empty()) {
         return Err(LiveError::NoTarget(found.policy.name_any(), pod.to_owned()));
     }
@@ -117,7 +117,7 @@ pub fn explain_for_pod(found: &Found, pod: &str, style: Style) -> String {
         Mode::Enforce => "it takes every step that no guard blocks",
     };
     let _ = writeln!(page, "  {mode}\n");
-    if let Some(account) = list_accounts(found, Some(pod)).first() {
+    if let Some(account) = list_accounts(found, Some(pod), style.now).first() {
         return page + &describe(found, account, Some(pod), style);
     }
     let (health, why) = infer_health(&found.policy, pod);
@@ -133,13 +133,13 @@ pub fn explain_for_pod(found: &Found, pod: &str, style: Style) -> String {
 }
 
 /// One for each incident and for each other listed target, with its pods.
-fn list_accounts(found: &Found, pod: Option<&str>) -> Vec<(Account, Vec<String>)> {
+fn list_accounts(found: &Found, pod: Option<&str>, now: jiff::Timestamp) -> Vec<(Account, Vec<String>)> {
     let incidents = Account::list_of_policy(&found.policy, &found.remediations);
     let mut accounts: Vec<_> =
         incidents.into_iter().map(|(incident, account)| (account, incident.pods.clone())).collect();
     for target in list_targets(found, None) {
         if accounts.iter().all(|(_, pods)| !pods.contains(&target.pod)) {
-            accounts.push((Account::of_target(target, found.policy.spec.mode), vec![target.pod.clone()]));
+            accounts.push((Account::of_target(target, found.policy.spec.mode, now), vec![target.pod.clone()]));
         }
     }
     accounts.retain(|(_, pods)| pod.is_none_or(|pod| pods.iter().any(|of| of == pod)));
@@ -157,7 +157,7 @@ fn describe(found: &Found, (account, pods): &(Account, Vec<String>), only: Optio
 }
 
 /// The explanation of the policy, or only of what concerns one pod, as JSON and YAML have it.
-pub fn to_data(found: &Found, pod: Option<&str>) -> Value {
+pub fn to_data(found: &Found, pod: Option<&str>, now: jiff::Timestamp) -> Value {
     let (spec, status) = (&found.policy.spec, found.policy.status.clone().unwrap_or_default());
     let attempts = |pod: &str| list_attempts(found, pod).into_iter().map(step::to_data).collect::<Vec<_>>();
     let describe = |of: &&TargetStatus| {
@@ -175,7 +175,7 @@ pub fn to_data(found: &Found, pod: Option<&str>) -> Value {
         "kind": "NodeHealthPolicy", "namespace": found.policy.namespace(), "name": found.policy.name_any(),
         "network": spec.network, "role": spec.role, "mode": spec.mode,
         "counts": status.counts, "conditions": status.conditions, "outages": status.outages,
-        "incidents": list_accounts(found, pod).into_iter().map(|(account, _)| account).collect::<Vec<_>>(), "targets": targets,
+        "incidents": list_accounts(found, pod, now).into_iter().map(|(account, _)| account).collect::<Vec<_>>(), "targets": targets,
         "warnings": Vec::from_iter(&found.experimental),
     })
 }

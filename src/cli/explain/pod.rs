@@ -32,7 +32,7 @@ pub async fn explain(client: &Client, pod: &Pod, style: live::Style) -> Result<E
     }
     let data = json!({
         "kind": "Pod", "namespace": namespace, "name": name, "notes": notes,
-        "policies": policies.iter().map(|found| live::to_data(found, Some(&name))).collect::<Vec<_>>(),
+        "policies": policies.iter().map(|found| live::to_data(found, Some(&name), style.now)).collect::<Vec<_>>(),
     });
     Ok(Explanation { namespace, text, data, is_unwatched: policies.is_empty() })
 }

@@ -47,3 +47,26 @@ fn report_says_when_its_filter_matches_no_step() {
     assert!(written("--network cosmoshub").contains("only of other networks"));
     assert!(!written("--network cosmos").contains("only of other networks"));
 }
+
+#[test]
+fn last_days_end_now() {
+    let count = |days: u8| {
+        let report: Value = serde_json::from_str(&written(&format!("--days {days} -o json"))).unwrap();
+        ["incidents", "ended", "pagesAvoided"].map(|figure| report["worth"][figure].clone())
+    };
+    assert_eq!([count(1), count(7), count(31)], [[0, 0, 0], [1, 1, 0], [3, 2, 1]]);
+}
+
+#[test]
+fn text_of_nodes_and_users_stays_text() {
+    const HOSTILE: &str = "<img src=x> [a](b) @all | *c*";
+    let journal = std::fs::read_to_string("examples/report/journal.json").unwrap();
+    let words = ["its port does not answer", "is healthy and", "full-nodes", "cosmos", "b is the active signer"];
+    let journal = words.iter().fold(journal, |text, words| text.replace(words, &format!("{words} {HOSTILE}")));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, journal).unwrap();
+    let line = Line::parse_from(["report", "--verbose", "--journal", file.path().to_str().unwrap()]);
+    let markdown = page(&line.args, "2026-12-02T00:00:00Z".parse().unwrap()).unwrap();
+    let rest = markdown.replace(r"\<img src=x\> \[a\](b) `@all` \| \*c\*", "");
+    assert!(markdown.len() > rest.len() + 500 && !rest.contains("img") && !rest.contains("@all"), "{rest}");
+}

@@ -179,13 +179,13 @@ pub const fn advice(cause: Cause) -> &'static str {
         Cause::Upstream => "check the peers or RPC endpoints that it reads from, and give it others",
         Cause::Partner => "repair its signer or its execution client, and the connection to it",
         Cause::MachineLost => {
-            "repair the machine, or remove its Node once it is off; never start a second signer before that"
+            "repair the machine, or remove its Node once it is off; for a validator, start no second signer before that"
         }
         Cause::DiskFull => "enlarge the volume, or prune the data",
         Cause::OutOfMemory => "raise the container's memory limit, or reduce its caches",
-        Cause::DataCorrupt => "restore the data from a snapshot; keep a validator's signing state as it is",
+        Cause::DataCorrupt => "restore the data from a snapshot; for a validator, keep its signing state",
         Cause::WrongState => {
-            "compare its release with the chain's, then roll back or restore its data; keep a validator's signing state"
+            "compare its release with the chain's, then roll back or restore its data; for a validator, keep its signing state"
         }
         Cause::UpgradeNeeded => "install the release that the chain needs",
         Cause::BadRelease => {

@@ -29,6 +29,8 @@ const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
     pub since: Mono,
+    /// What a person is shown as its start: later than `since` if the replica had only been starting then.
+    pub fault_since: Mono,
     /// Its pod. Fixed by the first alert, whose labels must not change.
     pub pod: String,
     /// The diagnosis that explains most; `current` may be that of a replacement that starts.
@@ -72,6 +74,7 @@ impl Outage {
     pub(super) fn begin(since: Mono, pod: &str, diagnosis: Diagnosis) -> Self {
         Self {
             since,
+            fault_since: since,
             pod: pod.to_owned(),
             current: diagnosis.clone(),
             diagnosis,
@@ -117,7 +120,12 @@ impl Outage {
 
     pub(super) fn enter(&mut self, state: State, now: Mono) {
         match (self.state == State::Working, state == State::Working) {
-            (true, false) => (self.failures, self.state_since) = (self.failures.saturating_add(1), now),
+            (true, false) => {
+                if self.failures == 1 && self.diagnosis.depth() == 0 && self.urgency.is_none() {
+                    self.fault_since = now;
+                }
+                (self.failures, self.state_since) = (self.failures.saturating_add(1), now);
+            }
             (false, true) => {
                 let failed = Some(self.in_state(now)).filter(|failed| *failed >= RELAPSE).unwrap_or(0);
                 (self.failed_before, self.state_since) = (self.failed_before + failed, now);

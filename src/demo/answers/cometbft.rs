@@ -8,12 +8,6 @@ use sha2::{Digest, Sha256};
 use super::Node;
 use crate::{chain::Software, machine::IDENTITY, votes};
 
-/// The public key in the name of the identity.
-fn key() -> Vec<u8> {
-    let (_, key) = IDENTITY.split_once('.').unwrap_or_default();
-    (0..key.len()).step_by(2).filter_map(|at| u8::from_str_radix(&key[at..at + 2], 16).ok()).collect()
-}
-
 /// The address of a key: the first twenty bytes of its hash.
 fn hash_of(key: &[u8]) -> String {
     to_hex(&Sha256::digest(key)[..20])
@@ -43,7 +37,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
         }
         // The signers' key has so little power that the chain continues without it.
         "/validators" => json!({"total": "2", "validators": [
-            {"address": hash_of(&self::key()), "voting_power": "10"}, {"address": "00", "voting_power": "90"}]})
+            {"address": hash_of(&votes::key(IDENTITY)), "voting_power": "10"}, {"address": "00", "voting_power": "90"}]})
         .to_string(),
         "/commit" => {
             let height = query.strip_prefix("height=")?.parse().ok().filter(|height| *height <= head)?;
@@ -95,7 +89,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
 
 fn status(node: &Node) -> String {
     let (key, power) = match node.software {
-        Software::Signer => (key(), 10),
+        Software::Signer => (votes::key(IDENTITY), 10),
         Software::CometBft { signs: true } => (votes::key(&node.name), 10),
         _ => (Vec::new(), 0),
     };

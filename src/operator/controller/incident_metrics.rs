@@ -57,7 +57,10 @@ fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
             journal.iter().filter(|entry| entry.spec.network == *network).map(AsRef::as_ref),
             policies.iter().filter(|policy| policy.spec.network == *network).map(AsRef::as_ref),
         );
-        incidents.iter().filter(|of| of.ended.is_some_and(is_new)).for_each(|of| note(&ctx.metrics, of));
+        incidents
+            .iter()
+            .filter(|of| !of.planned && of.ended.is_some_and(is_new))
+            .for_each(|of| note(&ctx.metrics, of));
     }
 }
 

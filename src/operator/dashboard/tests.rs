@@ -171,7 +171,10 @@ async fn text_from_outside_stays_text_on_every_page() {
     for address in PAGES {
         let (code, page) = get(&state, address).await;
         assert_eq!(code, 200, "{address}");
-        assert!(!page.contains("<img") && !page.contains("<b id") && !page.contains(['\u{1b}', '\u{202e}']), "{address}");
+        assert!(
+            !page.contains("<img") && !page.contains("<b id") && !page.contains(['\u{1b}', '\u{202e}']),
+            "{address}"
+        );
         assert!(page.contains("&lt;img src=x") || address == "/policies", "{address}");
     }
     let text = text(&state);

@@ -95,6 +95,7 @@ pub struct Metrics {
     pub heartbeat: Real,
     pub heartbeat_period: Real,
     pub oldest_reconcile: Real,
+    pub signal_history: Real,
     pub heal: Heal,
     inner: Arc<Inner>,
 }
@@ -154,6 +155,11 @@ impl Default for Metrics {
             heartbeat: counted(r, "heartbeat_timestamp_seconds", "Unix time of the last accepted heartbeat"),
             heartbeat_period: counted(r, "heartbeat_period_seconds", "Interval between heartbeats"),
             oldest_reconcile: counted(r, "oldest_reconcile_seconds", "Age of the oldest running reconcile"),
+            signal_history: counted(
+                r,
+                "signal_history_bytes",
+                "Memory of the last hour of the signals, for charts",
+            ),
             heal: registered(
                 r,
                 "heal_seconds",

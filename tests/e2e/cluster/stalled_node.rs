@@ -177,7 +177,8 @@ fn steps(scenario: &Scenario) -> Vec<String> {
 fn explained(scenario: &Scenario) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
     command.env("KUBECONFIG", state().join("kubeconfig"));
-    run(command.args(["explain", "nhp/follower", "-n", &scenario.namespace]), None).expect("an explanation")
+    run(command.args(["explain", "nhp/follower", "--verbose", "-n", &scenario.namespace]), None)
+        .expect("an explanation")
 }
 
 #[test]
@@ -232,7 +233,7 @@ fn node_that_stalls_after_every_restart_ends_in_a_page() {
     println!("{explanation}");
     for words in [
         "follower-0  Unhealthy",
-        "head stuck at",
+        "its head is stuck at",
         "in this incident: 1 times out of rotation, 2 restarts, an alert was delivered",
         "attempt 1 reroute: Succeeded",
         "attempt 2 restart: ",

@@ -21,8 +21,10 @@ const WITH_FLOATS: &[&str] = &[
     "core/signal/float.rs",
     "analysis/anomalies.rs",
     "analysis/foresight/",
+    "analysis/incidents/worth.rs",
     "analysis/recording/",
     "analysis/report/",
+    "analysis/signal_history.rs",
 ];
 
 /// The lease is the election's own, and commands act with the caller's credentials. `decoders.rs` exports no kind.

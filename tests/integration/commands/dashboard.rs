@@ -10,7 +10,8 @@ use super::fleet::{HEALTHY, HUNG, ObservedFleet};
 #[tokio::test(start_paused = true)]
 async fn healthy_target_is_reached_and_a_missing_one_is_named() {
     let observed = ObservedFleet::start(1).await;
-    let mut dashboard = observed.cli.command(&["dashboard", "--port", "0"]).stdout(Stdio::piped()).spawn().unwrap();
+    let mut dashboard =
+        observed.cli.command(&["dashboard", "--port", "0"]).stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(dashboard.stdout.take().unwrap()).lines();
     let line = lines.next_line().await.unwrap().unwrap();
     let address = line.split(' ').next().unwrap();
@@ -25,7 +26,10 @@ async fn healthy_target_is_reached_and_a_missing_one_is_named() {
     }
     for pod in ["full-nodes-7", "unwatched-0"] {
         let (code, answer) = get(&format!("/targets/chain/full-nodes/{pod}")).await;
-        assert!(code == 404 && answer["error"].as_str().unwrap().contains(&format!("has no target {pod}")), "{answer}");
+        assert!(
+            code == 404 && answer["error"].as_str().unwrap().contains(&format!("has no target {pod}")),
+            "{answer}"
+        );
     }
     assert_eq!(get("/?q=nodes-0").await.1["found"]["targets"][0]["pod"], HEALTHY);
     let network = get("/").await.1["networks"][0]["name"].clone();

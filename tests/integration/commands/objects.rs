@@ -77,6 +77,11 @@ async fn explain_says_why_a_pod_is_acted_on_or_not() {
     let ObservedFleet { cli, operator, fleet: _fleet } = ObservedFleet::start(1).await;
     operator.kill();
     let output = run_in_namespace(&cli, &format!("explain pod/{HUNG}")).await;
+    output
+        .assert_prints(0, "full-nodes-1 does not answer (hung process)")
+        .assert_prints(0, "the restart waits for approval");
+    assert!(!output.stdout.contains("AwaitingApproval"), "{output:?}");
+    let output = run_in_namespace(&cli, &format!("explain pod/{HUNG} --verbose")).await;
     output.assert_prints(0, "full-nodes-1  Unhealthy").assert_prints(0, "restart: AwaitingApproval");
     let output = cli.run_line(&format!("explain pod {HEALTHY} -A")).await;
     output.assert_prints(0, "namespace chain\n").assert_prints(0, "full-nodes-0  Healthy\n  no rule fires");

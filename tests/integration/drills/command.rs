@@ -1,11 +1,15 @@
 //! The command: its exit codes, its outputs, and the user's own policy.
 
-use std::{fs, process::Command};
+use std::{
+    fs,
+    process::{Command, Stdio},
+};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
-use crate::commands::runner::PROGRAM;
+use crate::commands::runner::{Cli, PROGRAM};
 
 const DRILLS: &str = "
 {name: hung, about: a, workloads: [{name: nodes, pods: 3}], events: [{fault: hung, endedBy: [restart]}], expect: repair, for: 100s}
@@ -69,4 +73,30 @@ fn failed_drill_exits_with_1_and_an_unknown_one_with_2() {
     );
     let (code, _, stderr) = drill(&["typo"]);
     assert!(code == 2 && stderr.contains("mainstay drill --list"), "{stderr}");
+}
+
+#[tokio::test]
+async fn dashboard_of_a_drill_has_a_switched_upstream_and_its_restarted_client_as_one_incident() {
+    let mut command = Cli::without_cluster().command(&["drill", "relayer-upstream-stalls", "--dashboard=0"]);
+    let mut drill = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let (mut typed, mut printed) =
+        (drill.stdin.take().unwrap(), BufReader::new(drill.stdout.take().unwrap()).lines());
+    let mut read = async |prefix: &str| loop {
+        if let Some(rest) = printed.next_line().await.unwrap().expect(prefix).strip_prefix(prefix) {
+            break rest.to_owned();
+        }
+    };
+    let url = read("In a browser: ").await + "/api/";
+    mainstay_net::tls::install();
+    for (step, pause, lasting) in [("50s\n", "paused at 50s", 1), ("10m\n", "paused at 650s", 0)] {
+        typed.write_all(step.as_bytes()).await.unwrap();
+        read(pause).await;
+        let page: Value = serde_json::from_str(&reqwest::get(&url).await.unwrap().text().await.unwrap()).unwrap();
+        assert_eq!(page["attention"].as_array().unwrap().len(), lasting, "{page:#}");
+        let [incident] = &page["incidents"].as_array().unwrap()[..] else { panic!("{page:#}") };
+        let steps = incident["steps"].as_array().unwrap().iter().map(|step| &step["step"]);
+        assert_eq!(steps.take(3).collect::<Vec<_>>(), ["reroute", "switchUpstream", "restart"]);
+    }
+    drop(typed);
+    assert!(drill.wait().await.unwrap().success());
 }

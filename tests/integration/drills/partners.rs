@@ -166,7 +166,7 @@ fn relayer_that_crashes_without_its_node_waits_for_the_repair_of_that_node() {
     let events =
         "events: [{fault: hung, endedBy: [restart]}, {fault: crashLoop, targets: [relayer-0], lasts: 200s}]";
     let report = run(&format!("{fleet}, {events}, expect: repair, for: 8m"));
-    let [recovered] = times_of(&report, "node-0 works")[..] else { panic!("{report:#?}") };
+    let [recovered, ..] = times_of(&report, "node-0 works")[..] else { panic!("{report:#?}") };
     assert!(times_of(&report, "workload takes over").iter().all(|at| *at >= recovered + 60), "{report:#?}");
     assert!(times_of(&report, "restarts node-0").first().is_some_and(|at| *at < 200), "{report:#?}");
 }

@@ -228,7 +228,7 @@ fn template_with_the_image_of_a_halt_is_not_rolled_out_early() {
     let report = run(&drill(2, "", "upgrade: {}, rollout: {soak: 3m}", DECLARED, &events));
     assert_unattended(&report);
     assert!(matches!(times_of(&report, "not prepared for its upgrade")[..], [0..120]), "{report:#?}");
-    let upgraded = *times_of(&report, "message: upgrade").last().unwrap();
+    let upgraded = *times_of(&report, "switched to the new release").last().unwrap();
     assert!(times_of(&report, "Mainstay removes")[0] >= upgraded + 170, "{report:#?}");
 }
 

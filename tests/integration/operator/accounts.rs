@@ -3,19 +3,22 @@
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::scenario::{FULL_NODES, MINUTE, Scenario, text};
+use super::{
+    rerouting::start_with_label,
+    scenario::{FULL_NODES, MINUTE, SECOND, Scenario, WARM_UP, text},
+};
 
 const POD: &str = "full-nodes-1";
 
 impl Scenario {
     async fn read_page(&self, path: &str) -> Value {
-        let (code, body) = self.operators[0].get(&format!("/api{path}")).await.unwrap();
+        let (code, body) = self.operators[0].get(&format!("/api{path}")).await.expect("a page");
         assert!(code.is_success(), "{path}: {body}");
-        serde_json::from_str(&body).unwrap()
+        serde_json::from_str(&body).expect("JSON")
     }
 
     async fn read_metric(&self, series: &str) -> String {
-        let (_, metrics) = self.operators[0].get("/metrics").await.unwrap();
+        let (_, metrics) = self.operators[0].get("/metrics").await.expect("metrics");
         metrics.lines().find_map(|line| line.strip_prefix(series)).expect(series).trim().to_owned()
     }
 
@@ -36,13 +39,24 @@ async fn evidence_follows_the_network_while_a_head_is_stuck() {
         assert!(evidence.contains("while the network is at") && !evidence.contains("head_"), "{evidence}");
         assert!(!seen.contains(&evidence), "frozen: {evidence}");
         seen.push(evidence);
-        sleep(MINUTE / 2).await;
+        sleep(45 * SECOND).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn alert_status_and_dashboard_have_the_same_account() {
+async fn fault_soon_after_the_start_begins_when_it_began() {
     let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    sleep(30 * SECOND).await;
+    scenario.hang(POD);
+    sleep(30 * SECOND).await;
+    let since: jiff::Timestamp = text(&scenario.list_incidents()[0]["since"]).parse().unwrap();
+    assert!(since.as_second() % 3_600 >= 30, "{since}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn alert_status_and_dashboard_have_the_same_account() {
+    let scenario = start_with_label().await;
+    sleep(WARM_UP).await;
     scenario.keep_hanging(&[POD]);
     let alert = scenario.wait_for_page("firing").await;
     sleep(MINUTE / 2).await;
@@ -64,7 +78,7 @@ async fn alert_status_and_dashboard_have_the_same_account() {
 #[tokio::test(start_paused = true)]
 async fn pods_that_hang_together_are_one_incident_until_all_work_again() {
     let scenario = Scenario::of_full_nodes(5, &json!({})).await;
-    sleep(5 * MINUTE).await;
+    sleep(WARM_UP).await;
     scenario.hang(POD);
     scenario.hang("full-nodes-2");
     sleep(MINUTE).await;
@@ -84,8 +98,8 @@ async fn pods_that_hang_together_are_one_incident_until_all_work_again() {
 
 #[tokio::test(start_paused = true)]
 async fn cause_that_comes_back_is_named_and_a_short_pause_avoids_no_page() {
-    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
-    sleep(5 * MINUTE).await;
+    let scenario = start_with_label().await;
+    sleep(WARM_UP).await;
     for _ in 0..2 {
         scenario.hang(POD);
         sleep(MINUTE).await;
@@ -113,7 +127,10 @@ async fn page_without_a_step_is_an_incident_that_outlasts_the_operator() {
     sleep(2 * MINUTE).await;
     let first = scenario.read_page("/").await;
     assert_eq!(["incidents", "ended", "paged"].map(|of| &first["worth"][of]), [1, 0, 1], "{first:#}");
-    assert!(first["incidents"][0]["ended"].is_string() && first["incidents"][0]["steps"] == json!([]), "{first:#}");
+    assert!(
+        first["incidents"][0]["ended"].is_string() && first["incidents"][0]["steps"] == json!([]),
+        "{first:#}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -121,7 +138,7 @@ async fn chart_has_the_rising_lag_with_its_threshold_and_the_siblings() {
     let scenario = Scenario::of_full_nodes(3, &json!({"mode": "Observe"})).await;
     sleep(MINUTE).await;
     scenario.stall(POD);
-    sleep(3 * MINUTE).await;
+    sleep(3 * MINUTE + 30 * SECOND).await;
     let target = scenario.read_page(&format!("/targets/chain/{FULL_NODES}/{POD}")).await;
     let signals = target["details"]["signals"].as_array().unwrap();
     let lag = signals.iter().find(|signal| signal["name"] == "head_lag").unwrap();

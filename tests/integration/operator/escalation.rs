@@ -75,7 +75,7 @@ async fn stall_that_returns_after_each_restart_ends_with_one_alert() {
     assert_eq!(pods.len(), 3, "it stalled in each of its pods");
     let target = scenario.target(FULL_NODES, POD);
     assert!(
-        target["verdict"] == "Unhealthy" && target["evidence"].to_string().contains("head stuck at"),
+        target["verdict"] == "Unhealthy" && target["evidence"].to_string().contains("its head is stuck at"),
         "{target}"
     );
     scenario.assert_alerts(1);

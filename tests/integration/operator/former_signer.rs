@@ -44,7 +44,7 @@ async fn blocked_restart_has_an_alert_until_the_pod_is_replaced() {
     sleep(2 * MINUTE).await;
     let alert = find_alert(&scenario, "firing").expect("an alert");
     assert!(text(&alert["title"]).starts_with("Member b signs. "), "{alert}");
-    assert!(text(&alert["text"]).contains("blocked by Budget"), "{alert}");
+    assert!(text(&alert["text"]).contains("the budget of the policy is used up"), "{alert}");
 
     sleep(51 * MINUTE).await;
     assert_eq!(

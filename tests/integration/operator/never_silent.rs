@@ -52,7 +52,10 @@ async fn pod_that_may_not_be_touched_pages_as_soon_as_it_is_unhealthy() {
     let page = scenario.wait_for_page("firing").await;
     assert!(scenario.elapsed() < hung_at + RULE_FOR + REACTION);
     assert_eq!(page["cause"], "Hung");
-    assert!(text(&page["text"]).contains("restart is blocked by NeverTouched"), "{page}");
+    assert!(
+        text(&page["text"]).contains("restart is blocked: the pod opted out with mainstay.dev/ignore"),
+        "{page}"
+    );
     assert_eq!(scenario.target(FULL_NODES, POD)["cause"], "Hung");
     let limited = condition(&scenario.get("nodehealthpolicies", FULL_NODES), "Limited");
     assert!(text(&limited["message"]).contains("no restart of full-nodes-1: the pod opted out"), "{limited}");

@@ -1826,6 +1826,79 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              incidents:
+                description: What is wrong now, the most urgent first, at most 16.
+                items:
+                  description: What is wrong now, in the words of its alert. Replicas that stop working together, for one cause, are one incident.
+                  properties:
+                    activity:
+                      description: 'What Mainstay does: `Repairing`, `Waiting`, `Blocked` or `None`.'
+                      type: string
+                    advice:
+                      description: What that person has to do.
+                      type: string
+                    attention:
+                      description: 'When a person has to act: `Now`, `Later` or `None`.'
+                      type: string
+                    cause:
+                      description: Its cause, such as `Hung`, `DiskFull` or `UpgradeNeeded`.
+                      type: string
+                    causeMessage:
+                      description: The evidence for the cause, in plain words.
+                      type: string
+                    causedBy:
+                      description: The policy of the failing pod that its pods need.
+                      type: string
+                    condition:
+                      description: 'Of a network: the type of the condition that it explains.'
+                      type: string
+                    context:
+                      description: What still works.
+                      type: string
+                    count:
+                      description: The number of its replicas.
+                      format: int32
+                      type: integer
+                    effect:
+                      description: What does not work, such as `val-0 does not sign, 28 blocks missed`.
+                      type: string
+                    health:
+                      description: The worst health state of its pods.
+                      type: string
+                    next:
+                      description: What comes next, or why nothing does.
+                      type: string
+                    nextAt:
+                      description: When that is due; for a repair or a guard, when it ends.
+                      format: date-time
+                      type: string
+                    observedAt:
+                      description: When its evidence was read.
+                      format: date-time
+                      type: string
+                    pods:
+                      description: Their pods, which may be gone.
+                      items:
+                        type: string
+                      type: array
+                    replicas:
+                      description: Its replicas, at most 32.
+                      items:
+                        type: string
+                      type: array
+                    since:
+                      description: When it began.
+                      format: date-time
+                      type: string
+                    steps:
+                      description: The steps that may still follow, in their order.
+                      items:
+                        type: string
+                      type: array
+                  required:
+                  - effect
+                  type: object
+                type: array
               learnedPorts:
                 description: The ports of sources that name none, where they are not the usual ones.
                 items:
@@ -1881,6 +1954,44 @@ spec:
                   - since
                   type: object
                 type: array
+              pagedIncidents:
+                description: The last 20 incidents about which a person was paged, oldest first.
+                items:
+                  description: An incident about which a person was paged. The journal has only those that led to a step.
+                  properties:
+                    cause:
+                      description: Its cause.
+                      type: string
+                    causeMessage:
+                      description: The evidence for the cause.
+                      type: string
+                    effect:
+                      description: What did not work at the time of the page.
+                      type: string
+                    pagedAt:
+                      description: When the page was sent.
+                      format: date-time
+                      type: string
+                    replicas:
+                      description: Its replicas, at most 32.
+                      items:
+                        type: string
+                      type: array
+                    since:
+                      description: When it began.
+                      format: date-time
+                      type: string
+                    until:
+                      description: When its replicas worked again, or were removed.
+                      format: date-time
+                      type: string
+                  required:
+                  - cause
+                  - effect
+                  - pagedAt
+                  - since
+                  type: object
+                type: array
               signers:
                 description: |-
                   The replicas that have ever shown voting power, validator keys or membership in a failover group. They are never moved
@@ -1891,7 +2002,7 @@ spec:
               targets:
                 description: The targets that are not healthy, at most 32.
                 items:
-                  description: A target that is not healthy. Its evidence is of the time when the health state changed.
+                  description: A target that is not healthy.
                   properties:
                     advice:
                       description: What a person can do about the cause.

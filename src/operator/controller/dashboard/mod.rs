@@ -13,6 +13,7 @@ use std::{
 use futures::future::BoxFuture;
 use jiff::Timestamp;
 use mainstay_analysis::{
+    foresight::float,
     incidents::History,
     signal_history::{FINE, SignalHistory},
 };
@@ -78,6 +79,7 @@ impl Source {
                 tokio::task::yield_now().await;
             }
             self.signals().retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
+            ctx.metrics.signal_history.set(float(self.signals().size()));
             self.blocks.forget_unused(ctx.clock.mono());
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_core::{
     fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
-    health::HealthState,
+    health::{Finding, HealthState},
     plan::{self, Blocked, Decision, Guard, Outlook, Step},
     policy::Policy,
     signal::Now,
@@ -12,7 +12,7 @@ use mainstay_core::{
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
-    policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, TargetStatus},
+    policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, Severity, TargetStatus},
 };
 
 use super::{
@@ -73,7 +73,14 @@ fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -
 fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
     let facts = &decided.target.facts;
     let health = &facts.health;
-    let evidence = health.findings.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
+    // A warning about a signal repeats the value that its critical rule has.
+    let is_repeated = |of: &&Finding| {
+        of.severity != Severity::Critical
+            && of.signal.is_some()
+            && health.critical().any(|other| other.signal == of.signal)
+    };
+    let findings = health.findings.iter().filter(|of| !is_repeated(of));
+    let evidence = findings.map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
     let due = facts.triggers.first().map(|trigger| trigger.evidence.clone()).unwrap_or_default();
     let evidence =
         [evidence, health.unknown.clone(), due].into_iter().find(|of| !of.is_empty()).unwrap_or_default();

@@ -2,8 +2,8 @@
 
 use mainstay_resources::{IncidentStatus, Time, policy::NodeHealthPolicyStatus, reported::ConditionType};
 
-/// A little less than the longest time between two reconciles (milliseconds).
-const DURING_AN_INCIDENT: u64 = 25_000;
+/// With the longest time between two reconciles, evidence is at most 45 s old (milliseconds).
+const DURING_AN_INCIDENT: u64 = 15_000;
 /// A warning may last for weeks.
 const OTHERWISE: u64 = 300_000;
 

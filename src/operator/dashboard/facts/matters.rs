@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_analysis::incidents::{Account, History, signer::describe_signer};
+use mainstay_analysis::incidents::{Account, History, find_upstream_policy, signer::describe_signer};
 use mainstay_core::steps::Step;
 use mainstay_resources::{
-    Condition, FailoverGroup, Network, NodeHealthPolicy, NodeRemediation,
-    reported::{Attention, ConditionType},
+    Condition, FailoverGroup, IncidentStatus, Network, NodeHealthPolicy, NodeRemediation,
+    reported::{Activity, Attention, Cause, ConditionType},
 };
 use serde::Serialize;
 
@@ -130,7 +130,7 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
         matters.push(Matter {
             pods: incident.pods.clone(),
             pod_count: size(incident.count.unwrap_or(0)),
-            caused_by: incident.caused_by.clone(),
+            caused_by: find_origin(policy, incident).to_owned(),
             ..Matter::new(shown, incident.pods.first().map_or_else(of_policy, |pod| of_pod(pod)), network, account)
         });
     }
@@ -159,7 +159,7 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
             shown,
             of_pod(&target.pod),
             network,
-            Account::of_target(target, policy.spec.mode),
+            Account::of_target(target, policy.spec.mode, state.now),
         ));
     }
     // An incident says what blocks its steps.
@@ -178,6 +178,12 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
         conditions.filter_map(|condition| Matter::of_condition(of_policy(), (&label, network), condition)),
     );
     matters
+}
+
+/// The policy whose incident may explain this one. A client is restarted when its upstream is switched.
+fn find_origin<'a>(policy: &'a NodeHealthPolicy, incident: &'a IncidentStatus) -> &'a str {
+    let is_restarted = incident.cause == Cause::Starting.name() && incident.activity == Activity::Repairing.name();
+    find_upstream_policy(policy).filter(|_| is_restarted).unwrap_or(&incident.caused_by)
 }
 
 /// All that concerns one upgrade is one matter.

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use mainstay_core::steps::Step;
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
     reported::{Attention, Cause, ConditionType},
@@ -160,6 +161,8 @@ impl Overview {
                     (other, policy) == (namespace, &effect.caused_by)
                         && of.caused_by.is_empty()
                         && of.word != "Warning"
+                        && (effect.account.cause != Some(Cause::Starting)
+                            || of.account.done.iter().any(|step| step.step == Step::SwitchUpstream))
                 }
                 Subject::Policy { .. } | Subject::Group { .. } => false,
             };

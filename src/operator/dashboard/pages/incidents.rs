@@ -45,20 +45,26 @@ pub(super) fn draw_table(heading: &str, rows: &[Incident], now: Timestamp, links
                 td.text.soft { (prose(&row.account.describe_done(now))) }
                 td data-label="Outcome" { (draw_outcome(row)) }
                 td.num data-label="Began" { (ago(row.began, now)) }
-                td.num data-label="Lasted" { @if let Some(at) = row.ended { (format::between(row.began, at)) } @else { span.soft { "–" } } }
+                td.num data-label="Lasted" { @if let Some(seconds) = count_seconds(row) { (format::duration(seconds)) } @else { span.soft { "–" } } }
             } } }
         } }
     } }
 }
 
+/// From its start to its end.
+fn count_seconds(incident: &Incident) -> Option<i64> {
+    incident.seconds_to_recover.or_else(|| Some(incident.began.duration_until(incident.ended?).as_secs()))
+}
+
 fn draw_outcome(incident: &Incident) -> Markup {
     let (look, word) = match (incident.outcome, incident.account.activity) {
+        (Outcome::Repaired | Outcome::RepairedOnRequest, _) if incident.planned => (Look::Healthy, "Done"),
         (Outcome::Repaired, _) => (Look::Healthy, "Repaired"),
         (Outcome::RepairedOnRequest, _) => (Look::Healthy, "Repaired on request"),
         (Outcome::OperatorAlerted, _) if incident.ended.is_some() => (Look::Suspect, "Ended after a page"),
         (Outcome::OperatorAlerted, _) => (Look::Unhealthy, "Paged"),
         (Outcome::Unverified, Activity::Repairing) => (Look::Repairing, "Being repaired"),
-        (Outcome::Unverified, _) if !incident.account.next.is_empty() => (Look::Unhealthy, "Goes on"),
+        (Outcome::Unverified, _) if !incident.account.next.is_empty() => (Look::Unhealthy, "Ongoing"),
         (Outcome::Unverified, _) => (Look::Unknown, "No end recorded"),
     };
     state(look, word)
@@ -69,12 +75,7 @@ pub(super) fn draw_one(incident: &Incident, now: Timestamp, links: &Links) -> Pa
     let times = [
         ("Detected after", incident.seconds_to_detect),
         ("First step after", incident.seconds_to_act),
-        (
-            "Work done again after",
-            incident.ended.map(|at| {
-                incident.seconds_to_recover.unwrap_or_else(|| incident.began.duration_until(at).as_secs())
-            }),
-        ),
+        ("Work done again after", count_seconds(incident)),
     ];
     let head = html! {
         p.trail { a href=(links.to(&["incidents"])) { "Incidents" } " /" }
@@ -86,7 +87,9 @@ pub(super) fn draw_one(incident: &Incident, now: Timestamp, links: &Links) -> Pa
                 @for pod in incident.pods.iter().take(MOST_PODS) { a href=(links.target(namespace, policy, pod)) { (name(pod)) } " " }
             }
         }
-        @if times.iter().any(|(_, seconds)| seconds.is_some()) { dl.facts.card {
+    };
+    let times = html! {
+        @if times.iter().any(|(_, seconds)| seconds.is_some()) { h2 { "Times " small { "from the first symptom" } } dl.facts.card {
             @for (heading, seconds) in times { @if let Some(seconds) = seconds { div { dt { (heading) } dd { (format::duration(seconds)) } } } }
         } }
     };
@@ -103,5 +106,8 @@ pub(super) fn draw_one(incident: &Incident, now: Timestamp, links: &Links) -> Pa
         )
     }));
     let again = html! { h2 { "In a terminal" } (commands(&list)) };
-    Page { title: account.title(), parts: vec![("head", head), ("story", story), ("commands", again)] }
+    Page {
+        title: account.title(),
+        parts: vec![("head", head), ("story", story), ("times", times), ("commands", again)],
+    }
 }

@@ -38,16 +38,19 @@ fn draw_need(row: &TargetRow, partners: &Partners, links: &Links) -> Markup {
         Matching::Serving => "reads from",
     };
     let is_switched = partners.matching == Matching::Serving;
+    // The line leads to the first.
+    let mut pods: Vec<_> = partners.pods.iter().collect();
+    pods.sort_by_key(|partner| !partner.is_in_use);
     html! { li {
         div.box { a href=(links.target(&row.namespace, &row.policy, &row.pod)) { (name(&row.pod)) } (health(&row.health)) }
         span.link.broken[!works] { (relation) }
         ul.boxes {
-            @for partner in &partners.pods { li.box.used[is_switched && partner.is_in_use].spare[is_switched && !partner.is_in_use] {
+            @for partner in pods { li.box.used[is_switched && partner.is_in_use].spare[is_switched && !partner.is_in_use] {
                 a href=(links.target(&row.namespace, &partners.policy, &partner.pod)) {
                     (name(if partners.matching == Matching::SamePod { &partners.policy } else { &partner.pod }))
                 }
                 (health(&partner.health))
-                @if is_switched { span.soft { (if partner.is_in_use { "in use" } else { "stands by" }) } }
+                @if is_switched { span.soft { (if partner.is_in_use { "in use" } else { "not in use" }) } }
             } }
             @if partners.pods.is_empty() { li.box.spare { "no pod of policy " (name(&partners.policy)) } }
             @if partners.count > partners.pods.len() { li.soft { "and " (partners.count - partners.pods.len()) " more" } }

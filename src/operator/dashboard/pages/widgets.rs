@@ -68,10 +68,10 @@ pub(super) fn capitalize(text: &str) -> String {
 
 pub(super) const fn describe_mode(mode: Mode) -> &'static str {
     match mode {
-        Mode::Observe => "only observes",
-        Mode::DryRun => "only records its steps",
-        Mode::Approve => "acts after approval",
-        Mode::Enforce => "acts",
+        Mode::Observe => "mode Observe: it takes no step",
+        Mode::DryRun => "mode DryRun: it only records its steps",
+        Mode::Approve => "mode Approve",
+        Mode::Enforce => "mode Enforce",
     }
 }
 

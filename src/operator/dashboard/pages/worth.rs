@@ -40,9 +40,9 @@ pub(super) fn draw(view: &PeriodWorth, filter: &Filter, now: Timestamp, links: &
             dl.facts {
                 div { dt { "Incidents that it ended" } dd { (worth.ended) span.soft { "of " (worth.incidents) } } }
                 @if let Some((median, longest)) = worth.median_seconds_to_repair.zip(worth.longest_seconds_to_repair) {
-                    div { dt { "Time to repair" } dd { (format::duration(whole(median))) span.soft { "median; the longest " (format::duration(longest)) } } }
+                    div { dt { "Time to repair" } dd { (format::duration(whole(median))) span.soft { @if worth.ended > 1 { "median; longest " (name(&format::duration(longest))) } @else { "from the first symptom" } } } }
                 }
-                div { dt { "Pages not needed" } dd { (worth.pages_avoided) span.soft { "repairs that woke no one" } } }
+                div { dt { "Pages not needed" } dd { (worth.pages_avoided) span.soft { "repaired without one" } } }
                 div { dt { "Pages sent" } dd { (worth.paged) span.soft { "incidents with a page" } } }
             }
             (draw_bars(&view.bars))

@@ -75,7 +75,10 @@ impl PeriodWorth {
     fn of(state: &State, filter: &Filter) -> Self {
         let days = filter.days.map_or(USUAL_DAYS, u8::from);
         let begin = state.now.saturating_sub(SignedDuration::from_hours(24 * i64::from(days))).unwrap_or_default();
-        let all: Vec<_> = incidents::list_newest(state, filter).take_while(|of| of.began >= begin).collect();
+        let all: Vec<_> = incidents::list_newest(state, filter)
+            .take_while(|of| of.began >= begin)
+            .filter(|of| !of.planned)
+            .collect();
         let step = 3600
             * if days == 1 {
                 1
