@@ -6,17 +6,17 @@ import { browser, open, run } from "./pages.mjs";
 import { Program } from "./program.mjs";
 
 const [program, folder] = process.argv.slice(2);
-const PHONE = { width: 390, height: 640 };
+const PHONE = { width: 390, height: 660 };
 const COLORS = { light: ["#fff", "#1f2328"], dark: ["#0d1117", "#e6edf3"] };
 
 /** @param {any} view */
 const findAccount = (view) => view.attention[0]?.account;
 /** Each with its caption, the moment, the page, and the part of it at the top. */
 const FRAMES = [
-  ["A node falls behind, and leaves its Service", (view) => findAccount(view)?.done[0]?.state === "done", "", "body"],
-  ["It stays so, and is restarted", (view) => findAccount(view)?.done[1]?.state === "running", "target", "#story"],
-  ["It has caught up with its siblings", (view) => view.attention.length === 0, "target", "#hour"],
-  ["One incident, and no page", (view) => view.worth.ended === 1, "", "#worth"],
+  ["A node stalls, and leaves its Service", (view) => findAccount(view)?.done[0]?.state === "done", "", "body"],
+  ["It stays so, and is restarted", (view) => findAccount(view)?.next.includes("under way"), "target", ".columns > div + div"],
+  ["It has caught up with its siblings", (view) => view.attention.length === 0, "target", "#signals"],
+  ["One incident, and no page", (view) => view.worth.ended === 1, "", "#worth h2"],
 ];
 
 /** @param {{caption: string, picture: Buffer}[]} frames @param {string[]} colors @param {string} path */
@@ -46,7 +46,7 @@ await run(async () => {
       target ??= `targets/${matter.namespace}/${matter.policy}/${matter.pod}`;
       for (const [colorScheme, frames] of Object.entries(strips)) {
         const page = await open(`${address}/${place && target}`, { viewport: PHONE, colorScheme, reducedMotion: "reduce" });
-        await page.locator(top).evaluate((part) => part.scrollIntoView());
+        await page.locator(top).evaluate((part) => scrollTo(0, part.getBoundingClientRect().top - 14));
         frames.push({ caption, picture: await page.screenshot() });
         await page.context().close();
       }

@@ -10,7 +10,7 @@ use mainstay_resources::{
 use serde::Serialize;
 
 use super::{
-    rank,
+    next, rank,
     steps::{self, TakenStep, changed, created},
 };
 use crate::format;
@@ -101,6 +101,11 @@ impl Account {
             let is_related = if step == Step::SwitchUpstream { !is_own } else { is_own && step != Step::Pull };
             if is_related && (created(entry) >= since || !entry.phase().is_final()) {
                 account.done.push(TakenStep::of(entry));
+                // The status is not written again when a step that was proposed has begun.
+                if is_own && entry.phase() == Phase::Verifying && account.next.ends_with(next::BEGINS) {
+                    let next::Next { text, at, .. } = next::Next::of_open_step(entry);
+                    (account.next, account.next_at) = (text, at);
+                }
             } else if is_own && step.disrupts() && entry.phase() == Phase::Succeeded {
                 let repair = (changed(entry), step.spec().words.noun);
                 earlier = earlier.max(Some(repair).filter(|(at, _)| at.duration_until(since) < RECENT));
@@ -152,7 +157,7 @@ impl Account {
         } else if is_new {
             (Activity::Waiting, "Mainstay waits for its answers".to_owned())
         } else if mode == Mode::Observe {
-            (Activity::None, super::next::ONLY_OBSERVES.to_owned())
+            (Activity::None, next::ONLY_OBSERVES.to_owned())
         } else if target.verdict == "Suspect" {
             (Activity::Waiting, "a step, if it lasts".to_owned())
         } else {
@@ -198,7 +203,8 @@ impl Account {
 
     /// The effect, with the cause in a few words.
     pub fn title(&self) -> String {
-        self.cause.map_or_else(|| self.effect.clone(), |cause| format!("{} ({})", self.effect, label(cause)))
+        let cause = self.cause.filter(|cause| *cause != Cause::Unknown);
+        cause.map_or_else(|| self.effect.clone(), |cause| format!("{} ({})", self.effect, label(cause)))
     }
 
     /// Its parts with their headings, in the order in which they are read.
@@ -206,6 +212,9 @@ impl Account {
         let period = match (self.since, self.until) {
             (Some(since), Some(until)) => {
                 format!(", from {} UTC for {}", format::moment(since, now), format::between(since, until))
+            }
+            (Some(since), None) if self.effect.ends_with(super::AGAIN) => {
+                format!("; it had failed at {} UTC", format::moment(since, now))
             }
             (Some(since), None) if self.next.is_empty() => format!(", from {} UTC", format::moment(since, now)),
             (Some(since), None) => {

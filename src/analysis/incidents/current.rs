@@ -4,7 +4,7 @@ use std::{cmp::Reverse, sync::Arc};
 
 use jiff::Timestamp;
 use mainstay_core::{
-    cause::{Effect, EffectKind},
+    cause::{Effect, EffectKind, FOR_VALIDATORS},
     fleet::TargetSnapshot,
     health::HealthState,
     outage::{Extent, Handling, Outage, Outages, Urgency, patience},
@@ -19,7 +19,7 @@ use mainstay_resources::{
 };
 
 use super::{
-    TOGETHER, name_pods,
+    AGAIN, TOGETHER, name_pods,
     next::{Next, Situation},
     rank,
     signer::{describe_signer, find_group},
@@ -131,6 +131,11 @@ impl<'a> PolicyOutages<'a> {
         let pods: Vec<_> = listed.iter().map(|(_, outage, _)| outage.pod.clone()).collect();
         let effects: Vec<_> = members.iter().map(|(_, outage, _)| outage.effect).collect();
         let effect = Effect::summarize(&effects);
+        let state = match (members.iter().all(|(_, outage, _)| has_recovered(outage)), members.len()) {
+            (true, 1) => format!("works{AGAIN}"),
+            (true, _) => format!("work{AGAIN}"),
+            (false, count) => effect.describe(count),
+        };
         let (diagnosis, current) = (&outage.diagnosis, &outage.current);
         let since_then = Some(&current.evidence).filter(|now| **now != diagnosis.evidence && outage.fails());
         let evidence = since_then
@@ -143,11 +148,7 @@ impl<'a> PolicyOutages<'a> {
         };
         let dependency = progress.target.and_then(|target| target.facts.dependency.as_ref());
         IncidentStatus {
-            effect: format!(
-                "{} {}",
-                name_pods(&pods, members.len(), &self.name()),
-                effect.describe(members.len())
-            ),
+            effect: format!("{} {state}", name_pods(&pods, members.len(), &self.name())),
             context: self.describe_context(members, effect),
             since: members.iter().map(|(_, outage, _)| outage.fault_since).min().map(|since| self.time_of(since)),
             observed_at: Some(self.time_of(self.now.mono)),
@@ -203,6 +204,9 @@ impl<'a> PolicyOutages<'a> {
         if let Some(entry) = progress.awaits_approval() {
             return (attention, super::history::advise_approval(entry));
         }
+        if members.iter().all(|(_, outage, _)| has_recovered(outage)) {
+            return (Attention::None, "nothing, unless it fails again".to_owned());
+        }
         let pages_at = outage.since.plus(patience(self.policy.role));
         let is_left_alone = outage.fails() && next.activity != Activity::Repairing && !outage.progresses;
         let is_unhealthy = progress.target.is_some_and(|of| of.facts.health.kind == HealthState::Unhealthy);
@@ -214,7 +218,18 @@ impl<'a> PolicyOutages<'a> {
         {
             // The advice for a crash that follows a stall is the more useful one; that for a start is not.
             let is_later = outage.current.depth() == 0 && outage.current.cause != Cause::Starting;
-            return (attention, if is_later { &outage.current } else { &outage.diagnosis }.advice.clone());
+            let diagnosis = if is_later { &outage.current } else { &outage.diagnosis };
+            let is_replaced = diagnosis.cause == Cause::MachineLost && self.another_signs(outage);
+            let advice = match diagnosis.advice.split_once(FOR_VALIDATORS) {
+                Some((general, caution))
+                    if matches!(self.policy.role, Role::Validator | Role::Signer) && !is_replaced =>
+                {
+                    format!("{general}; {caution}")
+                }
+                Some((general, _)) => general.to_owned(),
+                None => diagnosis.advice.clone(),
+            };
+            return (attention, advice);
         }
         let advice = if is_of_the_chain {
             "nothing for this pod".to_owned()
@@ -250,12 +265,13 @@ impl<'a> PolicyOutages<'a> {
         let (it, gets) = if members.len() == 1 { ("it", "It gets") } else { ("them", "They get") };
         let group = find_group(self.groups, &self.policy.id.namespace, &members[0].1.pod);
         let others = match (group, self.policy.role) {
-            (Some((group, _)), _) => {
-                format!(
-                    "Failover group {}: {}.",
-                    group.metadata.name.as_deref().unwrap_or_default(),
-                    describe_signer(group)
-                )
+            (Some((group, another_signs)), _) => {
+                // The status of the group lags behind the failure of its signer.
+                let signer = describe_signer(group);
+                let is_doubtful = !another_signs && any(Outage::fails) && signer.starts_with("member ");
+                let signer =
+                    if is_doubtful { signer.replacen(" signs", " is the active signer", 1) } else { signer };
+                format!("Failover group {}: {}.", group.metadata.name.as_deref().unwrap_or_default(), signer)
             }
             (_, Role::Validator) if effect.is_about_signatures() => String::new(),
             (_, Role::Validator | Role::Signer) => "Signatures may be missed meanwhile.".to_owned(),
@@ -287,6 +303,11 @@ impl<'a> PolicyOutages<'a> {
     fn time_of(&self, at: Mono) -> Time {
         Time(Timestamp::from_second(self.now.wall_of(at).0.div_euclid(1000)).unwrap_or_default())
     }
+}
+
+/// One that works only for moments has not.
+const fn has_recovered(outage: &Outage) -> bool {
+    outage.recovers() && !outage.flaps()
 }
 
 /// A replica without a pod, or with one that is being deleted, is unhealthy.

@@ -45,6 +45,8 @@ pub struct Incident {
     pub outcome: Outcome,
     /// Whether its steps were taken on pods that worked, as on request. It then counts for nothing in [`Worth`](super::Worth).
     pub planned: bool,
+    /// Whether its pods recovered by themselves, while Mainstay kept clients away from them.
+    pub only_rerouted: bool,
     /// Whether it needed a repair, and got one without a page or a person.
     pub page_avoided: bool,
     pub account: Account,
@@ -66,6 +68,13 @@ pub enum Outcome {
     RepairedOnRequest,
     Unverified,
     OperatorAlerted,
+}
+
+impl Incident {
+    /// Whether a repair ended it, without a person.
+    pub fn was_ended_by_mainstay(&self) -> bool {
+        self.outcome == Outcome::Repaired && !self.only_rerouted && !self.planned
+    }
 }
 
 impl Outcome {
@@ -321,6 +330,9 @@ fn find_current<'a>(
         (of.replicas.iter().any(|known| known == replica) || (of.replicas.is_empty() && replica.is_empty()))
             && of.since.as_ref().is_some_and(|since| since.0.duration_since(changed) <= SLACK)
     })?;
+    if current.effect.ends_with(super::AGAIN) {
+        return None;
+    }
     Some(Account::with_steps(current, journal, &status.paged_incidents))
 }
 
@@ -365,6 +377,7 @@ fn describe(together: &[ReplicaSteps<'_>], policy: Option<&NodeHealthPolicy>) ->
         ended,
         outcome,
         planned: first.effect.is_none() && is_unpaged,
+        only_rerouted: outcome == Outcome::Repaired && !entries().any(is_a_repair),
         page_avoided: outcome == Outcome::Repaired
             && is_unpaged
             && first.effect.is_some()
@@ -448,6 +461,7 @@ fn describe_page(policy: &NodeHealthPolicy, page: &PagedIncident) -> Incident {
         ended,
         outcome: Outcome::OperatorAlerted,
         planned: false,
+        only_rerouted: false,
         page_avoided: false,
         account: find_current(Some(policy).filter(|_| ended.is_none()), (replica, page.paged_at.0), [])
             .unwrap_or(recorded),

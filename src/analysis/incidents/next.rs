@@ -4,15 +4,20 @@ use jiff::Timestamp;
 use mainstay_core::{
     fleet::TargetSnapshot,
     health::HealthState,
-    outage::{Handling, Outage},
+    outage::{Handling, Outage, Urgency},
     plan::{Decision, Guard, Refusal, Step},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
 };
-use mainstay_resources::{NodeRemediation, Phase, policy::Mode, reported::Activity};
+use mainstay_resources::{
+    NodeRemediation, Phase,
+    policy::Mode,
+    reported::{Activity, Cause},
+};
 
 use super::{Progress, steps::instant};
 
+pub(super) const BEGINS: &str = "begins";
 pub(super) const ONLY_OBSERVES: &str = "nothing: the policy only observes";
 /// These pass by themselves, and are named only if no other guard comes first.
 const PASSING: [Guard; 7] = [
@@ -24,6 +29,9 @@ const PASSING: [Guard; 7] = [
     Guard::Moved,
     Guard::Rerouted,
 ];
+
+/// The claims, limits and machines of a failing pod are read within this time (milliseconds).
+const INSPECTED_WITHIN: u64 = 180_000;
 
 #[derive(Debug)]
 pub(super) struct Next {
@@ -54,7 +62,7 @@ impl Next {
             _ if entry.phase() == Phase::AwaitingApproval => {
                 Self::new(Activity::Blocked, format!("the {} waits for approval", words.noun))
             }
-            None => Self::new(Activity::Repairing, format!("the {} begins", words.noun)),
+            None => Self::new(Activity::Repairing, format!("the {} {BEGINS}", words.noun)),
             Some(status) => Self {
                 at: status.deadline.and_then(instant),
                 ..Self::new(Activity::Repairing, format!("the {} is under way: {}", words.noun, status.message))
@@ -67,10 +75,45 @@ impl Situation<'_> {
     pub fn list_steps_to_come(&self) -> Vec<Step> {
         let steps = self.progress.outlook.iter().flat_map(|outlook| &outlook.steps).copied();
         let running = self.progress.open_step.map(|entry| Step::of(&entry.spec.action));
-        steps.filter(|step| self.is_relevant(*step) && Some(*step) != running && self.policy.mode.acts()).collect()
+        let can_follow = |step: &Step| match step {
+            _ if Some(*step) == running => false,
+            Step::Reroute => running.is_none(),
+            Step::Restart => self.outage.current.cause != Cause::MachineLost,
+            Step::Page => self.outage.urgency != Some(Urgency::Page),
+            _ => true,
+        };
+        steps.filter(|step| self.is_relevant(*step) && can_follow(step) && self.policy.mode.acts()).collect()
     }
 
     pub fn find_next(&self) -> Next {
+        let next = self.find_own_step();
+        match self.find_other_help().filter(|_| matches!(next.activity, Activity::Blocked | Activity::None)) {
+            Some(help) => Next { text: format!("{}; {help}", next.text.trim_start_matches("nothing: ")), ..next },
+            None => next,
+        }
+    }
+
+    /// A repair that is no next step of its escalation: that of a partner, or one whose conditions are still being read.
+    fn find_other_help(&self) -> Option<String> {
+        let (cause, facts) = (self.outage.current.cause, &self.progress.target?.facts);
+        if let Some(partner) = facts.dependency.as_ref().filter(|of| of.cause == cause && of.until.is_none()) {
+            return Some(format!("it waits for what policy {} does", partner.policy));
+        }
+        let repair = match cause {
+            Cause::DiskFull => Step::Grow,
+            Cause::OutOfMemory => Step::Memory,
+            Cause::DataCorrupt | Cause::WrongState => Step::Resync,
+            Cause::MachineLost => Step::Move,
+            _ => return None,
+        };
+        let is_open = self.now.mono.since(self.outage.fault_since) < INSPECTED_WITHIN
+            && facts.triggers.is_empty()
+            && self.policy.mode.acts()
+            && self.policy.escalation.steps().any(|step| step == repair);
+        is_open.then(|| format!("the {} may follow", repair.spec().words.noun))
+    }
+
+    fn find_own_step(&self) -> Next {
         let Progress { handling, target, decision, open_step, .. } = *self.progress;
         if let Some(entry) = open_step {
             let next = Next::of_open_step(entry);
@@ -89,7 +132,7 @@ impl Situation<'_> {
                 Next::new(Activity::None, "nothing: the policy only records the steps that it would take")
             }
             (Some(Decision::Proposed(proposal)), _) if !matches!(proposal.step, Step::Page | Step::Pull) => {
-                Next::new(Activity::Repairing, format!("the {} begins", proposal.step.spec().words.noun))
+                Next::new(Activity::Repairing, format!("the {} {BEGINS}", proposal.step.spec().words.noun))
             }
             _ if self.outage.recovers() => {
                 Next::new(Activity::Waiting, "it works again; Mainstay watches whether that lasts")

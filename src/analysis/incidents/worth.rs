@@ -7,7 +7,7 @@ use mainstay_core::cause::advice;
 use mainstay_resources::reported::Cause;
 use serde::Serialize;
 
-use super::{Incident, Outcome};
+use super::Incident;
 use crate::foresight::{float, median};
 
 const MOST_RECURRENCES: usize = 5;
@@ -18,8 +18,10 @@ pub struct Worth {
     pub incidents: usize,
     /// Those that Mainstay ended by itself.
     pub ended: usize,
-    /// Those of them that needed a repair, and had no page.
+    /// Those of them that had no page.
     pub pages_avoided: usize,
+    /// Those that ended by themselves, while Mainstay kept clients away.
+    pub only_rerouted: usize,
     /// Those about which a person was paged.
     pub paged: usize,
     /// From the first symptom to the verified recovery, of those that it ended.
@@ -49,7 +51,8 @@ impl Worth {
             worth.incidents += 1;
             worth.pages_avoided += usize::from(incident.page_avoided);
             worth.paged += usize::from(incident.account.paged_at().is_some());
-            if incident.outcome == Outcome::Repaired {
+            worth.only_rerouted += usize::from(incident.only_rerouted);
+            if incident.was_ended_by_mainstay() {
                 worth.ended += 1;
                 times.extend(incident.seconds_to_recover);
             }

@@ -93,6 +93,13 @@ fn describe_worth(worth: &Worth) -> String {
         worth.ended,
         format::count(worth.incidents, "incident", "incidents")
     );
+    if worth.only_rerouted > 0 {
+        let _ = writeln!(
+            page,
+            "- In {} more, it kept clients away until the pods had recovered.",
+            worth.only_rerouted
+        );
+    }
     if let Some((median, longest)) = worth.median_seconds_to_repair.zip(worth.longest_seconds_to_repair) {
         let (median, longest) = (format::duration(whole(median)), format::duration(longest));
         let _ = writeln!(

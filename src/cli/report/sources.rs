@@ -59,6 +59,14 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
         terminal::warn(&format!("no step matches --network and --namespace: the journal has only {scopes}"));
         "The journal has steps, but only of other networks or namespaces: check the names in the title.".into()
     });
+    let is_filtered = namespace.is_some() || args.network.is_some();
+    let is_empty = args.journals.is_empty() && is_filtered && entries.is_empty() && policies.is_empty();
+    let unmatched = unmatched.or_else(|| {
+        is_empty.then(|| {
+            terminal::warn("no policy and no step matches --network and --namespace");
+            "No policy was found in this scope: check the names in the title.".into()
+        })
+    });
     let unique = journal::deduplicate(entries);
     let description = format!(
         "Mainstay's record of each step ({} NodeRemediation objects), from {}",

@@ -165,6 +165,9 @@ pub const fn label(cause: Cause) -> &'static str {
     }
 }
 
+/// In an advice, what follows this concerns only validators.
+pub const FOR_VALIDATORS: &str = "; for a validator, ";
+
 /// What a person can usually do about a cause.
 pub const fn advice(cause: Cause) -> &'static str {
     match cause {
@@ -177,7 +180,7 @@ pub const fn advice(cause: Cause) -> &'static str {
         Cause::Overloaded => "add replicas, or limit the requests of clients; a restart does not help",
         Cause::Starting => "read the pod's log and events; a restart would begin the start again",
         Cause::Upstream => "check the peers or RPC endpoints that it reads from, and give it others",
-        Cause::Partner => "repair its signer or its execution client, and the connection to it",
+        Cause::Partner => "repair the signer or client that it needs, and the connection to it",
         Cause::MachineLost => {
             "repair the machine, or remove its Node once it is off; for a validator, start no second signer before that"
         }

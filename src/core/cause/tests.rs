@@ -10,8 +10,8 @@ fn answers_show_their_cause() {
         (Silent, Cause::Hung, "it answered before, and no longer does"),
         (Answer::Error, Cause::Failing, "it answers with errors: HTTP 500"),
         (OtherChain, Cause::Configuration, "it belongs to another chain: testnet"),
-        (Stuck(10_024), Cause::Stalled, "it gets no new blocks (head stuck at 10024"),
-        (Behind(100), Cause::Behind, "it is behind the chain (head_lag is 100"),
+        (Stuck(10_024), Cause::Stalled, "its head is stuck at 10,024"),
+        (Behind(100), Cause::Behind, "it is 100 blocks behind"),
     ] {
         let mut bench = Bench::full_nodes(2);
         bench.run(400, |_| answer);

@@ -263,7 +263,7 @@ mod tests {
         assert!(left.differs());
         assert_eq!(
             left.sentence("block_hash"),
-            "block_hash at height 10 is 02000000…, but 3 of 3 others have 01000000…: it has diverged from the network"
+            "block_hash at height 10 is 02000000…, but 3 of 3 others have 01000000…"
         );
         let split = blocks.split(|who| format!("{who:?}")).unwrap();
         assert_eq!((split.height, split.decided, split.sides.len()), (10, true, 2));

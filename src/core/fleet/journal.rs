@@ -59,8 +59,7 @@ fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: St
     if left == 0 {
         return None;
     }
-    let why =
-        format!("last attempt withdrawn ({}: {}); retry in {} s", status.reason, status.message, left / 1000);
+    let why = format!("the last attempt was withdrawn ({}), and is repeated later", status.message);
     Some(Blocked { why, until: Some(Mono(now.mono.0 + left)) })
 }
 

@@ -248,6 +248,13 @@ impl<'a> Partners<'a> {
         let Some(best) = working.min_by_key(|partner| partner.healthy_since()) else {
             let why = match partners {
                 [] => format!("it needs a pod of policy {}, which has none for it", other.id.name),
+                [only] if only.target.pod.uid == own.target.pod.uid => {
+                    format!(
+                        "it needs the container of policy {} in its pod, which fails: {}",
+                        other.id.name,
+                        failure(only)?
+                    )
+                }
                 [only] => format!("it needs {}, which fails: {}", only.target.pod.name, failure(only)?),
                 all => format!("it needs a pod of policy {}, and all {} fail", other.id.name, all.len()),
             };

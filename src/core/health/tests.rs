@@ -13,7 +13,10 @@ fn target_without_observations_is_unknown() {
     let mut scene = Scene::new(vec![silent()]);
     assert_eq!(scene.health().unknown, "not observed yet");
     assert_eq!(scene.at(100), NotKnown);
-    assert_eq!(scene.health().unknown, "silent cannot be evaluated: reachable is unknown: not observed yet");
+    assert_eq!(
+        scene.health().unknown,
+        "rule silent cannot be evaluated: there is no value for \"Answers\": not observed yet"
+    );
     assert_eq!(scene.target.healthy_since(), None);
 }
 
@@ -45,7 +48,7 @@ fn stalled_head_fires_while_the_network_rises() {
     assert_eq!(scene.head(4, 81_204), Healthy);
     scene.network(81_206);
     assert_eq!(scene.head(9, 81_204), Suspect);
-    assert_eq!(scene.evidence(), "head stuck at 81204 for 9 s while the network advanced to 81206");
+    assert_eq!(scene.evidence(), "its head is stuck at 81,204 while the network is at 81,206");
     for at in (14..69).step_by(5) {
         scene.network(81_206 + at);
         assert_eq!(scene.head(at, 81_204), Suspect);
@@ -98,7 +101,7 @@ fn stall_without_a_reference_is_unknown() {
     assert_eq!(scene.head(5, 100), NotKnown);
     assert_eq!(
         scene.health().unknown,
-        "stalled cannot be evaluated: it has no recent block, and no reference shows whether the chain has halted"
+        "rule stalled cannot be evaluated: it has no recent block, and no reference shows whether the chain has halted"
     );
 }
 
@@ -111,7 +114,7 @@ fn hung_node_is_unhealthy() {
         assert_eq!(scene.silent(at), Suspect);
     }
     assert_eq!(scene.at(65), Unhealthy);
-    assert_eq!(scene.evidence(), "reachable is 0 (below 1) for 60 s: its own port does not answer");
+    assert_eq!(scene.evidence(), "its port does not answer");
     let finding = &scene.health().findings[0];
     assert_eq!((finding.breach_since, finding.observed_at), (Mono(5_000), Mono(62_000)));
 }
@@ -196,7 +199,7 @@ fn firing_rule_outlives_its_sample_by_one_lifetime() {
     assert_eq!(scene.health().findings, []);
     assert_eq!(
         scene.health().unknown,
-        "silent cannot be evaluated: reachable is unknown: last observed 15.0 s ago"
+        "rule silent cannot be evaluated: there is no value for \"Answers\": last observed 15.0 s ago"
     );
 }
 
@@ -207,7 +210,7 @@ fn recovery_needs_better_readings_than_staying_healthy() {
     assert_eq!(scene.head(0, 110), Healthy, "30 behind is not above 30");
     scene.network(141);
     assert_eq!(scene.at(1), Unhealthy);
-    assert_eq!(scene.evidence(), "head_lag is 31 (above 30)");
+    assert_eq!(scene.evidence(), "it is 31 blocks behind the network (limit 30 blocks)");
     assert_eq!(scene.head(5, 120), Unhealthy, "21 behind is not below 10");
     assert_eq!(scene.head(10, 131), Unhealthy, "good, but not for long enough");
     assert_eq!(scene.head(15, 130), Unhealthy, "interrupted");
@@ -218,14 +221,17 @@ fn recovery_needs_better_readings_than_staying_healthy() {
 }
 
 #[test]
-fn evidence_keeps_its_numbers_but_updates_its_time() {
+fn evidence_has_the_latest_value() {
     let mut scene = Scene::new(vec![behind()]);
     scene.network(140);
     scene.head(0, 100);
     scene.network(200);
     scene.head(5, 100);
     let finding = &scene.health().findings[0];
-    assert_eq!((finding.evidence.as_str(), finding.observed_at), ("head_lag is 40 (above 30)", Mono(5_000)));
+    assert_eq!(
+        (finding.evidence.as_str(), finding.observed_at),
+        ("it is 100 blocks behind the network (limit 30 blocks)", Mono(5_000))
+    );
 }
 
 #[test]
@@ -243,7 +249,7 @@ fn sample_evaluated_twice_counts_once() {
     assert_eq!(scene.at(1), Suspect);
     assert_eq!(scene.at(2), Suspect);
     assert_eq!(scene.peers(5, 1), Unhealthy);
-    assert_eq!(scene.evidence(), "peers was below 3 in 2 of the last 3 samples, now 1");
+    assert_eq!(scene.evidence(), "its number of peers is 1 (minimum 3, in 2 of the last 3 samples)");
 }
 
 #[test]
@@ -251,7 +257,7 @@ fn warning_is_reported_and_leaves_the_target_healthy() {
     let mut scene = Scene::new(vec![lonely(Trigger::For(0), Warning), silent()]);
     scene.head(0, 100);
     assert_eq!(scene.peers(0, 2), Healthy);
-    assert_eq!(scene.evidence(), "peers is 2 (below 3)");
+    assert_eq!(scene.evidence(), "its number of peers is 2 (minimum 3)");
     scene.silent(5);
     let order: Vec<_> = scene.health().findings.iter().map(|finding| finding.rule.as_str()).collect();
     assert_eq!(order, ["silent", "lonely"], "most severe first");
@@ -262,7 +268,7 @@ fn absent_reading_is_reported() {
     let absent = Rule { severity: Warning, ..rule("blind", Signal::Peers, Condition::Absent, 30) };
     let mut scene = Scene::new(vec![absent]);
     assert_eq!(scene.at(29), Healthy);
-    assert_eq!(scene.evidence(), "peers is not known: not observed yet");
+    assert_eq!(scene.evidence(), "there is no value for \"Peers\": not observed yet");
     scene.at(30);
     assert_eq!(scene.evidence(), "peers has not been known for 30 s: not observed yet");
     scene.peers(31, 9);

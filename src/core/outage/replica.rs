@@ -29,7 +29,7 @@ const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
     pub since: Mono,
-    /// What a person is shown as its start: later than `since` if the replica had only been starting then.
+    /// What a person is shown as its start: later than `since` if the replica had only started or paused then.
     pub fault_since: Mono,
     /// Its pod. Fixed by the first alert, whose labels must not change.
     pub pod: String,
@@ -121,7 +121,8 @@ impl Outage {
     pub(super) fn enter(&mut self, state: State, now: Mono) {
         match (self.state == State::Working, state == State::Working) {
             (true, false) => {
-                if self.failures == 1 && self.diagnosis.depth() == 0 && self.urgency.is_none() {
+                let was_harmless = self.failed_before == 0 || (self.failures == 1 && self.diagnosis.depth() == 0);
+                if was_harmless && !self.flaps() && self.urgency.is_none() {
                     self.fault_since = now;
                 }
                 (self.failures, self.state_since) = (self.failures.saturating_add(1), now);
@@ -178,7 +179,8 @@ impl Outage {
     pub(super) fn note_diagnosis(&mut self, current: Diagnosis) {
         let known = &self.diagnosis;
         let is_better = if self.urgency == Some(Urgency::Page) {
-            current.depth() > known.depth()
+            // A halt does not explain a hang that had its page before.
+            current.depth() > known.depth() && (known.cause, current.cause) != (Cause::Hung, Cause::ChainHalted)
         } else {
             let has_passed =
                 known.cause == Cause::ChainHalted || (known.cause == Cause::UpgradeNeeded && !known.lasting);

@@ -15,13 +15,13 @@ use crate::server::{IncidentEnd, Metrics};
 const EVERY: Duration = Duration::from_secs(30);
 /// An incident is counted this long after its end: a page about the former signer may follow a failover.
 const SETTLES_WITHIN: SignedDuration = SignedDuration::from_mins(3);
-const ENDS: [Outcome; 3] = [Outcome::Repaired, Outcome::RepairedOnRequest, Outcome::OperatorAlerted];
+const ENDS: [&str; 4] = ["repaired", "only_rerouted", "repaired_on_request", "paged"];
 
 /// Runs until it is cancelled.
 pub(super) async fn follow(ctx: Arc<Context>) {
     // Begin at 0, so that the first incident is an increase.
     for (cause, outcome) in Cause::ALL.iter().flat_map(|cause| ENDS.map(|outcome| (*cause, outcome))) {
-        drop(ctx.metrics.incidents.get_or_create(&label(cause, outcome)));
+        drop(ctx.metrics.incidents.get_or_create(&IncidentEnd { cause: cause.name(), outcome }));
     }
     let mut counted_until = None;
     loop {
@@ -66,19 +66,19 @@ fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
 
 fn note(metrics: &Metrics, incident: &Incident) {
     let cause = incident.account.cause.unwrap_or(Cause::Unknown);
-    metrics.incidents.get_or_create(&label(cause, incident.outcome)).inc();
+    metrics.incidents.get_or_create(&IncidentEnd { cause: cause.name(), outcome: name_outcome(incident) }).inc();
     metrics.pages_avoided.inc_by(incident.page_avoided.into());
-    if let Some(seconds) = incident.seconds_to_recover.filter(|_| incident.outcome == Outcome::Repaired) {
+    if let Some(seconds) = incident.seconds_to_recover.filter(|_| incident.was_ended_by_mainstay()) {
         metrics.incident_repair.observe(float(seconds));
     }
 }
 
-const fn label(cause: Cause, outcome: Outcome) -> IncidentEnd {
-    let outcome = match outcome {
+const fn name_outcome(incident: &Incident) -> &'static str {
+    match incident.outcome {
+        Outcome::Repaired if incident.only_rerouted => "only_rerouted",
         Outcome::Repaired => "repaired",
         Outcome::RepairedOnRequest => "repaired_on_request",
         Outcome::OperatorAlerted => "paged",
         Outcome::Unverified => "unverified",
-    };
-    IncidentEnd { cause: cause.name(), outcome }
+    }
 }

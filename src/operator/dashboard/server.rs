@@ -87,15 +87,21 @@ fn names_loopback(headers: &HeaderMap) -> bool {
 }
 
 /// A page, or below `/api` its JSON.
-async fn page(With(served): With<Served>, uri: Uri, Query(filter): Query<Filter>) -> Response {
+async fn page(With(served): With<Served>, uri: Uri) -> Response {
     let address = uri.path_and_query().map_or("/", |path| path.as_str());
     if address.len() > MAX_PATH {
         return StatusCode::URI_TOO_LONG.into_response();
     }
     let of_json = uri.path().strip_prefix("/api").filter(|rest| rest.is_empty() || rest.starts_with('/'));
     let (path, state) = (of_json.unwrap_or(uri.path()), served.source.state().await);
-    let view = views::find(served.source.as_ref(), &state, path, &filter).await;
-    let status = if view.is_ok() { StatusCode::OK } else { StatusCode::NOT_FOUND };
+    let (filter, view, status) = match read_filter(&uri) {
+        Ok(filter) => {
+            let view = views::find(served.source.as_ref(), &state, path, &filter).await;
+            let status = if view.is_ok() { StatusCode::OK } else { StatusCode::NOT_FOUND };
+            (filter, view, status)
+        }
+        Err(why) => (Filter::default(), Err(why), StatusCode::BAD_REQUEST),
+    };
     if of_json.is_some() {
         let mut body = view.map_or_else(|why| json!({"error": why}), |view| json!(view));
         (body["time"], body["warnings"], body["notes"]) =
@@ -105,6 +111,12 @@ async fn page(With(served): With<Served>, uri: Uri, Query(filter): Query<Filter>
     let page = pages::draw(view.as_ref().map_err(String::as_str), &state, path, &filter);
     let html = pages::document(&page, address, &state).into_string();
     (status, [(header::CONTENT_TYPE, "text/html; charset=utf-8")], html).into_response()
+}
+
+fn read_filter(uri: &Uri) -> Result<Filter, String> {
+    let Query(filter) = Query::<Filter>::try_from_uri(uri)
+        .map_err(|_| "In the address, each filter may appear once, and days has to be a number from 1 to 255.")?;
+    filter.check().map(|()| filter)
 }
 
 async fn paths(With(served): With<Served>, Query(filter): Query<Filter>) -> Response {
@@ -131,9 +143,7 @@ async fn events(With(served): With<Served>, Query(asked): Query<Asked>) -> Respo
             .into_response();
     };
     let Ok(uri) = asked.page.parse::<Uri>() else { return StatusCode::BAD_REQUEST.into_response() };
-    let Ok(Query(filter)) = Query::<Filter>::try_from_uri(&uri) else {
-        return StatusCode::BAD_REQUEST.into_response();
-    };
+    let Ok(filter) = read_filter(&uri) else { return StatusCode::BAD_REQUEST.into_response() };
     let updates = live::updates(served.source, uri.path().to_owned(), filter, asked.version, lock);
     Sse::new(updates).keep_alive(KeepAlive::new().interval(Duration::from_secs(15))).into_response()
 }

@@ -212,6 +212,17 @@ async fn missing_page_names_what_does_not_exist() {
 }
 
 #[tokio::test]
+async fn misspelt_filter_is_refused_with_the_words_that_it_may_have() {
+    let state = fleet(1, 1, "x");
+    for (query, words) in [("role=x", "Validator"), ("health=ill", "Unhealthy"), ("days=0", "from 1 to 255")] {
+        for place in ["/", "/api/"] {
+            let (code, body) = get(&state, &format!("{place}?{query}")).await;
+            assert!(code == 400 && body.contains(words), "{place}?{query}: {body}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn first_page_of_ten_thousand_broken_targets_is_small() {
     // As long as the status allows.
     let evidence = &"its head is stuck at 81,204 while the network is at 81,310; ".repeat(12)[..700];

@@ -131,7 +131,11 @@ impl Default for Metrics {
             health_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
             refusals: counted(r, "refusals", "Remediation steps that a guard blocked"),
             remediations: counted(r, "remediations", "Finished remediations, by action and result"),
-            incidents: counted(r, "incidents", "Incidents that have ended, by cause and outcome"),
+            incidents: counted(
+                r,
+                "incidents",
+                "Incidents by cause and outcome, counted three minutes after their end",
+            ),
             pages_avoided: counted(
                 r,
                 "pages_avoided",

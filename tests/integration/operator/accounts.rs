@@ -107,9 +107,32 @@ async fn cause_that_comes_back_is_named_and_a_short_pause_avoids_no_page() {
         sleep(10 * MINUTE).await;
     }
     let worth = &scenario.read_page("/").await["worth"];
-    assert_eq!(["incidents", "pagesAvoided"].map(|of| &worth[of]), [2, 0], "{worth}");
+    assert_eq!(
+        ["incidents", "onlyRerouted", "ended", "pagesAvoided"].map(|of| &worth[of]),
+        [2, 2, 0, 0],
+        "{worth}"
+    );
     let cause = &worth["recurringCauses"][0];
     assert_eq!(json!([cause["cause"], cause["policy"], cause["incidents"]]), json!(["Hung", FULL_NODES, 2]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn hang_stays_an_incident_of_its_own_in_a_halt_and_needs_no_person_once_it_is_over() {
+    let scenario = Scenario::of_full_nodes(3, &json!({"guard": {"pause": ["maintenance"]}})).await;
+    scenario.hang(POD);
+    scenario.wait_for_page("firing").await;
+    scenario.fleet.cluster.machines.halt(true);
+    sleep(4 * MINUTE).await;
+    let first = scenario.read_page("/").await;
+    let causes: Vec<_> = first["attention"].as_array().unwrap().iter().map(|of| &of["account"]["cause"]).collect();
+    assert!(causes.len() == 2 && causes.contains(&&json!("Hung")), "{first:#}");
+    scenario.fleet.cluster.machines.halt(false);
+    sleep(MINUTE).await;
+    scenario.recover(POD);
+    let incident = scenario
+        .wait_for("its recovery", || scenario.list_incidents().pop().filter(|of| of["health"] == "Healthy"))
+        .await;
+    assert_eq!([&incident["effect"], &incident["attention"]], ["full-nodes-1 works again", "None"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -127,7 +127,7 @@ fn a_new_pod_is_not_restarted_during_warm_up() {
 fn a_target_whose_newest_sample_is_good_is_not_restarted() {
     let recovers = |clearing| facts().with(|given| given.target.health.findings[0].clearing = clearing);
     let held = recovers(true).is_held_by(Guard::Evidence);
-    assert_eq!(held.why, "the target recovers: its newest sample is good (preset/stalled)");
+    assert_eq!(held.why, "the target recovers: its newest sample is good");
     recovers(false).is_restarted();
 }
 

@@ -27,7 +27,7 @@ fn job_waits_for_init_containers_unless_they_crash() {
 #[test]
 fn warm_up_of_a_restart_counts_from_the_start_of_the_containers() {
     let running_for = |millis| facts().with(|given| given.target.running_for = Some(millis));
-    assert!(running_for(4 * MINUTE).is_held_by(Guard::WarmUp).why.ends_with("ends in 60 s"));
+    assert!(running_for(4 * MINUTE).is_held_by(Guard::WarmUp).why.ends_with("for another 60 s"));
     assert!(!running_for(4 * MINUTE).holding(Step::Failover).contains(&Guard::WarmUp));
     running_for(5 * MINUTE).is_restarted();
 }

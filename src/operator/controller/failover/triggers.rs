@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use kube::ResourceExt;
+use mainstay_resources::{NodeHealthPolicy, policy::Role};
 use tokio_util::sync::CancellationToken;
 
 use crate::{cluster::watch::Key, controller::context::Context};
@@ -20,7 +21,10 @@ impl Controller {
             let concerns = tokio::select! {
                 biased;
                 () = stop.cancelled() => false,
-                _ = groups.changed() => true,
+                _ = groups.changed() => {
+                    wake_policies(ctx);
+                    true
+                }
                 _ = identities.changed() => true,
                 _ = orders.changed() => true,
                 changed = pods.changed() => changed.iter().any(|pod| is_member(ctx, pod)),
@@ -46,6 +50,18 @@ impl Controller {
         for group in all {
             ctx.queues.groups.push(group, now);
         }
+    }
+}
+
+/// The accounts of their incidents say who signs.
+fn wake_policies(ctx: &Context) {
+    let has_incident = |policy: &&Arc<NodeHealthPolicy>| {
+        matches!(policy.spec.role, Role::Validator | Role::Signer)
+            && policy.status.as_ref().is_some_and(|of| !of.incidents.is_empty())
+    };
+    for policy in ctx.stores.policies.list().iter().filter(has_incident) {
+        let key = Key { namespace: policy.namespace().unwrap_or_default(), name: policy.name_any() };
+        ctx.queues.policies.push(key, ctx.clock.mono());
     }
 }
 

@@ -49,7 +49,8 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
     let mut account = History::describe_step(object, journal.iter().map(AsRef::as_ref)).account;
     let step = TakenStep::of(object);
     let spec = step.step.spec();
-    let has_recovered = step.state == StepState::Done && spec.recovers && !spec.moves_the_work;
+    let has_recovered = step.step == Step::Rejoin && step.state == StepState::Running
+        || (step.state == StepState::Done && spec.recovers && !spec.moves_the_work);
     if !has_recovered && let Some(current) = describe_outage_of(ctx, object) {
         account.context = current.context;
         account.advice = "nothing: you are paged if Mainstay cannot repair it".into();
@@ -59,7 +60,7 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
     }
     let title = if has_recovered && account.cause.is_some() {
         let cause = account.cause.map(label).unwrap_or_default();
-        format!("{} works again: {} ({cause})", step.pod, spec.words.done)
+        format!("{} works again: {} ({cause})", step.pod, step.summarize())
     } else {
         let mut result =
             if step.state == StepState::Running { spec.words.doing.to_owned() } else { step.summarize() };

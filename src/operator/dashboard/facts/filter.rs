@@ -21,6 +21,22 @@ pub struct Filter {
 }
 
 impl Filter {
+    pub const ROLES: [&str; 6] = ["FullNode", "Sentry", "Validator", "Signer", "Relayer", "Oracle"];
+    pub const STATES: [&str; 7] =
+        ["Unhealthy", "Suspect", "Unknown", "Warning", "Repairing", "Recovering", "Healthy"];
+
+    /// A misspelt word would look like a fleet without a problem.
+    pub fn check(&self) -> Result<(), String> {
+        for (name, given, known) in
+            [("role", &self.role, &Self::ROLES[..]), ("health", &self.health, &Self::STATES)]
+        {
+            if !given.is_empty() && !known.iter().any(|word| word.eq_ignore_ascii_case(given)) {
+                return Err(format!("In the address, {name} has to be one of {}.", known.join(", ")));
+            }
+        }
+        Ok(())
+    }
+
     /// Whether it leaves out a part of the fleet.
     pub fn is_set(&self) -> bool {
         *self != Self { days: self.days, ..Self::default() }

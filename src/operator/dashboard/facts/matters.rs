@@ -42,6 +42,9 @@ pub struct Matter {
     /// The policy of the failing pod that its pods need.
     #[serde(skip)]
     pub caused_by: String,
+    /// The effects of the matters that it explains.
+    #[serde(skip)]
+    pub consequences: Vec<String>,
 }
 
 /// What a matter is about.
@@ -93,7 +96,17 @@ impl Matter {
     pub(super) fn new((look, word): (Look, &str), subject: Subject, network: &str, account: Account) -> Self {
         let pods: Vec<_> = if let Subject::Target { pod, .. } = &subject { vec![pod.clone()] } else { Vec::new() };
         let (word, network) = (word.to_owned(), network.to_owned());
-        Self { look, word, subject, network, pod_count: pods.len(), pods, account, caused_by: String::new() }
+        Self {
+            look,
+            word,
+            subject,
+            network,
+            pod_count: pods.len(),
+            pods,
+            account,
+            caused_by: String::new(),
+            consequences: Vec::new(),
+        }
     }
 
     fn of_condition(subject: Subject, (name, network): (&str, &str), condition: &Condition) -> Option<Self> {

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use jiff::SignedDuration;
 use mainstay_core::steps::Step;
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
@@ -36,6 +37,9 @@ pub struct Overview {
 
 /// Listed at most.
 const MOST: usize = 100;
+const MOST_CONSEQUENCES: usize = 3;
+/// A pod that failed longer before its chain has a fault of its own.
+const EARLIER_BY_CHANCE: SignedDuration = SignedDuration::from_secs(10);
 
 impl Overview {
     pub fn of(state: &State, filter: &Filter) -> Self {
@@ -156,7 +160,13 @@ impl Overview {
                 _ => &[],
             };
             let is_origin = |of: &Matter| match &of.subject {
-                Subject::Network => of.network == effect.network && chain_words.contains(&of.word.as_str()),
+                Subject::Network => {
+                    let lead =
+                        effect.account.since.zip(of.account.since).map(|(own, chain)| own.duration_until(chain));
+                    of.network == effect.network
+                        && chain_words.contains(&of.word.as_str())
+                        && lead.is_none_or(|lead| lead <= EARLIER_BY_CHANCE)
+                }
                 Subject::Target { namespace: other, policy, .. } => {
                     (other, policy) == (namespace, &effect.caused_by)
                         && of.caused_by.is_empty()
@@ -173,9 +183,19 @@ impl Overview {
             let Some(origin) = origin else { continue };
             let effect = self.matters.remove(index);
             let origin = &mut self.matters[origin - usize::from(origin > index)];
-            origin.account.add_context(&format!("Because of it, {}.", effect.account.effect));
+            let place = match &effect.subject {
+                Subject::Target { policy, .. } if effect.pods == origin.pods => format!("under policy {policy}, "),
+                _ => String::new(),
+            };
+            origin.consequences.push(place + &effect.account.effect);
             origin.account.done.extend(effect.account.done);
-            origin.account.done.sort_by_key(|step| step.at);
+        }
+        for matter in self.matters.iter_mut().filter(|matter| !matter.consequences.is_empty()) {
+            let all = &matter.consequences;
+            let mut listed: Vec<_> = all.iter().rev().take(MOST_CONSEQUENCES).cloned().collect();
+            listed.extend((all.len() > listed.len()).then(|| format!("and {} more", all.len() - listed.len())));
+            matter.account.add_context(&format!("Because of it, {}.", listed.join("; ")));
+            matter.account.done.sort_by_key(|step| step.at);
         }
     }
 }

@@ -69,7 +69,7 @@ pub(super) fn draw_parts(account: &Account, has_commands: bool, now: Timestamp) 
                     Attention::None => {}
                 }
                 (prose_with_commands(if account.advice.is_empty() { "nothing" } else { &account.advice }))
-                @if let Some(at) = account.paged_at() { " " span.soft { "paged at " (format::moment(at, now)) } }
+                @if let Some(at) = account.paged_at() { " " span.soft { "(paged at " (format::moment(at, now)) ")" } }
             } }
         }
     }

@@ -53,7 +53,7 @@ pub(super) fn draw_validators(view: &NetworkView, links: &Links) -> Markup {
         h2 { "Validators " @if let Some(height) = height { small data-quiet { "one column a block, up to " (format::number(height.cast_signed())) } } }
         ul.card.validators data-quiet { @for row in &rows { li {
             div { a href=(links.target(&row.namespace, &row.policy, &row.pod)) { (name(&row.pod)) } (health(&row.health)) }
-            @if is_standby(row) { p.soft { "Stands by: another member of its group signs." } }
+            @if is_standby(row) { p.soft { "Another member of its group is the signer." } }
             @else if !row.blocks.is_empty() { (draw_strip(&row.blocks)) }
             @else if let Some(age) = &row.unsigned_for { p.soft { "Time without a signature: " (age) } }
             @else { p.soft { "No key of it is known to be in the active set." } }

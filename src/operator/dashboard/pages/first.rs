@@ -57,13 +57,12 @@ fn draw_search(filter: &Filter, state: &State) -> Markup {
             } }
         }
     };
-    let roles = ["FullNode", "Sentry", "Validator", "Signer", "Relayer", "Oracle"];
     html! {
         form.search role="search" {
             label.wide { span { "Name" } input type="search" name="q" value=(filter.q) placeholder="pod or policy"; }
             (choice("Namespace", "namespace", &filter.namespace, &Vec::from_iter(namespaces)))
-            (choice("Role", "role", &filter.role, &roles))
-            (choice("State", "health", &filter.health, &["Unhealthy", "Suspect", "Unknown", "Warning", "Healthy"]))
+            (choice("Role", "role", &filter.role, &Filter::ROLES))
+            (choice("State", "health", &filter.health, &Filter::STATES))
             @if !filter.network.is_empty() { input type="hidden" name="network" value=(filter.network); }
             button { "Show" }
         }

@@ -59,6 +59,7 @@ fn count_seconds(incident: &Incident) -> Option<i64> {
 fn draw_outcome(incident: &Incident) -> Markup {
     let (look, word) = match (incident.outcome, incident.account.activity) {
         (Outcome::Repaired | Outcome::RepairedOnRequest, _) if incident.planned => (Look::Healthy, "Done"),
+        (Outcome::Repaired, _) if incident.only_rerouted => (Look::Healthy, "Recovered by itself"),
         (Outcome::Repaired, _) => (Look::Healthy, "Repaired"),
         (Outcome::RepairedOnRequest, _) => (Look::Healthy, "Repaired on request"),
         (Outcome::OperatorAlerted, _) if incident.ended.is_some() => (Look::Suspect, "Ended after a page"),

@@ -7,7 +7,7 @@ use super::{
     Links, Page, account, blocks,
     chart::{self, Marks},
     incidents, policies,
-    widgets::{commands, describe_mode, health, name, prose, since, state},
+    widgets::{commands, describe_mode, health, name, prose, since, state, value},
 };
 use crate::dashboard::{
     facts::{Details, Period, SignalValue, format},
@@ -117,7 +117,7 @@ fn draw_signals(signals: &[SignalValue], marks: &Marks<'_>) -> Markup {
             summary { "Other values" }
             dl.values.card data-quiet { @for signal in &others { div {
                 dt { (prose(&chart::heading(signal))) }
-                dd.bad[signal.is_breached] { @match &signal.value { Ok(value) => { (prose(value)) } Err(why) => { span.soft { "unknown: " (prose(why)) } } } }
+                dd.bad[signal.is_breached] { @match &signal.value { Ok(text) => { (value(text)) } Err(why) => { span.soft { "unknown: " (prose(why)) } } } }
             } } }
         } }
         @if !written.is_empty() { details #rules {

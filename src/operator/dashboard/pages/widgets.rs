@@ -35,6 +35,20 @@ pub(super) fn prose_with_commands(text: &str) -> Markup {
     } }
 }
 
+/// The same for a sentence that has the words of a user, and may end in a command of Mainstay's.
+pub(super) fn prose_with_last_command(text: &str) -> Markup {
+    match text.strip_suffix("`.").and_then(|rest| rest.rsplit_once('`')) {
+        Some((words, command)) => html! { (prose(words)) code { (prose(command)) } "." },
+        None => prose(text),
+    }
+}
+
+/// A value. Of a hash, which no phone has room for, only both ends are shown.
+pub(super) fn value(text: &str) -> Markup {
+    let is_hash = text.len() > 20 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    html! { @if is_hash { bdi title=(text) { (text[..10]) "…" (text[text.len() - 4..]) } } @else { (prose(text)) } }
+}
+
 /// Each with what it is for.
 pub(super) fn commands(commands: &[(&str, String)]) -> Markup {
     html! { ul.commands.card { @for (purpose, command) in commands { li {

@@ -38,7 +38,7 @@ pub(super) fn draw(view: &PeriodWorth, filter: &Filter, now: Timestamp, links: &
             p.soft { "No incident in the last " (if view.days == 1 { "24 hours".to_owned() } else { format!("{} days", view.days) }) "." }
         } @else { div.card {
             dl.facts {
-                div { dt { "Incidents that it ended" } dd { (worth.ended) span.soft { "of " (worth.incidents) } } }
+                div { dt { "Incidents that it ended" } dd { (worth.ended) span.soft { "of " (worth.incidents) @if worth.only_rerouted > 0 { "; " (worth.only_rerouted) " needed only re-routing" } } } }
                 @if let Some((median, longest)) = worth.median_seconds_to_repair.zip(worth.longest_seconds_to_repair) {
                     div { dt { "Time to repair" } dd { (format::duration(whole(median))) span.soft { @if worth.ended > 1 { "median; longest " (name(&format::duration(longest))) } @else { "from the first symptom" } } } }
                 }

@@ -1,7 +1,7 @@
 //! The first page: what needs attention, the networks, and what Mainstay has done lately.
 
 use jiff::{SignedDuration, Timestamp};
-use mainstay_analysis::incidents::{Incident, Outcome, Worth};
+use mainstay_analysis::incidents::{Incident, Worth};
 use serde::Serialize;
 
 use super::incidents;
@@ -89,7 +89,7 @@ impl PeriodWorth {
             };
         let bars = (begin.as_second().div_euclid(step)..=state.now.as_second().div_euclid(step)).map(|part| {
             let within = || all.iter().filter(|of| of.began.as_second().div_euclid(step) == part);
-            let ended = within().filter(|of| of.outcome == Outcome::Repaired).count();
+            let ended = within().filter(|of| of.was_ended_by_mainstay()).count();
             Bar {
                 from: Timestamp::from_second(part * step).unwrap_or_default(),
                 ended,

@@ -62,11 +62,15 @@ impl Target {
                 let listed = policy.status.iter().flat_map(|status| &status.targets).find(|of| of.pod == pod);
                 (listed.map_or("Unknown", |of| &of.verdict).to_owned(), None, Some(why))
             }
-            Lookup::Absent if attention.is_some() || incidents.iter().any(|of| has_pod(&of.pods)) => (
-                GONE.to_owned(),
-                None,
-                Some("This pod does not exist now: it is being replaced, or was.".to_owned()),
-            ),
+            Lookup::Absent
+                if attention.is_some() || incidents.iter().any(|of| of.policy == name && has_pod(&of.pods)) =>
+            {
+                (
+                    GONE.to_owned(),
+                    None,
+                    Some("This pod does not exist now: it is being replaced, or was.".to_owned()),
+                )
+            }
             Lookup::Absent => {
                 return Err(format!(
                     "Policy {namespace}/{name} has no target {pod}: no such pod exists, or the policy does not select it."
