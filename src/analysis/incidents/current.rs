@@ -202,7 +202,7 @@ impl<'a> PolicyOutages<'a> {
         let can_wait = members.iter().take(MOST_REPLICAS).all(|(_, outage, _)| self.can_wait(outage));
         let attention = if can_wait { Attention::Later } else { Attention::Now };
         if let Some(entry) = progress.awaits_approval() {
-            return (attention, super::history::advise_approval(entry));
+            return (attention, super::incident::advise_approval(entry));
         }
         if members.iter().all(|(_, outage, _)| has_recovered(outage)) {
             return (Attention::None, "nothing, unless it fails again".to_owned());

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use jiff::Timestamp;
 use mainstay_core::{
     chain::NetworkView,
-    signal::{LatestValues, Mono, Poll, Reading, Signal, Value, Wall, text::abbreviate},
+    signal::{LatestValues, Mono, Poll, Reading, Signal, Timeout, Unknown, Value, Wall, text::abbreviate},
 };
 use serde_json::{Value as Json, json};
 
@@ -53,11 +53,21 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
                 let age = format!("{:.1} s", millis(now.since(sample.observed_at)));
                 (shown(&sample.value), age, String::new())
             }
+            Reading::Unknown(Unknown::NoAnswer) => ("-".into(), String::new(), describe_silence(poll).to_owned()),
             Reading::Unknown(why) => ("-".into(), String::new(), why.to_string()),
         };
         let _ = writeln!(text, "{:<20} {value:>24} {:<7} {age:>6}  {why}", signal.name(), signal.unit().symbol());
     }
     text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n") + "\n"
+}
+
+fn describe_silence(poll: &Poll) -> &'static str {
+    match poll.timeout {
+        None if poll.values.contains(&(Signal::Reachable, Ok(Value::Whole(0)))) => "no answer: connection refused",
+        None => "no answer",
+        Some(Timeout::Connection) => "no answer: no connection in time",
+        Some(Timeout::Answer) => "no answer in time, although the port accepts connections",
+    }
 }
 
 pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wall: Wall) -> Json {

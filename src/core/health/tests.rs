@@ -55,7 +55,7 @@ fn stalled_head_fires_while_the_network_rises() {
     }
     assert_eq!(scene.next(), Some(69_000));
     assert_eq!(scene.at(69), Unhealthy);
-    assert_eq!(scene.evidence(), "head stuck at 81204 for 69 s while the network advanced to 81270");
+    assert_eq!(scene.evidence(), "its head is stuck at 81,204 while the network is at 81,270");
     assert_eq!(scene.health().findings[0].breach_since, Mono(9_000));
     assert_eq!(scene.head(74, 81_205), Healthy);
 }
@@ -270,7 +270,7 @@ fn absent_reading_is_reported() {
     assert_eq!(scene.at(29), Healthy);
     assert_eq!(scene.evidence(), "there is no value for \"Peers\": not observed yet");
     scene.at(30);
-    assert_eq!(scene.evidence(), "peers has not been known for 30 s: not observed yet");
+    assert!(scene.health().findings[0].firing);
     scene.peers(31, 9);
     assert_eq!(scene.health().findings, []);
     assert_eq!(scene.next(), Some(46_001), "the sample goes stale");

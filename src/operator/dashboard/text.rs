@@ -62,6 +62,9 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     for text in format_networks(&overview.networks, state.now) {
         say(None, &text);
     }
+    if overview.networks.iter().any(|row| row.height.is_some() && row.risen_at.is_none() && !row.stalled) {
+        say(None, "Heights in this table are up to a minute old.");
+    }
     page
 }
 

@@ -13,6 +13,7 @@ mod objects;
 mod orders;
 mod output;
 mod prepare;
+mod probe;
 pub mod runner;
 mod simulate;
 mod status;
