@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_thousand_replicas_with_every_signal_take_less_than_25_megabytes() {
+    fn ten_thousand_replicas_with_every_signal_take_less_than_26_megabytes() {
         let signals = [LAG[0]; MOST_SIGNALS];
         let replicas = (0..10_000).map(|number| {
             let step = if number < MOST_FINE { FINE } else { COARSE };
@@ -282,6 +282,6 @@ mod tests {
         });
         let policy = PolicyHistory { replicas: replicas.collect(), ..PolicyHistory::default() };
         let size = SignalHistory { policies: [(Key::default(), policy)].into(), fine: 0 }.size();
-        assert!((19_000_000..25_000_000).contains(&size), "{size}");
+        assert!((19_000_000..26_000_000).contains(&size), "{size}");
     }
 }

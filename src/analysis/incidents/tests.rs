@@ -12,9 +12,14 @@ fn time(second: i64) -> Time {
 
 /// A step on a fault that began at `began`. It is taken at `at`, and has its result 20 s later.
 fn step(pod: &str, action: &str, (began, at): (i64, i64), phase: &str) -> NodeRemediation {
+    let settings = match action {
+        "restart" => json!({"method": "Eviction", "within": "10m", "clear": "10s"}),
+        "reroute" => json!({"within": "10s"}),
+        _ => json!({}),
+    };
     serde_json::from_value(json!({
         "metadata": {"name": format!("{pod}-{action}-{at}"), "namespace": "n", "creationTimestamp": time(at)},
-        "spec": {"network": "net", "attempt": 1, "action": {action: {}}, "rules": ["preset/silent"],
+        "spec": {"network": "net", "attempt": 1, "action": {action: settings}, "rules": ["preset/silent"],
             "breachAt": (START + began) * 1000, "policy": {"name": "p", "uid": "u", "generation": 1},
             "target": {"slot": pod, "pod": pod, "uid": format!("{pod}-{at}")}},
         "status": {"phase": phase, "reason": "X", "message": "", "timeline": [{"phase": phase, "reason": "X", "at": time(at + 20)}]},

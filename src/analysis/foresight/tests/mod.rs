@@ -218,7 +218,7 @@ fn rule_fires_ahead_of_the_limit_and_not_for_the_replacement() {
     let mut polls = (0..150).map(|minute| (minute, rig.poll(0.2 + f64::from(minute) / 200.0, 5)));
     let (minute, health) = polls.find(|(_, health)| health.kind != HealthState::Healthy).unwrap();
     assert!((88..=94).contains(&minute) && health.kind == HealthState::Unhealthy, "{minute}: {health:?}");
-    assert!(health.findings[0].evidence.starts_with("memory_used_ratio reaches 0.95 in "), "{health:?}");
+    assert!(health.findings[0].evidence.starts_with("it uses 95 % of its memory in "), "{health:?}");
     rig.uid = "second";
     assert_eq!(rig.poll(0.67, 5).kind, HealthState::Healthy);
 }
