@@ -97,7 +97,7 @@ impl Situation<'_> {
     fn find_other_help(&self) -> Option<String> {
         let (cause, facts) = (self.outage.current.cause, &self.progress.target?.facts);
         if let Some(partner) = facts.dependency.as_ref().filter(|of| of.cause == cause && of.until.is_none()) {
-            return Some(format!("it waits for what policy {} does", partner.policy));
+            return Some(format!("it waits for the recovery of its partner in policy {}", partner.policy));
         }
         let repair = match cause {
             Cause::DiskFull => Step::Grow,
@@ -186,8 +186,13 @@ impl Situation<'_> {
     fn explain_end(&self) -> Next {
         let blocked = self.progress.outlook.iter().flat_map(|outlook| &outlook.blocked);
         let reasons = blocked.filter(|(step, _)| self.is_relevant(*step));
-        let reasons: Vec<_> =
-            reasons.map(|(step, why)| format!("no {}: {}", step.spec().words.noun, self.shorten(why))).collect();
+        let explain = |(step, why): &(Step, String)| match (step, self.outage.current.cause) {
+            (Step::Restart, Cause::MachineLost) => {
+                "no restart: a pod on a lost machine cannot be stopped".to_owned()
+            }
+            _ => format!("no {}: {}", step.spec().words.noun, self.shorten(why)),
+        };
+        let reasons: Vec<_> = reasons.map(explain).collect();
         Next::new(
             Activity::None,
             if reasons.is_empty() {

@@ -187,7 +187,7 @@ impl Overview {
                 Subject::Target { policy, .. } if effect.pods == origin.pods => format!("under policy {policy}, "),
                 _ => String::new(),
             };
-            origin.consequences.push(place + &effect.account.effect);
+            origin.consequences.extend((effect.word != "Recovering").then(|| place + &effect.account.effect));
             origin.account.done.extend(effect.account.done);
         }
         for matter in self.matters.iter_mut().filter(|matter| !matter.consequences.is_empty()) {

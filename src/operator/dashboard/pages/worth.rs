@@ -35,7 +35,7 @@ pub(super) fn draw(view: &PeriodWorth, filter: &Filter, now: Timestamp, links: &
             } }
         }
         @if worth.incidents == 0 {
-            p.soft { "No incident in the last " (if view.days == 1 { "24 hours".to_owned() } else { format!("{} days", view.days) }) "." }
+            p.soft { "No incident " @if filter.is_set() { "that matches " } "in the last " (if view.days == 1 { "24 hours".to_owned() } else { format!("{} days", view.days) }) "." }
         } @else { div.card {
             dl.facts {
                 div { dt { "Incidents that it ended" } dd { (worth.ended) span.soft { "of " (worth.incidents) @if worth.only_rerouted > 0 { "; " (worth.only_rerouted) " needed only re-routing" } } } }
