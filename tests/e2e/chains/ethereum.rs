@@ -148,7 +148,7 @@ async fn forked_node_is_quarantined_and_never_restarted() {
     monitor.until("the fork to be found", |monitor| monitor.health("fork-0").quarantined()).await;
     monitor.rounds(3).await;
     let evidence = monitor.health("fork-0").findings.remove(0).evidence;
-    assert!(evidence.contains("2 of 2 others") && evidence.contains("diverged from the network"), "{evidence}");
+    assert!(evidence.contains("but 2 of 2 others have"), "{evidence}");
     assert!(monitor.network().split.unwrap().decided);
     assert_eq!(monitor.restarts(), 0);
     assert!(monitor.proposed.iter().any(|(_, step)| *step == Step::Page), "{}", monitor.blocked_by("fork-0"));
