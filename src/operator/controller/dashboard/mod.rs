@@ -37,6 +37,7 @@ const SIBLINGS: usize = 6;
 const SHARED: u64 = 500;
 /// How often the emergency stop is read while a page is open (milliseconds).
 const STOP_EVERY: u64 = 5_000;
+const READ_AHEAD_EVERY: Duration = Duration::from_secs(600);
 
 /// The operator as the source of a dashboard.
 pub struct Source {
@@ -54,9 +55,10 @@ pub async fn serve(source: Arc<Source>, address: &str, stop: CancellationToken) 
     let address = listener.local_addr().map_err(ServeError::Serve)?;
     let loopback = address.ip().is_loopback();
     tracing::info!(%address, "serves the dashboard");
-    let router = dashboard::router(source, loopback);
+    let router = dashboard::router(Arc::clone(&source) as _, loopback);
     tokio::select! {
         ended = dashboard::serve(listener, router) => ended.map_err(ServeError::Serve),
+        () = source.read_decisions() => Ok(()),
         () = stop.cancelled() => Ok(()),
     }
 }
@@ -81,6 +83,23 @@ impl Source {
             self.signals().retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
             ctx.metrics.signal_history.set(float(self.signals().size()));
             self.blocks.forget_unused(ctx.clock.mono());
+        }
+    }
+
+    /// Reads the recorded decisions of the journal ahead, so that the first visitor does not wait for that. Does not end.
+    async fn read_decisions(&self) {
+        let stores = &self.ctx.stores;
+        while !stores.remediations.is_ready() {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        loop {
+            let journal = stores.remediations.list();
+            self.incidents
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .group(journal.iter().map(AsRef::as_ref), []);
+            drop(journal);
+            tokio::time::sleep(READ_AHEAD_EVERY).await;
         }
     }
 
