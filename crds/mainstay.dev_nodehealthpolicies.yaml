@@ -1881,6 +1881,9 @@ spec:
                       items:
                         type: string
                       type: array
+                    recovered:
+                      description: Whether its pods work again. It ends when that has lasted.
+                      type: boolean
                     replicas:
                       description: Its replicas, at most 32.
                       items:

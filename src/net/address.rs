@@ -69,10 +69,7 @@ pub fn probe_url(ip: IpAddr, port: u16, reach: Reach, denied: &[IpAddr]) -> Resu
 pub fn resolve_port(wanted: &PortName, declared: &[(Option<String>, u16)]) -> Result<u16, Unknown> {
     let found = match wanted {
         PortName::Number(number) if declared.is_empty() && *number > 0 => Some(*number),
-        PortName::Number(number) => declared.iter().map(|(_, port)| *port).find(|port| port == number),
-        PortName::Name(wanted) => {
-            declared.iter().find(|(name, _)| name.as_deref() == Some(wanted.as_str())).map(|(_, port)| *port)
-        }
+        _ => declared.iter().find(|port| wanted.means(port)).map(|(_, port)| *port),
     };
     found.filter(|port| *port > 0).ok_or_else(|| Unknown::OurSide(no_such_port(wanted, declared)))
 }

@@ -30,6 +30,9 @@ pub struct IncidentStatus {
     /// The worst health state of its pods.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub health: String,
+    /// Whether its pods work again. It ends when that has lasted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub recovered: bool,
     /// Of a network: the type of the condition that it explains.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub condition: String,

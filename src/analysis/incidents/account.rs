@@ -32,6 +32,9 @@ pub struct Account {
     pub since: Option<Timestamp>,
     /// When it ended.
     pub until: Option<Timestamp>,
+    /// Whether its pods work again, although it has not ended yet.
+    #[serde(skip)]
+    pub has_recovered: bool,
     pub cause: Option<Cause>,
     pub evidence: String,
     pub observed_at: Option<Timestamp>,
@@ -53,6 +56,7 @@ impl Account {
             context: String::new(),
             since: None,
             until: None,
+            has_recovered: false,
             cause: None,
             evidence: String::new(),
             observed_at: None,
@@ -72,6 +76,7 @@ impl Account {
         Self {
             context: status.context.clone(),
             since: status.since.as_ref().map(|at| at.0),
+            has_recovered: status.recovered,
             cause: Cause::parse(&status.cause),
             evidence: status.cause_message.clone(),
             observed_at: status.observed_at.as_ref().map(|at| at.0),
@@ -102,7 +107,11 @@ impl Account {
             if is_related && (created(entry) >= since || !entry.phase().is_final()) {
                 account.done.push(TakenStep::of(entry));
                 // The status is not written again when a step that was proposed has begun.
-                if is_own && entry.phase() == Phase::Verifying && account.next.ends_with(next::BEGINS) {
+                if is_own
+                    && entry.phase() == Phase::Verifying
+                    && account.activity == Activity::Repairing
+                    && account.next_at.is_none()
+                {
                     let next::Next { text, at, .. } = next::Next::of_open_step(entry);
                     (account.next, account.next_at) = (text, at);
                 }
@@ -213,7 +222,7 @@ impl Account {
             (Some(since), Some(until)) => {
                 format!(", from {} UTC for {}", format::moment(since, now), format::between(since, until))
             }
-            (Some(since), None) if self.effect.ends_with(super::AGAIN) => {
+            (Some(since), None) if self.has_recovered => {
                 format!("; it had failed at {} UTC", format::moment(since, now))
             }
             (Some(since), None) if self.next.is_empty() => format!(", from {} UTC", format::moment(since, now)),

@@ -19,10 +19,10 @@ use mainstay_resources::{
 };
 
 use super::{
-    AGAIN, TOGETHER, name_pods,
+    TOGETHER, name_pods,
     next::{Next, Situation},
     rank,
-    signer::{describe_signer, find_group},
+    signer::{describe_signer_unless, find_group},
 };
 use crate::format;
 
@@ -131,9 +131,10 @@ impl<'a> PolicyOutages<'a> {
         let pods: Vec<_> = listed.iter().map(|(_, outage, _)| outage.pod.clone()).collect();
         let effects: Vec<_> = members.iter().map(|(_, outage, _)| outage.effect).collect();
         let effect = Effect::summarize(&effects);
-        let state = match (members.iter().all(|(_, outage, _)| has_recovered(outage)), members.len()) {
-            (true, 1) => format!("works{AGAIN}"),
-            (true, _) => format!("work{AGAIN}"),
+        let recovered = members.iter().all(|(_, outage, _)| has_recovered(outage));
+        let state = match (recovered, members.len()) {
+            (true, 1) => "works again".to_owned(),
+            (true, _) => "work again".to_owned(),
             (false, count) => effect.describe(count),
         };
         let (diagnosis, current) = (&outage.diagnosis, &outage.current);
@@ -156,6 +157,7 @@ impl<'a> PolicyOutages<'a> {
             pods,
             count: i32::try_from(members.len()).ok(),
             health: find_worst_health(members).name().into(),
+            recovered,
             condition: String::new(),
             cause: diagnosis.cause.name().into(),
             cause_message: of_pod(&evidence),
@@ -267,10 +269,7 @@ impl<'a> PolicyOutages<'a> {
         let others = match (group, self.policy.role) {
             (Some((group, another_signs)), _) => {
                 // The status of the group lags behind the failure of its signer.
-                let signer = describe_signer(group);
-                let is_doubtful = !another_signs && any(Outage::fails) && signer.starts_with("member ");
-                let signer =
-                    if is_doubtful { signer.replacen(" signs", " is the active signer", 1) } else { signer };
+                let signer = describe_signer_unless(!another_signs && any(Outage::fails), group);
                 format!("Failover group {}: {}.", group.metadata.name.as_deref().unwrap_or_default(), signer)
             }
             (_, Role::Validator) if effect.is_about_signatures() => String::new(),

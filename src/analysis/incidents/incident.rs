@@ -103,7 +103,7 @@ fn find_current<'a>(
         (of.replicas.iter().any(|known| known == replica) || (of.replicas.is_empty() && replica.is_empty()))
             && of.since.as_ref().is_some_and(|since| since.0.duration_since(changed) <= SLACK)
     })?;
-    if current.effect.ends_with(super::AGAIN) {
+    if current.recovered {
         return None;
     }
     Some(Account::with_steps(current, journal, &status.paged_incidents))

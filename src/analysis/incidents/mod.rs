@@ -32,8 +32,6 @@ pub use worth::{Recurrence, Worth};
 
 /// Replicas with one cause that stop working within this time (seconds) are one incident.
 const TOGETHER: i64 = 120;
-/// The end of the effect of an incident whose pods have only just recovered.
-const AGAIN: &str = " again";
 
 /// `a`, `a and b`, `a, b and c`; more are counted.
 fn name_pods(pods: &[String], count: usize, policy: &str) -> String {

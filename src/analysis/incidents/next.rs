@@ -17,7 +17,6 @@ use mainstay_resources::{
 
 use super::{Progress, steps::instant};
 
-pub(super) const BEGINS: &str = "begins";
 pub(super) const ONLY_OBSERVES: &str = "nothing: the policy only observes";
 /// These pass by themselves, and are named only if no other guard comes first.
 const PASSING: [Guard; 7] = [
@@ -62,7 +61,7 @@ impl Next {
             _ if entry.phase() == Phase::AwaitingApproval => {
                 Self::new(Activity::Blocked, format!("the {} waits for approval", words.noun))
             }
-            None => Self::new(Activity::Repairing, format!("the {} {BEGINS}", words.noun)),
+            None => Self::new(Activity::Repairing, format!("the {} begins", words.noun)),
             Some(status) => Self {
                 at: status.deadline.and_then(instant),
                 ..Self::new(Activity::Repairing, format!("the {} is under way: {}", words.noun, status.message))
@@ -132,7 +131,7 @@ impl Situation<'_> {
                 Next::new(Activity::None, "nothing: the policy only records the steps that it would take")
             }
             (Some(Decision::Proposed(proposal)), _) if !matches!(proposal.step, Step::Page | Step::Pull) => {
-                Next::new(Activity::Repairing, format!("the {} {BEGINS}", proposal.step.spec().words.noun))
+                Next::new(Activity::Repairing, format!("the {} begins", proposal.step.spec().words.noun))
             }
             _ if self.outage.recovers() => {
                 Next::new(Activity::Waiting, "it works again; Mainstay watches whether that lasts")

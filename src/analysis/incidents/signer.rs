@@ -34,13 +34,18 @@ pub fn find_signer(group: &FailoverGroup) -> Option<(&str, Signing)> {
 
 /// Such as `member b signs, and no other can take over`.
 pub fn describe_signer(group: &FailoverGroup) -> String {
+    describe_signer_unless(false, group)
+}
+
+/// The same; a member that `has_failed` is not said to sign.
+pub(super) fn describe_signer_unless(has_failed: bool, group: &FailoverGroup) -> String {
     let Some(status) = &group.status else { return "it is unknown who signs".into() };
     let Some((holder, signing)) = find_signer(group) else { return "no member signs".into() };
     let has_standby = status.members.iter().any(|member| member.fit && member.name != holder);
     let alone = if has_standby { "" } else { ", and no other can take over" };
     match signing {
-        Signing::Signs => format!("member {holder} signs{alone}"),
-        Signing::IsActive => format!("member {holder} is the active signer{alone}"),
+        Signing::Signs if !has_failed => format!("member {holder} signs{alone}"),
+        Signing::Signs | Signing::IsActive => format!("member {holder} is the active signer{alone}"),
         Signing::Stopped => "no member signs".into(),
         Signing::MaySign => format!("member {holder} may still sign"),
     }

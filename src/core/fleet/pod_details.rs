@@ -1,6 +1,6 @@
 //! What the steps `grow`, `memory`, `move`, `resync` and `upgrade` need to know of a pod.
 
-use mainstay_resources::{ResyncReport, Size, policy::PortName};
+use mainstay_resources::{ResyncReport, Size};
 
 use super::PodView;
 use crate::{policy::Policy, signal::Server};
@@ -91,10 +91,8 @@ impl PodView {
 impl Policy {
     /// The container with the port of its first source, or else the first.
     pub fn node_container<'a>(&self, pod: &'a PodView) -> Option<&'a ContainerView> {
-        let port = self.sources.iter().find_map(|source| source.kind.port()).and_then(|port| match port {
-            PortName::Number(number) => Some(*number),
-            PortName::Name(name) => pod.ports.iter().find(|(of, _)| of.as_ref() == Some(name)).map(|(_, of)| *of),
-        });
+        let port = self.sources.iter().find_map(|source| source.kind.port());
+        let port = port.and_then(|port| pod.ports.iter().find(|declared| port.means(declared))).map(|(_, of)| *of);
         let containers = &pod.details.containers;
         containers.iter().find(|of| port.is_some_and(|port| of.ports.contains(&port))).or(containers.first())
     }

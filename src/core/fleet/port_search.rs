@@ -80,15 +80,8 @@ impl PolicyEntry {
         let PolledSources { polled, answered } = self.polled_sources;
         let has_answered = answered & bit_of(rank) != 0 || (rank == 1 && self.answers.ever);
         let is_declared =
-            |pod: &PodView| pod.ports.is_empty() || pod.ports.iter().any(|declared| is_port(port, declared));
+            |pod: &PodView| pod.ports.is_empty() || pod.ports.iter().any(|declared| port.means(declared));
         polled & bit_of(rank) != 0 && !(has_answered && self.targets.values().any(|of| is_declared(&of.pod)))
-    }
-}
-
-fn is_port(port: &PortName, (name, number): &DeclaredPort) -> bool {
-    match port {
-        PortName::Number(wanted) => wanted == number,
-        PortName::Name(wanted) => Some(wanted) == name.as_ref(),
     }
 }
 
@@ -97,9 +90,9 @@ impl SearchedPod {
     fn of(pod: &PodView, kind: &SourceKind) -> Option<Self> {
         let (ip, own) = (pod.ip.as_deref()?.parse().ok()?, kind.port()?);
         let likely = kind.list_likely_ports(&pod.ports);
-        let (_, of_node) = pod.ports.iter().find(|declared| is_port(own, declared)).or(likely.first().copied())?;
+        let (_, of_node) = pod.ports.iter().find(|declared| own.means(declared)).or(likely.first().copied())?;
         let node = pod.details.containers.iter().find(|container| container.ports.contains(of_node))?;
-        let others = likely.into_iter().filter(|port| node.ports.contains(&port.1) && !is_port(own, port));
+        let others = likely.into_iter().filter(|port| node.ports.contains(&port.1) && !own.means(port));
         let to_try: Vec<_> = others.map(|port| name_port(port, &pod.ports)).collect();
         (!to_try.is_empty()).then(|| Self { ip, declared: pod.ports.clone(), to_try })
     }

@@ -271,6 +271,16 @@ pub enum PortName {
     Name(String),
 }
 
+impl PortName {
+    /// Whether it means a container port with this name and number.
+    pub fn means(&self, (name, number): &(Option<String>, u16)) -> bool {
+        match self {
+            Self::Number(wanted) => wanted == number,
+            Self::Name(wanted) => Some(wanted) == name.as_ref(),
+        }
+    }
+}
+
 impl std::fmt::Display for PortName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -39,6 +39,12 @@ pub struct Matter {
     /// The number of all of them.
     pub pod_count: usize,
     pub account: Account,
+    /// The condition that it explains.
+    #[serde(skip)]
+    pub condition: Option<ConditionType>,
+    /// Whether its pods are healthy: they have recovered, or have only a warning.
+    #[serde(skip)]
+    pub is_healthy: bool,
     /// The policy of the failing pod that its pods need.
     #[serde(skip)]
     pub caused_by: String,
@@ -104,6 +110,8 @@ impl Matter {
             pod_count: pods.len(),
             pods,
             account,
+            condition: None,
+            is_healthy: false,
             caused_by: String::new(),
             consequences: Vec::new(),
         }
@@ -112,7 +120,8 @@ impl Matter {
     fn of_condition(subject: Subject, (name, network): (&str, &str), condition: &Condition) -> Option<Self> {
         let account = Account::of_condition(name, condition)?;
         let kind = if condition.status == "True" { &condition.type_ } else { &condition.reason };
-        Some(Self::new((look_of(&account), &split_words(kind)), subject, network, account))
+        let matter = Self::new((look_of(&account), &split_words(kind)), subject, network, account);
+        Some(Self { condition: ConditionType::parse(&condition.type_), ..matter })
     }
 
     pub fn name(&self) -> &str {
@@ -143,6 +152,7 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
         matters.push(Matter {
             pods: incident.pods.clone(),
             pod_count: size(incident.count.unwrap_or(0)),
+            is_healthy: Look::of(&incident.health) == Look::Healthy,
             caused_by: find_origin(policy, incident).to_owned(),
             ..Matter::new(shown, incident.pods.first().map_or_else(of_policy, |pod| of_pod(pod)), network, account)
         });
@@ -168,12 +178,9 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
             "Healthy" => (Look::Suspect, "Warning"),
             health => (Look::of(health), health),
         };
-        matters.push(Matter::new(
-            shown,
-            of_pod(&target.pod),
-            network,
-            Account::of_target(target, policy.spec.mode, state.now),
-        ));
+        let account = Account::of_target(target, policy.spec.mode, state.now);
+        let is_healthy = Look::of(&target.verdict) == Look::Healthy;
+        matters.push(Matter { is_healthy, ..Matter::new(shown, of_pod(&target.pod), network, account) });
     }
     // An incident says what blocks its steps.
     let is_reported =

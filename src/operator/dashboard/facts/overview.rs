@@ -150,12 +150,13 @@ impl Overview {
     /// Pods that fail only with their chain, or with a pod that they need, are part of that incident. Not if they need a
     /// person sooner.
     fn fold_consequences(&mut self) {
+        use ConditionType::{ChainStalled, UpgradeAtRisk, Upgrading};
         for index in (0..self.matters.len()).rev() {
             let effect = &self.matters[index];
             let Subject::Target { namespace, .. } = &effect.subject else { continue };
-            let chain_words: &[&str] = match effect.account.cause {
-                Some(Cause::ChainHalted) => &["Chain stalled"],
-                Some(Cause::UpgradeNeeded) => &["Upgrade at risk", "Chain stalled", "Upgrading"],
+            let conditions: &[ConditionType] = match effect.account.cause {
+                Some(Cause::ChainHalted) => &[ChainStalled],
+                Some(Cause::UpgradeNeeded) => &[UpgradeAtRisk, ChainStalled, Upgrading],
                 _ if effect.caused_by.is_empty() => continue,
                 _ => &[],
             };
@@ -164,13 +165,13 @@ impl Overview {
                     let lead =
                         effect.account.since.zip(of.account.since).map(|(own, chain)| own.duration_until(chain));
                     of.network == effect.network
-                        && chain_words.contains(&of.word.as_str())
+                        && of.condition.is_some_and(|kind| conditions.contains(&kind))
                         && lead.is_none_or(|lead| lead <= EARLIER_BY_CHANCE)
                 }
                 Subject::Target { namespace: other, policy, .. } => {
                     (other, policy) == (namespace, &effect.caused_by)
                         && of.caused_by.is_empty()
-                        && of.word != "Warning"
+                        && (!of.is_healthy || of.look == Look::Repairing)
                         && (effect.account.cause != Some(Cause::Starting)
                             || of.account.done.iter().any(|step| step.step == Step::SwitchUpstream))
                 }
@@ -187,7 +188,7 @@ impl Overview {
                 Subject::Target { policy, .. } if effect.pods == origin.pods => format!("under policy {policy}, "),
                 _ => String::new(),
             };
-            origin.consequences.extend((effect.word != "Recovering").then(|| place + &effect.account.effect));
+            origin.consequences.extend((!effect.is_healthy).then(|| place + &effect.account.effect));
             origin.account.done.extend(effect.account.done);
         }
         for matter in self.matters.iter_mut().filter(|matter| !matter.consequences.is_empty()) {
