@@ -1,4 +1,7 @@
 //! The HTTP client of all probes. It sends no credentials to targets, follows no redirects, and limits every answer.
+//!
+//! A poll of a pod makes a connection of its own, which also shows that the pod still accepts new clients, and takes no memory
+//! between polls. Connections to names and over TLS are kept, and so are those for frequent pages of metrics.
 
 use std::{
     fmt,
@@ -9,7 +12,7 @@ use std::{
 
 use http::{
     HeaderMap, HeaderValue,
-    header::{ACCEPT, CONNECTION, CONTENT_TYPE},
+    header::{ACCEPT, CONTENT_TYPE},
 };
 use reqwest::{
     Certificate,
@@ -21,6 +24,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     address::{self, Forbidden, Reach},
     connection,
+    direct::Idle,
     exchange::Request,
     tls,
     transport::{Canned, Transport},
@@ -31,24 +35,25 @@ pub use super::failure::Failure;
 /// How much of an answer is read, in bytes.
 pub const BODY_CAP: usize = 1024 * 1024;
 
-/// Long enough for the requests of one poll to share a connection, and shorter than the shortest interval, so that every
-/// poll also checks that the target still accepts connections.
-const IDLE: Duration = Duration::from_millis(400);
+/// How much of an answer [`Client::get_beginning`] keeps if that is enough, in bytes.
+pub const BEGINNING: usize = 8 * 1024;
 
-/// Metrics are read over connections that are kept: a new connection costs more than reading the page.
+pub(super) const AGENT: &str = concat!("mainstay/", env!("CARGO_PKG_VERSION"));
+
+/// For how long an unused connection stays in the pool.
 const KEPT: Duration = Duration::from_secs(90);
 
 /// Cloning is cheap, and clones share connections.
 #[derive(Clone)]
 pub struct Client {
-    http: reqwest::Client,
-    /// The same, with connections that are kept.
-    keeping: reqwest::Client,
+    pub(super) pooled: reqwest::Client,
+    /// Without it, each request to a pod has a connection of its own.
+    pub(super) idle: Option<Idle>,
     /// Whether the connection for a page of metrics is closed after it.
     closes: bool,
     reach: Reach,
     denied: Arc<[IpAddr]>,
-    transport: Transport,
+    pub(super) transport: Transport,
 }
 
 /// The time by which an answer must be complete.
@@ -121,36 +126,33 @@ impl Client {
         tls::install();
         let proxy = proxy.cloned().map(reqwest::Proxy::https).transpose().map_err(BuildError)?;
         let denied: Arc<[IpAddr]> = denied.into();
-        let settings = |idle| {
+        let settings = || {
             let builder = reqwest::Client::builder().no_proxy();
             proxy
                 .iter()
                 .cloned()
                 .fold(builder, reqwest::ClientBuilder::proxy)
-                .user_agent(concat!("mainstay/", env!("CARGO_PKG_VERSION")))
+                .user_agent(AGENT)
                 .redirect(redirect::Policy::none())
                 .referer(false)
                 .retry(retry::never())
                 .http1_only()
                 .connector_layer(tower::util::MapResponseLayer::new(connection::noting))
                 .pool_max_idle_per_host(1)
-                .pool_idle_timeout(idle)
+                .pool_idle_timeout(KEPT)
                 .dns_resolver(Guard { reach, denied: Arc::clone(&denied) })
                 .tls_certs_merge(authorities.iter().cloned())
         };
         // A minimal image may have no certificate authorities. Then https:// references are not trusted, but pods are polled
         // all the same.
-        let built = |idle| {
-            if matches!(transport, Transport::InMemory(_)) {
-                return settings(idle).tls_certs_only([]).build().map_err(BuildError);
-            }
-            let http = settings(idle).build().or_else(|error| {
+        let pooled = match transport {
+            Transport::InMemory(_) => settings().tls_certs_only([]).build(),
+            Transport::Sockets => settings().build().or_else(|error| {
                 tracing::warn!(%error, "no usable certificate authorities: https:// references are not trusted");
-                settings(idle).tls_certs_only([]).build()
-            });
-            http.map_err(BuildError)
+                settings().tls_certs_only([]).build()
+            }),
         };
-        Ok(Self { http: built(IDLE)?, keeping: built(KEPT)?, closes: false, reach, denied, transport })
+        Ok(Self { pooled: pooled.map_err(BuildError)?, idle: None, closes: false, reach, denied, transport })
     }
 
     /// A client without a network: `canned` has every answer. Tests and fuzzing use it to run the production code.
@@ -165,6 +167,12 @@ impl Client {
         Self { closes: every >= Duration::from_secs(15), ..self.clone() }
     }
 
+    /// For the requests of one poll: they share a connection to a pod, which is closed when the result is dropped.
+    #[must_use]
+    pub fn for_one_poll(&self) -> Self {
+        Self { idle: Some(Idle::default()), ..self.clone() }
+    }
+
     pub const fn reach(&self) -> Reach {
         self.reach
     }
@@ -175,7 +183,7 @@ impl Client {
 
     /// Sends a GET and reads at most `cap` bytes. All of it, from connecting to the last byte, must end before the deadline.
     pub async fn get(&self, url: &str, deadline: Deadline, cap: usize) -> Result<Answer, Failure> {
-        self.send(Request::get(&self.http, url), deadline, cap).await
+        self.send(Request::get(url), deadline, cap).await
     }
 
     /// The same with further headers: credentials are for servers in Mainstay's own configuration, never for a target.
@@ -186,18 +194,29 @@ impl Client {
         deadline: Deadline,
         cap: usize,
     ) -> Result<Answer, Failure> {
-        self.send(Request { headers: headers.clone(), ..Request::get(&self.http, url) }, deadline, cap).await
+        self.send(Request { headers: headers.clone(), ..Request::get(url) }, deadline, cap).await
     }
 
-    /// Sends a GET whose answer may be as large as `cap`, and keeps its first [`BODY_CAP`] bytes.
-    pub async fn get_beginning(&self, url: &str, deadline: Deadline, cap: usize) -> Result<Answer, Failure> {
-        let mut body = Vec::new();
+    /// Sends a GET whose answer may be as large as `cap`. Keeps its first [`BEGINNING`] bytes if these are enough, and else
+    /// up to [`BODY_CAP`].
+    pub async fn get_beginning(
+        &self,
+        url: &str,
+        deadline: Deadline,
+        cap: usize,
+        is_enough: &(dyn Fn(&[u8]) -> bool + Sync),
+    ) -> Result<Answer, Failure> {
+        let (mut body, mut most) = (Vec::new(), BEGINNING);
         let mut keep = |piece: Piece<'_>| {
-            if let Piece::Body(bytes) = piece {
-                body.extend_from_slice(&bytes[..bytes.len().min(BODY_CAP - body.len())]);
+            let Piece::Body(bytes) = piece else { return };
+            let (kept, rest) = bytes.split_at(bytes.len().min(most - body.len()));
+            body.extend_from_slice(kept);
+            if !kept.is_empty() && body.len() == BEGINNING && !is_enough(&body) {
+                most = BODY_CAP;
+                body.extend_from_slice(&rest[..rest.len().min(most - BEGINNING)]);
             }
         };
-        let (status, latency) = self.receive(Request::get(&self.http, url), deadline, cap, &mut keep).await?;
+        let (status, latency) = self.receive(Request::get(url), deadline, cap, &mut keep).await?;
         Ok(Answer { status, body, latency })
     }
 
@@ -209,7 +228,7 @@ impl Client {
         deadline: Deadline,
         cap: usize,
     ) -> Result<Answer, Failure> {
-        let request = Request { body: Some(question.to_string().into()), ..Request::get(&self.http, url) };
+        let request = Request { body: Some(question.to_string().into()), ..Request::get(url) };
         self.send(request.with(CONTENT_TYPE, HeaderValue::from_static("application/json")), deadline, cap).await
     }
 
@@ -224,25 +243,8 @@ impl Client {
         on: &mut (impl FnMut(Piece<'_>) + Send),
     ) -> Result<(u16, Duration), Failure> {
         let accept = HeaderValue::from_str(accept).map_err(|error| Failure::OurSide(error.to_string()))?;
-        let ask = |client| Request::get(client, url).with(ACCEPT, accept.clone());
-        if self.closes {
-            return self
-                .receive(ask(&self.http).with(CONNECTION, HeaderValue::from_static("close")), deadline, cap, on)
-                .await;
-        }
-        let mut begun = false;
-        let mut noting = |piece: Piece<'_>| {
-            begun = true;
-            on(piece);
-        };
-        let reported = self.receive(ask(&self.keeping), deadline, cap, &mut noting).await;
-        // A kept connection may have been closed by the server; a new one shows whether the target answers.
-        match reported {
-            Err(Failure::Refused | Failure::BrokenAnswer(_)) if !begun => {
-                self.receive(ask(&self.http), deadline, cap, on).await
-            }
-            reported => reported,
-        }
+        let request = Request { keeps_connection: !self.closes, ..Request::get(url).with(ACCEPT, accept) };
+        self.receive(request, deadline, cap, on).await
     }
 
     async fn send(&self, request: Request<'_>, deadline: Deadline, cap: usize) -> Result<Answer, Failure> {
@@ -264,7 +266,7 @@ impl Client {
         on: &mut (impl FnMut(Piece<'_>) + Send),
     ) -> Result<(u16, Duration), Failure> {
         let sent = Instant::now();
-        let sending = timeout_at(deadline.at, request.send(&self.transport, self.reach, &self.denied));
+        let sending = timeout_at(deadline.at, request.send(self));
         let (begun, connected) = connection::observe(sending).await;
         let mut response = begun.map_err(|_| Failure::Silent { connected })??;
         let status = response.status();
@@ -299,9 +301,7 @@ impl Deadline {
     pub fn within(within: Duration) -> Self {
         Self { at: Instant::now() + within, within }
     }
-}
 
-impl Deadline {
     /// Whether at least half of the time is left.
     pub fn has_half(&self) -> bool {
         Instant::now() + self.within / 2 <= self.at

@@ -6,7 +6,7 @@ tokio::task_local! {
     static CONNECTED: Cell<bool>;
 }
 
-/// Notes that the request of this task was given a new connection. A server in memory calls it where a kernel would accept.
+/// Notes that the request of this task has a connection that its poll has made. A server in memory calls it where a kernel would accept.
 pub fn note_connection() {
     // Outside of `observe` nothing asks for it.
     let _ = CONNECTED.try_with(|connected| connected.set(true));
@@ -18,7 +18,12 @@ pub(super) fn noting<Connection>(connection: Connection) -> Connection {
     connection
 }
 
+/// Whether the request of this task has had such a connection so far.
+pub(super) fn has_connected() -> bool {
+    CONNECTED.try_with(Cell::get).unwrap_or(false)
+}
+
 /// The result of a request, and whether a new connection was made for it.
 pub(super) async fn observe<T>(request: impl Future<Output = T>) -> (T, bool) {
-    CONNECTED.scope(Cell::new(false), async { (request.await, CONNECTED.with(Cell::get)) }).await
+    CONNECTED.scope(Cell::new(false), async { (request.await, has_connected()) }).await
 }

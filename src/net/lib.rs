@@ -8,6 +8,7 @@ pub mod address;
 mod client;
 mod clock;
 mod connection;
+mod direct;
 mod environment;
 mod exchange;
 mod failure;
@@ -16,7 +17,7 @@ mod server;
 pub mod tls;
 mod transport;
 
-pub use client::{Answer, BODY_CAP, BuildError, Client, Deadline, Failure, Piece};
+pub use client::{Answer, BEGINNING, BODY_CAP, BuildError, Client, Deadline, Failure, Piece};
 pub use clock::{Clock, SystemClock, VirtualClock};
 pub use connection::note_connection;
 pub use environment::Environment;

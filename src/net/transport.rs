@@ -24,6 +24,10 @@ pub enum Transport {
 pub enum SendError {
     #[error(transparent)]
     Sockets(reqwest::Error),
+    #[error("error connecting")]
+    Connect(#[source] io::Error),
+    #[error("error sending request")]
+    Direct(#[from] hyper::Error),
     #[error("error sending request")]
     InMemory(#[from] io::Error),
 }
@@ -39,6 +43,8 @@ impl SendError {
     pub fn is_connect(&self) -> bool {
         match self {
             Self::Sockets(error) => error.is_connect(),
+            Self::Connect(_) => true,
+            Self::Direct(_) => false,
             Self::InMemory(error) => error.kind() == io::ErrorKind::ConnectionRefused,
         }
     }

@@ -22,13 +22,15 @@ use super::{
     onchain::{OnChain, OnChainQuery},
     op_node::OpNode,
     peer_heads::PeerHeads,
+    schedule::{Demand, Schedule},
     scrape::Scrape,
     simple::{Api, Simple},
     solana::Solana,
-    source::{Expected, Source, Target},
+    source::{Expected, Source, Target, poll_node},
     substrate::Substrate,
 };
 
+/// Each poll asks every question.
 #[derive(Clone, Debug)]
 pub enum AnySource {
     /// The RPC of a `CometBFT` node.
@@ -52,7 +54,21 @@ pub enum AnySource {
     HttpJson(Box<HttpJson>),
 }
 
+/// A source whose polls ask only what is due.
+#[derive(Clone, Debug)]
+pub struct Scheduled {
+    source: AnySource,
+    schedule: Schedule,
+}
+
 impl AnySource {
+    pub fn schedule(mut self, demand: Demand) -> Scheduled {
+        if let Self::CometBft(source) = &mut self {
+            source.share(&demand.shared);
+        }
+        Scheduled { source: self, schedule: Schedule::new(demand) }
+    }
+
     /// The source of a policy for this target; `None` for one that is not polled per target. If the address is not
     /// allowed (an undeclared port, an address on the deny list), every poll of the source reports the reason.
     pub fn at(target: Target<'_>, source: &policy::Source, client: &Client) -> Option<Self> {
@@ -185,21 +201,36 @@ impl Source for AnySource {
     }
 
     async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {
-        self.poll_boxed(clock, asks).await
+        self.poll_boxed(None, clock, asks).await
+    }
+}
+
+impl Source for Scheduled {
+    fn signals(&self) -> &[Signal] {
+        self.source.signals()
+    }
+
+    async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {
+        self.source.poll_boxed(Some(&mut self.schedule), clock, asks).await
     }
 }
 
 impl AnySource {
     /// Behind a box, the code of all sources is compiled once, in this crate, and not again in every crate that polls.
     #[inline(never)]
-    fn poll_boxed<'a>(&'a mut self, clock: &'a dyn Clock, asks: &'a [u64]) -> BoxFuture<'a, Poll> {
+    fn poll_boxed<'a>(
+        &'a mut self,
+        schedule: Option<&'a mut Schedule>,
+        clock: &'a dyn Clock,
+        asks: &'a [u64],
+    ) -> BoxFuture<'a, Poll> {
         match self {
-            Self::CometBft(source) => Box::pin(source.poll(clock, asks)),
-            Self::Execution(source) => Box::pin(source.poll(clock, asks)),
-            Self::Consensus(source) => Box::pin(source.poll(clock, asks)),
-            Self::OpNode(source) => Box::pin(source.poll(clock, asks)),
-            Self::Substrate(source) => Box::pin(source.poll(clock, asks)),
-            Self::Solana(source) => Box::pin(source.poll(clock, asks)),
+            Self::CometBft(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
+            Self::Execution(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
+            Self::Consensus(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
+            Self::OpNode(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
+            Self::Substrate(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
+            Self::Solana(source) => Box::pin(poll_node(&mut **source, schedule, clock, asks)),
             Self::Simple(source) => Box::pin(source.poll(clock, asks)),
             Self::OnChain(source) => Box::pin(source.poll(clock, asks)),
             Self::Scrape(source) => Box::pin(source.poll(clock, asks)),

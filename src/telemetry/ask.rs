@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mainstay_core::signal::{Unknown, text::excerpt};
-use mainstay_net::{Answer, BODY_CAP, Client, Deadline, Failure};
+use mainstay_net::{Answer, BEGINNING, BODY_CAP, Client, Deadline, Failure};
 use serde::{
     Deserialize, Deserializer,
     de::{self, DeserializeOwned},
@@ -23,7 +23,7 @@ pub struct Endpoint {
 
 /// The requests of one poll.
 pub(super) struct Session<'a> {
-    client: &'a Client,
+    client: Client,
     base: &'a str,
     deadline: Deadline,
 }
@@ -45,9 +45,13 @@ impl Endpoint {
         Self { client, base, timeout }
     }
 
+    pub(super) fn base(&self) -> Option<&str> {
+        self.base.as_deref().ok()
+    }
+
     pub(super) fn session(&self) -> Result<Session<'_>, Unknown> {
         let base = self.base.as_ref().map_err(Clone::clone)?;
-        Ok(Session { client: &self.client, base, deadline: Deadline::within(self.timeout) })
+        Ok(Session { client: self.client.for_one_poll(), base, deadline: Deadline::within(self.timeout) })
     }
 }
 
@@ -81,15 +85,19 @@ impl Session<'_> {
         self.client.get_as(&url, &headers, self.deadline, BODY_CAP).await.map_err(AskError::Failed)
     }
 
-    /// The answer to a GET of nested JSON objects. If it is too large to keep, it ends before the field `list`.
-    pub async fn fetch_before(&self, path: &str, list: &str) -> Result<Answer, AskError> {
-        let url = format!("{}{path}", self.base);
-        let mut answer =
-            self.client.get_beginning(&url, self.deadline, LIST_CAP).await.map_err(AskError::Failed)?;
-        if answer.body.len() == BODY_CAP {
-            let (body, key) = (&mut answer.body, format!("\"{list}\""));
-            let at =
-                memchr::memmem::find(body, key.as_bytes()).ok_or(AskError::Failed(Failure::TooLarge(BODY_CAP)))?;
+    /// The answer to a GET of nested JSON objects, for the sake of `field`. A large one ends before the later field `list`.
+    pub async fn fetch_before(&self, path: &str, field: &str, list: &str) -> Result<Answer, AskError> {
+        let (url, field, key) = (format!("{}{path}", self.base), format!("\"{field}\""), format!("\"{list}\""));
+        let find = |body: &[u8], key: &str| memchr::memmem::find(body, key.as_bytes());
+        let is_enough = |body: &[u8]| find(body, &key).is_some_and(|at| find(&body[..at], &field).is_some());
+        let mut answer = self
+            .client
+            .get_beginning(&url, self.deadline, LIST_CAP, &is_enough)
+            .await
+            .map_err(AskError::Failed)?;
+        let body = &mut answer.body;
+        if body.len() == BODY_CAP || (body.len() == BEGINNING && is_enough(body)) {
+            let at = find(body, &key).ok_or(AskError::Failed(Failure::TooLarge(BODY_CAP)))?;
             body.truncate(at + key.len());
             let count = |brace| memchr::memchr_iter(brace, body).count();
             let end = format!(":null{}", "}".repeat(count(b'{').saturating_sub(count(b'}'))));

@@ -17,7 +17,7 @@ pub(crate) async fn read_block_time(session: &Session<'_>, family: Family) -> Op
     match family {
         Family::CometBFT => {
             let answer =
-                session.fetch_before("/cosmos/base/tendermint/v1beta1/blocks/latest", "txs").await.ok()?;
+                session.fetch_before("/cosmos/base/tendermint/v1beta1/blocks/latest", "time", "txs").await.ok()?;
             let latest: Value = document(&answer.body).ok()?;
             Some(latest["block"]["header"]["time"].as_str()?.parse::<jiff::Timestamp>().ok()?.as_second())
         }

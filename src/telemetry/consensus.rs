@@ -1,7 +1,7 @@
 //! The Beacon API of an Ethereum consensus client: Lighthouse, Prysm, Teku, Nimbus, Lodestar. Written after
 //! ethereum/beacon-APIs v3.
 //!
-//! A poll is four GETs. Heights are slots. `finalized` is an epoch, and `finality_lag` counts epochs: 2 is normal;
+//! Every poll reads `/eth/v1/node/syncing`. Heights are slots. `finalized` is an epoch, and `finality_lag` counts epochs: 2 is normal;
 //! above 4 the inactivity leak begins. Slots may be empty, so a lag of up to three slots is normal.
 
 use mainstay_core::{
@@ -12,13 +12,18 @@ use serde::Deserialize;
 
 use super::{
     ask::{AskError, Endpoint, Session},
+    execution::FINALITY,
     forks,
     number::{self, Decimal, Quantity},
     report::{Report, flag},
+    schedule::Question,
     source::{Asked, Expected, Node},
     support::Support,
     validators::Validators,
 };
+
+const HEADER: Question = Question::detail(&[Signal::BlockHash]);
+const PEERS: Question = Question::detail(&[Signal::Peers]);
 
 #[derive(Clone, Debug)]
 pub struct Consensus {
@@ -197,12 +202,16 @@ impl Node for Consensus {
         }
         let version = self.support.known_version().to_owned();
         report.reported.identity = Some(Identity { chain: spec.names[0].clone(), version });
-        let header = session.get::<Data<Header>>("/eth/v1/beacon/headers/head").await;
-        // By the specification, `head_slot` of a syncing node may be the slot that it tries to reach.
-        let reached =
-            header.as_ref().ok().and_then(|header| number::whole(&header.data.signed["message"]["slot"]));
-        let head = reached.filter(|_| syncing.is_syncing).unwrap_or(syncing.head_slot.0);
-        report.set(Signal::Head, Value::Whole(head));
+        let mut head = syncing.head_slot.0;
+        if report.asks_or(syncing.is_syncing, &HEADER) {
+            let header = session.get::<Data<Header>>("/eth/v1/beacon/headers/head").await;
+            // By the specification, `head_slot` of a syncing node may be the slot that it tries to reach.
+            let reached =
+                header.as_ref().ok().and_then(|header| number::whole(&header.data.signed["message"]["slot"]));
+            head = reached.filter(|_| syncing.is_syncing).unwrap_or(head);
+            report.report(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
+        }
+        report.set_head(head);
         report.set(Signal::Syncing, flag(syncing.is_unverified()));
         report.report(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
         let slot_at = |slot: u64| {
@@ -210,13 +219,16 @@ impl Node for Consensus {
             spec.genesis.saturating_add(into.saturating_mul(1000))
         };
         report.put(Signal::BlockTimeSkew, number::since(slot_at(head), clock.wall()));
-        let peers = session.get::<Data<Peers>>("/eth/v1/node/peer_count").await;
-        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.data.connected.0));
-        report.report(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
-        // By the clock, not by the head: finality also lags when the chain stands still.
-        let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis).max(0);
-        let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;
-        Self::finality(session, slots / spec.slots_per_epoch, report).await;
+        if report.asks(&PEERS) {
+            let peers = session.get::<Data<Peers>>("/eth/v1/node/peer_count").await;
+            report.report(Signal::Peers, peers, |peers| Value::Whole(peers.data.connected.0));
+        }
+        if report.asks(&FINALITY) {
+            // By the clock, not by the head: finality also lags when the chain stands still.
+            let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis).max(0);
+            let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;
+            Self::finality(session, slots / spec.slots_per_epoch, report).await;
+        }
         if refresh {
             self.forks = forks::of_consensus(session).await;
         }

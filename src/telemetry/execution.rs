@@ -1,9 +1,11 @@
 //! The JSON-RPC of an Ethereum execution client: geth, reth, Besu, Nethermind, Erigon, EthereumJS, anvil and others. Written
 //! after the execution API specification.
 //!
-//! A poll is four to seven small calls. `eth_syncing` says nothing about health: it is `false` on a stuck node too, and only
+//! Every poll reads the latest block. `eth_syncing` says nothing about health: it is `false` on a stuck node too, and only
 //! `head` compared with the network's head shows that. During the first sync it is the reverse: the latest block stays at
 //! genesis, and only `eth_syncing` shows progress.
+
+use std::time::Duration;
 
 use mainstay_core::{
     policy::{EXECUTION, SYNC_PROGRESS},
@@ -21,16 +23,28 @@ use super::{
     peer_heads::PeerHeads,
     readiness,
     report::{Report, flag},
+    schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
     support::{Support, ask},
     syncing::Syncing,
 };
+
+const CHAIN_ID: Question = Question::evidence(&[]).of(AskedOf::TargetsAndReferences);
+const SYNCING: Question = Question::evidence(&[Signal::Syncing, SYNC_PROGRESS]).of(AskedOf::TargetsAndReferences);
+const PEERS: Question = Question::detail(&[Signal::Peers]);
+const MEMPOOL: Question = Question::detail(&[Signal::Mempool]);
+const READINESS: Question = Question::detail(&[Signal::ClientReady]);
+/// The nodes of a network are compared at their final blocks.
+pub(super) const FINALITY: Question =
+    Question::detail(&[Signal::Finalized, Signal::FinalityLag]).every(30_000).of(AskedOf::TargetsAndReferences);
 
 #[derive(Clone, Debug)]
 pub struct Execution {
     endpoint: Endpoint,
     chain: Expected,
     support: Support,
+    /// The chain's id, as the node last reported it.
+    verified: String,
     /// The last known head.
     last: Option<Header>,
     heights: Heights,
@@ -75,6 +89,7 @@ impl Execution {
             endpoint,
             chain,
             support: Support::new(),
+            verified: String::new(),
             last: None,
             heights: Heights::new(),
             forks: None,
@@ -82,9 +97,9 @@ impl Execution {
         }
     }
 
-    async fn head(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+    fn note_head(&mut self, latest: Result<Option<Header>, AskError>, report: &mut Report<'_>) {
         let clock = report.clock;
-        let head = match session.call::<Option<Header>>("eth_getBlockByNumber", json!(["latest", false])).await {
+        let head = match latest {
             Ok(Some(head)) => head,
             Ok(None) => return report.put(Signal::Head, Err(Unknown::Invalid("there is no latest block".into()))),
             Err(error) => {
@@ -93,7 +108,7 @@ impl Execution {
                 return report.put(Signal::BlockHash, Err(why));
             }
         };
-        report.set(Signal::Head, Value::Whole(head.number.0));
+        report.set_head(head.number.0);
         report.put(Signal::BlockHash, Ok(Value::Text(excerpt(head.hash.as_bytes()))));
         report.put(Signal::BlockTimeSkew, skew(head.timestamp.0, clock));
         if let Some(share) = head.gas_limit.and_then(|limit| share(head.gas_used.0, limit.0)) {
@@ -144,13 +159,17 @@ impl Execution {
         }
     }
 
-    async fn others(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+    async fn syncing(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+        let now = report.clock.mono();
+        let asks_peers = self.last.as_ref().is_some_and(|head| self.peer_heads.is_due(head.number.0, now));
+        if !report.asks_or(asks_peers, &SYNCING) {
+            return;
+        }
         let syncing = ask!(self.support, "eth_syncing", session.call::<Syncing>("eth_syncing", json!([])));
         if let Some(progress) = syncing.as_ref().ok().and_then(Syncing::progress) {
             report.set(SYNC_PROGRESS, Value::Whole(progress));
         }
-        let now = report.clock.mono();
-        if self.last.as_ref().is_some_and(|head| self.peer_heads.is_due(head.number.0, now)) {
+        if asks_peers {
             let highest = syncing.as_ref().ok().and_then(Syncing::highest_block);
             report.reported.peers_head = self.peer_heads.note(highest, now);
         }
@@ -158,10 +177,28 @@ impl Execution {
         let is_first_sync = self.last.as_ref().is_some_and(|head| head.number.0 == 0)
             && self.support.known_version().to_lowercase().starts_with("besu/");
         report.report(Signal::Syncing, syncing, |syncing| flag(is_first_sync || syncing.holds()));
-        let peers = ask!(self.support, "net_peerCount", session.call::<Quantity>("net_peerCount", json!([])));
-        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.0));
-        let pool = ask!(self.support, "txpool_status", session.call::<Pool>("txpool_status", json!([])));
-        report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
+    }
+
+    async fn details(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+        if report.asks(&PEERS) {
+            let peers = ask!(self.support, "net_peerCount", session.call::<Quantity>("net_peerCount", json!([])));
+            report.report(Signal::Peers, peers, |peers| Value::Whole(peers.0));
+        }
+        if report.asks(&MEMPOOL) {
+            let pool = ask!(self.support, "txpool_status", session.call::<Pool>("txpool_status", json!([])));
+            report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
+        }
+        if report.asks(&FINALITY) {
+            self.finality(session, report).await;
+        }
+    }
+
+    /// The cheapest call, and it shows whether the node is of the right chain. Returns its latency.
+    async fn verify_chain(&mut self, session: &Session<'_>) -> Result<Duration, AskError> {
+        let (Hex(id), latency) = session.timed("eth_chainId", json!([])).await?;
+        self.verified = id.to_string();
+        self.chain.check(&[&self.verified, &format!("{id:#x}")])?;
+        Ok(latency)
     }
 
     /// Reports the blocks at the heights in `asks`, each once.
@@ -189,26 +226,28 @@ impl Node for Execution {
 
     fn forget(&mut self) {
         self.support.lost();
+        self.heights.clear();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
-        // The cheapest call, and it shows whether the node is of the right chain.
-        let (chain, latency) = session.timed::<Hex>("eth_chainId", json!([])).await?;
-        let (chain, hexadecimal) = (chain.0.to_string(), format!("{:#x}", chain.0));
-        self.chain.check(&[&chain, &hexadecimal])?;
-        report.answered(latency);
+        let earlier = if report.asks(&CHAIN_ID) { Some(self.verify_chain(session).await?) } else { None };
+        let latest = session.timed("eth_getBlockByNumber", json!(["latest", false])).await;
+        let latest = report.answered_by(latest, earlier)?;
+        self.note_head(latest, report);
         let refresh = self.support.wants_version();
         if refresh && let Ok(version) = session.call::<String>("web3_clientVersion", json!([])).await {
             self.support.version(&excerpt(version.as_bytes()));
         }
         let version = self.support.known_version().to_owned();
-        report.reported.identity = Some(Identity { chain, version });
-        self.head(session, report).await;
-        self.others(session, report).await;
-        self.finality(session, report).await;
+        report.reported.identity = Some(Identity { chain: self.verified.clone(), version });
+        self.syncing(session, report).await;
+        self.details(session, report).await;
         self.blocks(session, asks, report).await;
-        let ready = ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
-        report.report(Signal::ClientReady, ready, flag);
+        if report.asks(&READINESS) {
+            let ready =
+                ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
+            report.report(Signal::ClientReady, ready, flag);
+        }
         if refresh {
             self.forks = forks::of_execution(session).await;
         }

@@ -1,7 +1,7 @@
 //! The JSON-RPC of op-node, the consensus client of an OP Stack rollup.
 //!
-//! A poll is two small calls. Its head is the unsafe one, which it gets from its peers. So that head also rises while it has
-//! lost its L1 node, or verifies nothing.
+//! Every poll reads `optimism_syncStatus`. Its head is the unsafe one, which it gets from its peers. So that head also rises
+//! while it has lost its L1 node, or verifies nothing.
 
 use mainstay_core::{
     policy::{DERIVES_WITHIN, OP_NODE},
@@ -15,9 +15,12 @@ use super::{
     execution::skew,
     number::Quantity,
     report::Report,
+    schedule::Question,
     source::{Asked, Expected, Node},
     support::{Support, ask},
 };
+
+const PEERS: Question = Question::detail(&[Signal::Peers]);
 
 #[derive(Clone, Debug)]
 pub struct OpNode {
@@ -117,7 +120,7 @@ impl Node for OpNode {
         let (status, latency) = session.timed::<SyncStatus>("optimism_syncStatus", json!([])).await?;
         report.answered(latency);
         let head = status.unsafe_l2.number;
-        report.set(Signal::Head, Value::Whole(head));
+        report.set_head(head);
         for (signal, block) in
             [(Signal::BlockTimeSkew, Some(status.unsafe_l2)), (Signal::L1HeadAge, status.head_l1)]
         {
@@ -137,8 +140,11 @@ impl Node for OpNode {
         }
         report.reported.identity =
             chain.map(|chain| Identity { chain, version: self.support.known_version().to_owned() });
-        let peers = ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
-        report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));
+        if report.asks(&PEERS) {
+            let peers =
+                ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
+            report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));
+        }
         Ok(())
     }
 }

@@ -5,7 +5,10 @@ use std::time::Duration;
 use mainstay_core::signal::{Mono, Poll, Reported, Signal, Timeout, Unknown, Value};
 use mainstay_net::{Clock, Failure};
 
-use super::ask::AskError;
+use super::{
+    ask::AskError,
+    schedule::{AskedOf, Question, Schedule},
+};
 
 /// The result of one poll while it is built.
 pub(super) struct Report<'a> {
@@ -15,6 +18,10 @@ pub(super) struct Report<'a> {
     observed_at: Mono,
     values: Vec<(Signal, Result<Value, Unknown>)>,
     pub reported: Reported,
+    /// Without one, every question is asked.
+    schedule: Option<&'a mut Schedule>,
+    /// The questions that came up, and whether each was asked.
+    questions: Vec<(&'static Question, bool)>,
 }
 
 impl<'a> Report<'a> {
@@ -28,7 +35,56 @@ impl<'a> Report<'a> {
             observed_at: now,
             values: Vec::with_capacity(signals.len()),
             reported: Reported::default(),
+            schedule: None,
+            questions: Vec::new(),
         }
+    }
+
+    pub fn following(self, schedule: Option<&'a mut Schedule>) -> Self {
+        Self { schedule, ..self }
+    }
+
+    /// Whether this poll asks the question. If not, it repeats the last answer.
+    pub fn asks(&mut self, question: &'static Question) -> bool {
+        self.asks_or(false, question)
+    }
+
+    /// The same; `is_needed` overrules the intervals.
+    pub fn asks_or(&mut self, is_needed: bool, question: &'static Question) -> bool {
+        if !self.is_of_target() && question.asked_of != AskedOf::TargetsAndReferences {
+            return false;
+        }
+        let Some(schedule) = &mut self.schedule else { return true };
+        let is_due = is_needed || schedule.is_due(question, self.observed_at);
+        self.questions.push((question, is_due));
+        is_due
+    }
+
+    /// Whether the node is no reference.
+    pub fn is_of_target(&self) -> bool {
+        self.schedule.as_ref().is_none_or(|schedule| !schedule.is_of_reference())
+    }
+
+    pub fn set_head(&mut self, head: u64) {
+        self.set(Signal::Head, Value::Whole(head));
+        if let Some(schedule) = &mut self.schedule {
+            schedule.note_head(head, self.observed_at);
+        }
+    }
+
+    /// Notes the answer with the head. It shows whether the node answers, unless an earlier request took `earlier` to do so.
+    pub fn answered_by<T>(
+        &mut self,
+        answer: Result<(T, Duration), AskError>,
+        earlier: Option<Duration>,
+    ) -> Result<Result<T, AskError>, AskError> {
+        let (answer, latency) = match (answer, earlier) {
+            (Ok((answer, latency)), _) => (Ok(answer), latency),
+            (Err(error), Some(latency)) => (Err(error), latency),
+            (Err(error), None) => return Err(error),
+        };
+        self.answered(latency);
+        Ok(answer)
     }
 
     /// The first answer arrived. All values are dated by it, so that slower requests after it do not make them look fresher.
@@ -69,6 +125,7 @@ impl<'a> Report<'a> {
     /// Ends the poll because its first request failed. Only a refused connection or no answer sets `reachable` to 0.
     pub fn failed(mut self, error: &AskError) -> Poll {
         self.observed_at = self.clock.mono();
+        self.questions.clear();
         if error.is_silence() {
             self.set(Signal::Reachable, Value::Whole(0));
         }
@@ -89,16 +146,29 @@ impl<'a> Report<'a> {
 
     /// Ends the poll. Signals without a value or a reason are unsupported.
     pub fn end(mut self) -> Poll {
+        let (schedule, questions) = (self.schedule.take(), std::mem::take(&mut self.questions));
+        for (question, _) in questions.iter().filter(|(_, is_asked)| !is_asked) {
+            for (signal, value) in schedule.iter().flat_map(|schedule| schedule.repeat(question)) {
+                self.put(signal, value);
+            }
+        }
         self.rest(&Unknown::Unsupported);
         let place = |signal: &Signal| self.signals.iter().position(|known| known == signal);
         self.values.sort_by_key(|(signal, _)| place(signal));
-        Poll {
+        let poll = Poll {
             asked_at: self.asked_at,
             observed_at: self.observed_at,
             values: self.values,
             reported: self.reported,
             timeout: None,
+        };
+        if let Some(schedule) = schedule {
+            schedule.note(
+                &poll,
+                questions.into_iter().filter_map(|(question, is_asked)| is_asked.then_some(question)),
+            );
         }
+        poll
     }
 }
 

@@ -23,7 +23,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{AnySource, source::Source};
+use super::{Flag, Scheduled, source::Source};
 
 /// The most simultaneous polls of targets that answer soon, and of the others. Each costs a socket and at most one answer in
 /// memory.
@@ -35,25 +35,38 @@ const RESERVED: usize = 8;
 const SLOW: Duration = Duration::from_secs(1);
 
 /// Shortest time between the polls of a target that has just stopped answering (milliseconds).
-const IN_DOUBT_EVERY: u64 = 1_000;
+const REPEAT_EVERY: u64 = 1_000;
 /// For how many of its intervals such a target is polled that often.
-const IN_DOUBT_FOR: u64 = 3;
+const REPEAT_FOR: u64 = 3;
 
 /// The heights at which the nodes of a network are compared. They change as its head rises.
 pub type Asks = watch::Receiver<Arc<[u64]>>;
 
 /// Identifies one probe of one target.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Debug)]
 pub struct ProbeKey {
     pub target: TargetKey,
     pub source: String,
     /// The kind of the source, as a metric label.
     pub kind: &'static str,
+    /// Set after each poll, for the next.
+    pub doubt: Flag,
 }
 
 impl ProbeKey {
-    pub fn new(target: TargetKey, source: &policy::Source) -> Self {
-        Self { target, source: source.name.clone(), kind: source.kind.name() }
+    pub fn new(target: TargetKey, source: &policy::Source) -> Arc<Self> {
+        Arc::new(Self { target, source: source.name.clone(), kind: source.kind.name(), doubt: Flag::default() })
+    }
+
+    /// See [`super::Demand::seed`].
+    pub fn seed(&self) -> u64 {
+        hash_of(&self.target)
+    }
+}
+
+impl Hash for ProbeKey {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.target, &self.source, self.kind).hash(hasher);
     }
 }
 
@@ -126,9 +139,9 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
             let polling = std::pin::pin!(async {
                 let every = u64::try_from(probe.every.as_millis()).unwrap_or(u64::MAX).max(1);
                 let phase = phase(&probe.key, every);
-                let (mut slow, mut doubt) = (false, Doubt::default());
+                let (mut slow, mut repetition) = (false, Repetition::default());
                 loop {
-                    let (now, repeat_at) = (clock.mono(), doubt.repeat_at.filter(|_| probe.repeats_failures));
+                    let (now, repeat_at) = (clock.mono(), repetition.repeat_at.filter(|_| probe.repeats_failures));
                     let wait = until_next(now, every, phase).min(repeat_at.map_or(every, |at| at.since(now)));
                     tokio::time::sleep(Duration::from_millis(wait)).await;
                     // The target's deadline starts inside the poll, so waiting here does not count against the target.
@@ -144,7 +157,7 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                     let poll = Box::pin(guarded(&mut probe.source, clock.as_ref(), &asks)).await;
                     drop(permit);
                     slow = begun.elapsed() > SLOW;
-                    doubt.note(&poll, every);
+                    repetition.note(&poll, every);
                     if out.send((probe.key.clone(), poll)).await.is_err() {
                         return;
                     }
@@ -155,28 +168,28 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
     }
 }
 
-impl Runner<ProbeKey> {
+impl Runner<Arc<ProbeKey>> {
     /// Polls in a task of its own. Not generic, so that the loop is compiled with the optimisation of this crate.
     #[inline(never)]
-    pub fn spawn(&self, probe: Probe<ProbeKey, AnySource>, stop: CancellationToken) {
+    pub fn spawn(&self, probe: Probe<Arc<ProbeKey>, Scheduled>, stop: CancellationToken) {
         tokio::spawn(self.run(probe, stop));
     }
 }
 
-/// Tells a pause from a failure sooner than the interval would, and adds no load to a target that stays down.
+/// Distinguishes a pause from a failure sooner than the interval would, and adds no load to a target that stays down.
 #[derive(Default)]
-struct Doubt {
+struct Repetition {
     answered_at: Option<Mono>,
     repeat_at: Option<Mono>,
 }
 
-impl Doubt {
+impl Repetition {
     fn note(&mut self, poll: &Poll, every: u64) {
         if poll.whole(Signal::Reachable) == Some(1) {
             *self = Self { answered_at: Some(poll.asked_at), repeat_at: None };
         } else {
-            let is_recent = |at: &Mono| poll.asked_at.since(*at) < every.saturating_mul(IN_DOUBT_FOR);
-            self.repeat_at = self.answered_at.filter(is_recent).map(|_| poll.asked_at.plus(IN_DOUBT_EVERY));
+            let is_recent = |at: &Mono| poll.asked_at.since(*at) < every.saturating_mul(REPEAT_FOR);
+            self.repeat_at = self.answered_at.filter(is_recent).map(|_| poll.asked_at.plus(REPEAT_EVERY));
         }
     }
 }
@@ -204,10 +217,14 @@ fn message(panic: &(dyn Any + Send)) -> String {
 /// 100 offsets, so that a thousand probes wake the process 100 times per interval: waking is most of the cost of a small
 /// poll.
 fn phase<K: Hash>(key: &K, every: u64) -> u64 {
+    let apart = (every / 100).max(1);
+    hash_of(key) % every / apart * apart
+}
+
+fn hash_of(key: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     key.hash(&mut hasher);
-    let apart = (every / 100).max(1);
-    hasher.finish() % every / apart * apart
+    hasher.finish()
 }
 
 /// Milliseconds until the next instant that is `phase` after a multiple of `every`; at least 1, at most `every`.

@@ -1,6 +1,6 @@
 //! The JSON-RPC of a Solana validator. Written after the RPC documentation of Agave 2.
 //!
-//! A poll is five to eight small calls. `getHealth` compares the node with its own view of the cluster, so it misses a lag
+//! Every poll reads the newest slot. `getHealth` compares the node with its own view of the cluster, so it misses a lag
 //! if that view is stale. Heights are slots, and many slots are normally empty.
 
 use mainstay_core::{
@@ -17,6 +17,7 @@ use super::{
     number,
     peer_heads::PeerHeads,
     report::{Report, flag},
+    schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
     support::{Support, ask},
     vote_accounts::VoteAccounts,
@@ -24,6 +25,13 @@ use super::{
 
 /// A running validator can be given another identity, so it is read again after this long (milliseconds).
 const KEY_EVERY: u64 = 20_000;
+
+const HEALTH: Question = Question::evidence(&[Signal::Syncing]).of(AskedOf::TargetsAndReferences);
+/// Only a final block has a time.
+const FINALITY: Question = Question::evidence(&[Signal::Finalized, Signal::FinalityLag, Signal::BlockTimeSkew])
+    .every(30_000)
+    .of(AskedOf::TargetsAndReferences);
+const THROUGHPUT: Question = Question::detail(&[Signal::TxThroughput]).of(AskedOf::OneTarget);
 
 #[derive(Clone, Debug)]
 pub struct Solana {
@@ -98,6 +106,54 @@ impl Solana {
         self.key.as_ref()?.0.clone()
     }
 
+    async fn health(&mut self, session: &Session<'_>, slot: u64, report: &mut Report<'_>) {
+        let asks_peers = self.peer_heads.is_due(slot, report.clock.mono());
+        if !report.asks_or(asks_peers, &HEALTH) {
+            return;
+        }
+        // "ok", or an error with the number of slots that it is behind.
+        let mut behind = None;
+        match session.call::<String>("getHealth", json!([])).await {
+            Ok(_) => report.set(Signal::Syncing, flag(false)),
+            Err(AskError::Unusable(Unknown::Invalid(why))) if why.contains("behind") || why.contains("-32005") => {
+                report.set(Signal::Syncing, flag(true));
+                behind = slots_behind(&why);
+            }
+            Err(error) => report.put(Signal::Syncing, Err(error.unknown())),
+        }
+        if asks_peers {
+            let peers_head = behind.map(|behind| slot.saturating_add(behind));
+            report.reported.peers_head = self.peer_heads.note(peers_head, report.clock.mono());
+        }
+    }
+
+    async fn finality(session: &Session<'_>, slot: u64, report: &mut Report<'_>) {
+        let finalized = session.call::<u64>("getSlot", json!([{"commitment": "finalized"}])).await;
+        if let Ok(finalized) = &finalized {
+            report.set(Signal::FinalityLag, Value::of_whole(slot.saturating_sub(*finalized)));
+            let time = session.call::<Option<i64>>("getBlockTime", json!([finalized])).await;
+            if let Ok(Some(time)) = time {
+                report.put(
+                    Signal::BlockTimeSkew,
+                    number::since(time.saturating_mul(1_000_000), report.clock.wall()),
+                );
+            }
+        }
+        report.report(Signal::Finalized, finalized, Value::Whole);
+    }
+
+    async fn throughput(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+        let samples = session.call::<Vec<Sample>>("getRecentPerformanceSamples", json!([1]));
+        match ask!(self.support, "getRecentPerformanceSamples", samples) {
+            Ok(samples) => {
+                if let Some(sample) = samples.first().filter(|sample| sample.seconds > 0) {
+                    report.set(Signal::TxThroughput, ratio(sample.transactions, sample.seconds));
+                }
+            }
+            Err(error) => report.put(Signal::TxThroughput, Err(error.unknown())),
+        }
+    }
+
     async fn votes(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
         let Some(account) = &self.vote_account else { return };
         let question = json!([{"votePubkey": account, "keepUnstakedDelinquents": true}]);
@@ -168,45 +224,22 @@ impl Node for Solana {
         let chain = self.identity(session).await?;
         let (slot, latency) = session.timed::<u64>("getSlot", json!([{"commitment": "processed"}])).await?;
         report.answered(latency);
-        report.set(Signal::Head, Value::Whole(slot));
+        report.set_head(slot);
         if self.support.wants_version()
             && let Ok(version) = session.call::<Versions>("getVersion", json!([])).await
         {
             self.support.version(&excerpt(version.core.as_bytes()));
         }
         report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
-        report.reported.address = self.read_key(session, clock.mono()).await;
-        // "ok", or an error with the number of slots that it is behind.
-        let mut behind = None;
-        match session.call::<String>("getHealth", json!([])).await {
-            Ok(_) => report.set(Signal::Syncing, flag(false)),
-            Err(AskError::Unusable(Unknown::Invalid(why))) if why.contains("behind") || why.contains("-32005") => {
-                report.set(Signal::Syncing, flag(true));
-                behind = slots_behind(&why);
-            }
-            Err(error) => report.put(Signal::Syncing, Err(error.unknown())),
+        if report.is_of_target() {
+            report.reported.address = self.read_key(session, clock.mono()).await;
         }
-        if self.peer_heads.is_due(slot, clock.mono()) {
-            let peers_head = behind.map(|behind| slot.saturating_add(behind));
-            report.reported.peers_head = self.peer_heads.note(peers_head, clock.mono());
+        self.health(session, slot, report).await;
+        if report.asks(&FINALITY) {
+            Self::finality(session, slot, report).await;
         }
-        let finalized = session.call::<u64>("getSlot", json!([{"commitment": "finalized"}])).await;
-        if let Ok(finalized) = &finalized {
-            report.set(Signal::FinalityLag, Value::of_whole(slot.saturating_sub(*finalized)));
-            let time = session.call::<Option<i64>>("getBlockTime", json!([finalized])).await;
-            if let Ok(Some(time)) = time {
-                report.put(Signal::BlockTimeSkew, number::since(time.saturating_mul(1_000_000), clock.wall()));
-            }
-        }
-        report.report(Signal::Finalized, finalized, Value::Whole);
-        let samples = session.call::<Vec<Sample>>("getRecentPerformanceSamples", json!([1]));
-        match ask!(self.support, "getRecentPerformanceSamples", samples) {
-            Ok(samples) => {
-                if let Some(sample) = samples.first().filter(|sample| sample.seconds > 0) {
-                    report.set(Signal::TxThroughput, ratio(sample.transactions, sample.seconds));
-                }
-            }
-            Err(error) => report.put(Signal::TxThroughput, Err(error.unknown())),
+        if report.asks(&THROUGHPUT) {
+            self.throughput(session, report).await;
         }
         self.votes(session, report).await;
         self.blocks(session, asks, slot, report).await;

@@ -12,6 +12,7 @@ use mainstay_resources::Family;
 use super::{
     ask::{AskError, Endpoint, Session},
     report::Report,
+    schedule::Schedule,
 };
 
 /// One data source of one target.
@@ -49,19 +50,37 @@ impl<T: Node> Source for T {
     }
 
     async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {
-        let (signals, endpoint) = self.about();
-        let (mut report, endpoint) = (Report::begin(signals, clock), endpoint.clone());
-        let session = match endpoint.session() {
-            Ok(session) => session,
-            Err(why) => return report.unasked(&why),
-        };
-        match self.ask(&session, &mut report, asks).await {
+        poll_node(self, None, clock, asks).await
+    }
+}
+
+/// Without a schedule, every question is asked.
+pub(super) async fn poll_node(
+    node: &mut impl Node,
+    mut schedule: Option<&mut Schedule>,
+    clock: &dyn Clock,
+    asks: &[u64],
+) -> Poll {
+    let (signals, endpoint) = node.about();
+    let endpoint = endpoint.clone();
+    let session = match endpoint.session() {
+        Ok(session) => session,
+        Err(why) => return Report::begin(signals, clock).unasked(&why),
+    };
+    loop {
+        let mut report = Report::begin(signals, clock).following(schedule.as_deref_mut());
+        let poll = match node.ask(&session, &mut report, asks).await {
             Ok(()) => report.end(),
             Err(error) => {
-                self.forget();
+                node.forget();
                 report.failed(&error)
             }
+        };
+        if !schedule.as_deref_mut().is_some_and(Schedule::take_jump) {
+            return poll;
         }
+        // A proxy may have turned to another chain. That head counts only after a poll that has verified the chain anew.
+        node.forget();
     }
 }
 

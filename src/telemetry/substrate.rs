@@ -1,6 +1,6 @@
 //! The JSON-RPC of a Substrate node: Polkadot, Kusama and similar chains. Written after the Polkadot SDK's `sc-rpc-api`.
 //!
-//! A poll is five or six small calls. The head is the best block. `system_health` reports peers and major syncing;
+//! Every poll reads the best block, which is the head. `system_health` reports peers and major syncing;
 //! `isSyncing` is `false` on a stalled node too.
 
 use mainstay_core::{
@@ -12,13 +12,19 @@ use serde_json::json;
 
 use super::{
     ask::{AskError, Endpoint, Session},
+    execution::FINALITY,
     heights::Heights,
     number::Hex,
     peer_heads::PeerHeads,
     report::{Report, flag},
+    schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
     support::{Support, ask},
 };
+
+const HEALTH: Question = Question::evidence(&[Signal::Peers, Signal::Syncing]).of(AskedOf::TargetsAndReferences);
+const HASH: Question = Question::detail(&[Signal::BlockHash]);
+const MEMPOOL: Question = Question::detail(&[Signal::Mempool]);
 
 #[derive(Clone, Debug)]
 pub struct Substrate {
@@ -76,10 +82,7 @@ impl Substrate {
         Ok(name)
     }
 
-    async fn heights(&mut self, session: &Session<'_>, asks: &[u64], report: &mut Report<'_>) {
-        let best = session.call::<Header>("chain_getHeader", json!([])).await;
-        let head = best.as_ref().ok().map(|header| header.number.0);
-        report.report(Signal::Head, best, |header| Value::Whole(header.number.0));
+    async fn finality(session: &Session<'_>, head: Option<u64>, report: &mut Report<'_>) {
         let finalized = async {
             let hash = session.call::<String>("chain_getFinalizedHead", json!([])).await?;
             session.call::<Header>("chain_getHeader", json!([hash])).await
@@ -89,9 +92,14 @@ impl Substrate {
             report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized.number.0)));
         }
         report.report(Signal::Finalized, finalized, |header| Value::Whole(header.number.0));
-        let Some(head) = head else { return };
-        let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
-        report.report(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
+    }
+
+    async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], head: u64, report: &mut Report<'_>) {
+        if report.asks(&HASH) {
+            let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
+            report
+                .report(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
+        }
         if self.peer_heads.is_due(head, report.clock.mono()) {
             let state = session.call::<SyncState>("system_syncState", json!([])).await;
             report.reported.peers_head =
@@ -122,21 +130,37 @@ impl Node for Substrate {
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
         let chain = self.identity(session).await?;
-        let (health, latency) = session.timed::<Health>("system_health", json!([])).await?;
-        report.answered(latency);
-        report.set(Signal::Peers, Value::Whole(health.peers));
-        report.set(Signal::Syncing, flag(health.is_syncing));
+        let mut earlier = None;
+        if report.asks(&HEALTH) {
+            let (health, latency) = session.timed::<Health>("system_health", json!([])).await?;
+            report.set(Signal::Peers, Value::Whole(health.peers));
+            report.set(Signal::Syncing, flag(health.is_syncing));
+            earlier = Some(latency);
+        }
+        let best = session.timed::<Header>("chain_getHeader", json!([])).await;
+        let head = report.answered_by(best, earlier)?.map(|header| header.number.0);
+        match &head {
+            Ok(head) => report.set_head(*head),
+            Err(error) => report.put(Signal::Head, Err(error.unknown())),
+        }
         if self.support.wants_version()
             && let Ok(version) = session.call::<String>("system_version", json!([])).await
         {
             self.support.version(&excerpt(version.as_bytes()));
         }
         report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
-        self.heights(session, asks, report).await;
-        // An unsafe RPC method, disabled on most public endpoints.
-        let pending = session.call::<Vec<serde::de::IgnoredAny>>("author_pendingExtrinsics", json!([]));
-        let pool = ask!(self.support, "author_pendingExtrinsics", pending);
-        report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.len() as u64));
+        if report.asks(&FINALITY) {
+            Self::finality(session, head.as_ref().ok().copied(), report).await;
+        }
+        if let Ok(head) = head {
+            self.blocks(session, asks, head, report).await;
+        }
+        if report.asks(&MEMPOOL) {
+            // An unsafe RPC method, disabled on most public endpoints.
+            let pending = session.call::<Vec<serde::de::IgnoredAny>>("author_pendingExtrinsics", json!([]));
+            let pool = ask!(self.support, "author_pendingExtrinsics", pending);
+            report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.len() as u64));
+        }
         Ok(())
     }
 }

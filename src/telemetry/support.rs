@@ -28,8 +28,14 @@ impl Support {
     /// Whether this poll must read the version. True after a failed poll, because the node may have been replaced.
     pub fn wants_version(&mut self) -> bool {
         let wants = self.polls.is_multiple_of(VERSION_EVERY);
-        self.polls = self.polls.wrapping_add(1);
+        self.count_poll();
         wants
+    }
+
+    /// Call it once in each poll, unless that calls [`Self::wants_version`].
+    pub fn count_poll(&mut self) {
+        self.polls = self.polls.wrapping_add(1);
+        self.missing.retain(|_, left| left.checked_sub(1).map(|less| *left = less).is_some());
     }
 
     /// Stores the node's version, and forgets the missing methods if it changed.
@@ -50,10 +56,8 @@ impl Support {
     }
 
     /// Whether the method may exist.
-    pub fn offers(&mut self, method: &'static str) -> bool {
-        let Some(left @ 1..) = self.missing.get_mut(method) else { return true };
-        *left -= 1;
-        false
+    pub fn offers(&self, method: &'static str) -> bool {
+        !self.missing.contains_key(method)
     }
 
     /// Remembers the method as missing if the answer says so.
@@ -86,7 +90,11 @@ mod tests {
     fn missing_method_is_retried_from_time_to_time() {
         let mut support = Support::new();
         assert!(support.learn("txpool_status", Err::<(), _>(AskError::unsupported())).is_err());
-        assert_eq!((0..100).position(|_| support.offers("txpool_status")), Some(60));
+        let is_offered = |_| {
+            support.count_poll();
+            support.offers("txpool_status")
+        };
+        assert_eq!((0..100).position(is_offered), Some(60));
     }
 
     #[test]

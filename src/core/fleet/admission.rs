@@ -8,8 +8,8 @@ use mainstay_resources::reported::ConditionReason;
 use super::{Fleet, Key, PodView, pod_index::PodIndex};
 use crate::policy::Policy;
 
-/// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. A thousand pods with one
-/// source take 68 MiB in all (`make bench NAME=load`).
+/// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. They leave room above what
+/// `make bench NAME=scale` measures.
 const TARGET: u64 = 24 << 10;
 const SOURCE: u64 = 12 << 10;
 const REST: u64 = 32 << 20;

@@ -26,6 +26,7 @@ mod attesting;
 mod claims;
 mod decision_context;
 mod disks;
+mod doubt;
 mod duties;
 mod feed;
 mod former_releases;
@@ -112,6 +113,10 @@ pub use watched::Watched;
 
 /// Longest time between two evaluations of a target (milliseconds): its view of the network changes with others' polls.
 const EVALUATE_EVERY: u64 = 1_000;
+/// In a policy with this many targets, no single vote moves the network's head. So those without a finding are evaluated when
+/// that head changes, after their own polls, and else only this often (milliseconds).
+const MANY_TARGETS: usize = 40;
+const EVALUATE_MANY_EVERY: u64 = 10_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key {
@@ -170,6 +175,8 @@ struct PolicyEntry {
     only_follows: bool,
     /// When it was first seen.
     since: Mono,
+    /// The network's head at the last tick.
+    head: Option<u64>,
     answers: PolicyAnswers,
     polled_sources: PolledSources,
     targets: BTreeMap<String, Box<TargetEntry>>,
@@ -381,11 +388,15 @@ impl Fleet {
             }
         }
         self.note_failing_needs(now);
-        for (key, PolicyEntry { policy, targets, history, .. }) in &mut self.policies {
+        for (key, PolicyEntry { policy, targets, history, head, .. }) in &mut self.policies {
+            let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
+            let is_one_of_many = targets.len() >= MANY_TARGETS;
+            let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
             let mut any_flaps = false;
-            for target in targets.values_mut().filter(|target| target.due <= now) {
+            for target in targets.values_mut().filter(|target| are_all_due || target.due <= now) {
                 let view = view(&self.networks, policy, &target.voter, now);
                 target.evaluate(key, &view, history, now, &mut touched);
+                target.set_due(is_one_of_many, now);
                 any_flaps |= target.state.is_flapping();
             }
             if any_flaps {
@@ -402,13 +413,23 @@ impl Fleet {
 
     fn evaluate(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {
         let Some(entry) = self.policies.get_mut(key) else { return };
+        let is_one_of_many = entry.targets.len() >= MANY_TARGETS;
         let Some(target) = entry.targets.get_mut(uid) else { return };
         let view = view(&self.networks, &entry.policy, &target.voter, now);
         target.evaluate(key, &view, &mut entry.history, now, touched);
+        target.set_due(is_one_of_many, now);
     }
 }
 
 impl TargetEntry {
+    /// Call it after an evaluation.
+    fn set_due(&mut self, is_one_of_many: bool, now: Mono) {
+        let health = self.state.health();
+        let is_calm = health.kind == HealthState::Healthy && health.findings.is_empty();
+        let every = if is_one_of_many && is_calm { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
+        self.due = now.plus(every).min(self.state.next_deadline().unwrap_or(Mono(u64::MAX)));
+    }
+
     fn evaluate(
         &mut self,
         key: &Key,
@@ -421,7 +442,6 @@ impl TargetEntry {
         if self.state.evaluate(view, now) {
             touched.policies.insert(key.clone());
         }
-        self.due = now.plus(EVALUATE_EVERY).min(self.state.next_deadline().unwrap_or(Mono(u64::MAX)));
         let after = self.state.health().kind;
         let problem_since = self.state.health().grounds().map(|finding| finding.breach_since).min();
         // Steps wait for that block.

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
-use super::{Fleet, Key, PodView, TargetKey};
+use super::{Fleet, Key, PodView, TargetKey, doubt::list_urgent_signals};
 use crate::{
     policy::{NetworkPlan, Policy, Source, Trigger},
-    signal::{Mono, Poll, Unknown},
+    signal::{Mono, Poll, Signal, Unknown},
 };
 
 /// A probe: one source of one pod. Policies with the same source share it.
@@ -16,6 +16,8 @@ pub struct Wanted {
     pub source: Arc<Source>,
     /// Whether a failed poll may be repeated at once: no rule counts samples, which would then fire sooner.
     pub repeats_failures: bool,
+    /// The signals that have to be read in every poll.
+    pub urgent: Arc<[Signal]>,
     pub ip: IpAddr,
     /// The container ports that the pod declares.
     pub ports: Vec<(Option<String>, u16)>,
@@ -59,6 +61,7 @@ impl Fleet {
         for (key, entry) in &self.policies {
             let Some(network) = self.networks.get(&entry.policy.network) else { continue };
             let sources: Vec<_> = entry.policy.sources.iter().cloned().map(Arc::new).collect();
+            let urgent: Arc<[Signal]> = list_urgent_signals(&entry.policy).collect();
             for target in entry.targets.values() {
                 let ip = target.pod.ip.as_deref().filter(|_| why_not_polled(&target.pod, &network.plan).is_none());
                 let Some(ip) = ip.and_then(|ip| ip.parse().ok()) else { continue };
@@ -67,10 +70,17 @@ impl Fleet {
                     if sharing.next().is_some_and(|(first, _)| first != key) {
                         continue;
                     }
-                    let mut others = sharing.filter_map(|(key, _)| self.policies.get(key));
+                    let others: Vec<_> =
+                        sharing.filter_map(|(key, _)| Some(&*self.policies.get(key)?.policy)).collect();
+                    let of_others = others.iter().copied().flat_map(list_urgent_signals);
                     wanted.push(Wanted {
                         repeats_failures: !counts_samples(&entry.policy)
-                            && !others.any(|other| counts_samples(&other.policy)),
+                            && !others.iter().copied().any(counts_samples),
+                        urgent: if others.is_empty() {
+                            Arc::clone(&urgent)
+                        } else {
+                            urgent.iter().copied().chain(of_others).collect()
+                        },
                         target: TargetKey { policy: key.clone(), uid: target.pod.uid.clone() },
                         source: Arc::clone(source),
                         ip,

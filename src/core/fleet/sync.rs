@@ -7,9 +7,9 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, Liveness, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry, RelayLags,
-    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work,
-    optimism::Optimism, probes, slot_of, votes::voters,
+    Answers, Fleet, Liveness, MANY_TARGETS, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry,
+    RelayLags, Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims,
+    missing_work, optimism::Optimism, probes, slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -88,6 +88,7 @@ impl Fleet {
                                 target.has_outdated_feed = false;
                             }
                             target.state.adopt(policy, now);
+                            target.due = now;
                         }
                         let ports =
                             |policy: &Policy| policy.sources.iter().map(|of| of.kind.clone()).collect::<Vec<_>>();
@@ -104,6 +105,7 @@ impl Fleet {
                             policy: Arc::new(policy.clone()),
                             voting: policy.voting_rank(),
                             only_follows: false,
+                            head: None,
                             since: now,
                             answers: PolicyAnswers::default(),
                             polled_sources: super::PolledSources::default(),
@@ -181,7 +183,10 @@ impl Fleet {
                     target.unexecuted = None;
                 }
                 target.answers.follow(&target.pod, pod);
-                (target.pod, target.slot, target.due) = (Arc::clone(pod), slot, now);
+                if mine.len() < MANY_TARGETS || !Arc::ptr_eq(&target.pod, pod) {
+                    target.due = now;
+                }
+                (target.pod, target.slot) = (Arc::clone(pod), slot);
                 if target.voter.policy != votes_for {
                     target.voter.policy = votes_for;
                 }

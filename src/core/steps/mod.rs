@@ -1,4 +1,4 @@
-//! PURE. The steps, one per file. `ARCHITECTURE.md` says how to add one.
+//! PURE. The steps, one per file. `CONTRIBUTING.md` says how to add one.
 
 #![allow(clippy::enum_glob_use, reason = "the lists of exempt guards have up to thirty names")]
 

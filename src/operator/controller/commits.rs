@@ -7,11 +7,7 @@ use mainstay_core::{
     policy::Policy,
 };
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
-use mainstay_telemetry::{
-    BeaconReader, Endpoint, VoteReader,
-    cometbft::{self, commit_at},
-    leader_slots,
-};
+use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};
 
 use super::{context::Context, observation::wake};
 
@@ -72,7 +68,7 @@ async fn watch_commits(ctx: &Context, policy: &Key) {
     loop {
         tokio::time::sleep(EVERY).await;
         for (base, height) in commit_requests(ctx, policy) {
-            let Some(commit) = commit_at(&ctx.probes, &base, height).await else { continue };
+            let Some(commit) = ctx.known.commits.read(&ctx.probes, &base, height).await else { continue };
             if commit.is_canonical {
                 let time = commit.time.as_millisecond();
                 let votes = Votes { height, time, voted: commit.voted, absent: commit.absent };

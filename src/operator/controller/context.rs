@@ -148,6 +148,7 @@ pub struct Known {
     outages: Mutex<BTreeMap<Key, (String, Outages)>>,
     found_ports: Mutex<FoundPorts>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
+    pub(super) commits: super::recent_commits::RecentCommits,
     lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,

@@ -29,6 +29,8 @@ mod process;
 mod queries;
 mod queue;
 mod readiness;
+mod recent_commits;
+mod references;
 mod remediation;
 pub mod report;
 mod rotation;

@@ -1,7 +1,7 @@
 //! Keeps the fleet state current: syncs it with the caches, runs the probes that it needs and records their results.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
     time::Duration,
@@ -10,7 +10,7 @@ use std::{
 use kube::ResourceExt;
 use mainstay_core::{
     fleet::{Key, Touched, Wanted, assign_replicas},
-    policy::{NetworkPlan, Policy, Reference, validate_network},
+    policy::{NetworkPlan, Policy, validate_network},
     signal::{Mono, Poll, Signal, Upgrade},
 };
 use mainstay_net::Client;
@@ -18,13 +18,13 @@ use mainstay_resources::{
     FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus, reported::GroupPhase,
 };
 use mainstay_telemetry::{
-    AnySource, ComparedHeights, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, Source, Target, reference_every,
+    AnySource, ComparedHeights, Demand, Flag, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, SharedAnswers, Target,
 };
 use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    commits, context::Context, operator::named, ports, queries::Queries, readiness, running::Running,
+    commits, context::Context, operator::named, ports, queries::Queries, readiness, references, running::Running,
     witnesses_and_governance::adapted,
 };
 use crate::server;
@@ -41,7 +41,7 @@ const WAITING_POLLS: usize = 4096;
 
 /// The running probes, reference polls and queries.
 struct Probes {
-    runner: Runner<ProbeKey>,
+    runner: Runner<Arc<ProbeKey>>,
     client: Client,
     running: Running,
     references: Running,
@@ -49,7 +49,11 @@ struct Probes {
     port_searches: Running,
     queries: Queries,
     heights: Arc<ComparedHeights>,
-    out: mpsc::Sender<(ProbeKey, Poll)>,
+    /// By the name and the chain id of a network.
+    shared: BTreeMap<(String, String), Arc<SharedAnswers>>,
+    /// Whether another replica leads.
+    follows: Flag,
+    out: mpsc::Sender<(Arc<ProbeKey>, Poll)>,
 }
 
 /// Starts the tasks. The pulses are those of the syncs and of the ticks.
@@ -71,6 +75,8 @@ pub(super) fn start(
         port_searches: Running::default(),
         queries,
         heights: Arc::clone(&heights),
+        shared: BTreeMap::new(),
+        follows: Flag::default(),
         out: polls,
     };
     tasks.spawn(named("sync", follow(Arc::clone(ctx), probes, pulses.0, stop.clone())));
@@ -170,6 +176,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     for policy in &policies {
         commits::note_group(ctx, policy);
     }
+    probes.follows.set(!ctx.leads());
     probes.follow(wanted, stop);
     let searches = ctx.fleet().list_port_searches();
     ports::forget_outdated(ctx, &stored, &searches);
@@ -249,53 +256,47 @@ impl Probes {
                 let asks = self.heights.of(&network.name);
                 let share = probe.target.policy.namespace.clone();
                 let repeats_failures = probe.repeats_failures;
+                let source = source.schedule(Demand {
+                    urgent: probe.urgent,
+                    every: probe.source.every,
+                    block_time: network.block_time,
+                    seed: key.seed(),
+                    is_reference: false,
+                    doubt: key.doubt.clone(),
+                    follows: self.follows.clone(),
+                    shared: Arc::clone(
+                        self.shared.entry((network.name.clone(), network.chain_id.clone())).or_default(),
+                    ),
+                });
                 runner.spawn(Probe { key, source, share, every, repeats_failures, asks }, running);
             }
         });
+        self.shared.retain(|_, answers| Arc::strong_count(answers) > 1);
     }
 
     fn follow_references(&mut self, ctx: &Arc<Context>, networks: &[NetworkPlan], stop: &CancellationToken) {
         let wanted = networks
             .iter()
             .flat_map(|network| network.references.iter().map(|reference| (network.clone(), reference.clone())));
-        let client = &self.client;
         self.references.follow(wanted, stop, |(network, reference), running| {
-            let task =
-                watch_reference(Arc::clone(ctx), client.clone(), Arc::clone(&self.heights), network, reference);
+            let asks = self.heights.of(&network.name);
+            let task = references::watch(Arc::clone(ctx), network, reference, asks);
             tokio::spawn(running.run_until_cancelled_owned(task));
         });
     }
 }
 
-/// Polls one reference until it is cancelled.
-async fn watch_reference(
-    ctx: Arc<Context>,
-    client: Client,
-    heights: Arc<ComparedHeights>,
-    network: NetworkPlan,
-    reference: Reference,
-) {
-    let every = reference_every(Duration::from_millis(network.block_time));
-    let timeout = every.min(Duration::from_secs(5));
-    let source = AnySource::of_reference(network.family, &network.chain_id, &reference, &client, timeout);
-    let Some(mut source) = source else { return };
-    let asks = heights.of(&network.name);
-    loop {
-        let heights = Arc::clone(&asks.borrow());
-        let poll = source.poll(ctx.clock.as_ref(), &heights).await;
-        let now = ctx.clock.mono();
-        let touched = ctx.fleet().file_reference(&network.name, &reference.name, &poll, now);
-        wake(&ctx, touched);
-        tokio::time::sleep(every).await;
-    }
-}
-
 /// Records poll results until all senders are gone.
-async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(ProbeKey, Poll)>) {
+async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(Arc<ProbeKey>, Poll)>) {
     while let Some((key, poll)) = polls.recv().await {
         ctx.metrics.polls.get_or_create(&server::Poll { source: key.kind, result: result(&poll) }).inc();
         let now = ctx.clock.mono();
-        let touched = ctx.fleet().file(&key.target, &key.source, &poll, now);
+        let touched = {
+            let mut fleet = ctx.fleet();
+            let touched = fleet.file(&key.target, &key.source, &poll, now);
+            key.doubt.set(fleet.is_in_doubt(&key.target.uid));
+            touched
+        };
         wake(&ctx, touched);
     }
 }

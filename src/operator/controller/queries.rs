@@ -42,7 +42,7 @@ impl Queries {
         &mut self,
         ctx: &Arc<Context>,
         policies: &[Arc<Policy>],
-        out: &mpsc::Sender<(ProbeKey, Poll)>,
+        out: &mpsc::Sender<(Arc<ProbeKey>, Poll)>,
         stop: &CancellationToken,
     ) {
         self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
@@ -65,7 +65,7 @@ fn wanted(policy: &Policy) -> impl Iterator<Item = Wanted> + '_ {
 }
 
 /// Queries periodically until it is cancelled.
-async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sender<(ProbeKey, Poll)>) {
+async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sender<(Arc<ProbeKey>, Poll)>) {
     let Wanted { policy, source } = wanted;
     let SourceKind::Prometheus { query: name, target_label, signal, .. } = &source.kind else { return };
     let query = |text: String| Query {

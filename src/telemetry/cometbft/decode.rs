@@ -54,11 +54,15 @@ pub fn status(body: &[u8], chain_id: &str, wall_now: Wall) -> Result<Status, Unk
 }
 
 pub(super) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
-    // The chain is checked first: the other fields of a node of another chain do not matter, even if they are invalid.
-    let NodeInfo { network, version } = uri_outcome::<Identity>(body)?.node_info;
-    let chain = excerpt(network.as_bytes());
-    expected.check(&[&chain])?;
-    let StatusResult { sync_info, validator_info } = uri_outcome(body)?;
+    let verify = |node_info: &NodeInfo| {
+        let chain = excerpt(node_info.network.as_bytes());
+        expected.check(&[&chain]).map(|()| chain)
+    };
+    let StatusResult { node_info, sync_info, validator_info } = uri_outcome(body).or_else(|error| {
+        // The other fields of a node of another chain do not matter, even if they are invalid.
+        verify(&uri_outcome::<Identity>(body)?.node_info).and(Err(error))
+    })?;
+    let (chain, version) = (verify(&node_info)?, node_info.version);
     let skew = number::time(&sync_info.latest_block_time).map_err(|error| error.unknown()).and_then(|time| {
         let now = wall_now.0.checked_mul(1000);
         now.and_then(|now| now.checked_sub(time)).ok_or_else(|| Unknown::Invalid("time out of range".into()))
@@ -161,7 +165,9 @@ struct NodeInfo {
 }
 
 #[derive(Deserialize)]
+#[expect(clippy::struct_field_names, reason = "the names of the RPC")]
 struct StatusResult {
+    node_info: NodeInfo,
     sync_info: SyncInfo,
     validator_info: ValidatorInfo,
 }

@@ -26,6 +26,6 @@ pub use peers::{dial_peers, node_id};
 pub use power::{Power, power, validators};
 pub use proposers::proposals;
 pub use rest::Rest;
-pub(super) use rest::chain as rest_chain;
+pub(super) use rest::{EndpointFacts, chain as rest_chain};
 pub use rpc::CometBft;
 pub use slashing::allowed_misses;

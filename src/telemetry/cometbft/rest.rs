@@ -1,7 +1,10 @@
 //! The Cosmos REST API (gRPC gateway): the slashing state of a node's key and the planned upgrade. Written after cosmos-sdk
 //! v0.50 (`x/slashing`, `x/auth`).
 
-use std::collections::VecDeque;
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Mutex},
+};
 
 use bech32::{Bech32, Hrp};
 use mainstay_core::{
@@ -18,6 +21,8 @@ use crate::{
     execution::ratio,
     number::{Decimal, decimal},
     report::{Report, flag},
+    schedule::Question,
+    shared::{SharedAnswers, lock},
     source::Expected,
 };
 
@@ -25,8 +30,14 @@ use crate::{
 const PARAMS_EVERY: u64 = 600_000;
 /// The interval for asking whether the state of an endpoint is old (milliseconds).
 const AGE_EVERY: u64 = 120_000;
-/// The interval for looking up a key that the chain does not know (milliseconds).
-const STRANGER_EVERY: u64 = 300_000;
+/// The interval for looking up a key without voting power, if the chain does not know it and if the look-up has failed
+/// (milliseconds). It can become known only by getting voting power.
+const STRANGER_EVERY: u64 = 3_600_000;
+const FAILED_EVERY: u64 = 300_000;
+
+const SLASHING: Question =
+    Question::evidence(&[Signal::MissedBlocks, Signal::MissedRatio, Signal::Jailed, Signal::Tombstoned])
+        .every(30_000);
 
 /// The REST API of one node and those of the network's references, which know the state of a key while its node is down.
 #[derive(Clone, Debug)]
@@ -34,9 +45,7 @@ pub struct Rest {
     endpoints: Vec<Endpoint>,
     chain: Expected,
     /// For each endpoint.
-    checks: Vec<Checks>,
-    /// The chain's parameters, and when they were read.
-    params: Option<(Params, Mono)>,
+    facts: Vec<Arc<Mutex<EndpointFacts>>>,
     /// Whether the first endpoint is the node's own. Each reference has one vote on the plan, and no second through a node.
     has_own: bool,
     plan: PlanReader,
@@ -45,8 +54,11 @@ pub struct Rest {
     staking: Staking,
 }
 
-#[derive(Clone, Debug, Default)]
-struct Checks {
+/// What is known of one REST API, whichever key it is asked about.
+#[derive(Debug, Default)]
+pub(crate) struct EndpointFacts {
+    /// The chain's parameters, and when they were read.
+    params: Option<(Params, Mono)>,
     verified_at: Option<Mono>,
     /// When its newest block was asked for, and the Unix time of that block if it was old.
     dated_at: Option<Mono>,
@@ -112,13 +124,33 @@ struct Info {
 impl Rest {
     /// The first endpoint that answers from current state is used.
     pub fn new(endpoints: Vec<Endpoint>, has_own: bool, chain: Expected) -> Self {
-        let (staking, plan, checks) =
-            (Staking::default(), PlanReader::default(), vec![Checks::default(); endpoints.len()]);
-        Self { endpoints, chain, checks, params: None, has_own, plan, stranger_until: Mono(0), staking }
+        let (staking, plan) = (Staking::default(), PlanReader::default());
+        let facts = endpoints.iter().map(|_| Arc::default()).collect();
+        Self { endpoints, chain, facts, has_own, plan, stranger_until: Mono(0), staking }
     }
 
-    /// Reads the slashing state of a key and the planned upgrade.
-    pub(super) async fn poll(&mut self, key: &Key, now: Mono, wall: i64, report: &mut Report<'_>) {
+    /// What one probe learns of a reference serves the others of its network.
+    pub(super) fn share(&mut self, shared: &SharedAnswers) {
+        for (facts, endpoint) in self.facts.iter_mut().zip(&self.endpoints).skip(self.has_own.into()) {
+            *facts = shared.facts_of(endpoint.base().unwrap_or_default());
+        }
+    }
+
+    /// Reads the planned upgrade, and the slashing state of a key if that is due or `is_needed`.
+    pub(super) async fn poll(&mut self, key: &Key, is_needed: bool, report: &mut Report<'_>) {
+        let now = report.clock.mono();
+        if report.asks_or(is_needed, &SLASHING) {
+            self.read_slashing(key, now, report.clock.wall().0, report).await;
+        } else if let Some(own) = self.endpoints.first().filter(|_| self.has_own).cloned()
+            && let Ok(session) = own.session()
+        {
+            // After a failure, the last plan is reported for a while.
+            drop(self.verify_and_read_plan(&session, 0, now).await);
+        }
+        report.reported.upgrade = self.plan.latest(now);
+    }
+
+    async fn read_slashing(&mut self, key: &Key, now: Mono, wall: i64, report: &mut Report<'_>) {
         let mut asked = Err(AskError::unsupported());
         let mut order: VecDeque<_> = (0..self.endpoints.len()).map(|position| (position, false)).collect();
         if key.signs.is_none() && !order.is_empty() {
@@ -132,12 +164,13 @@ impl Rest {
                 Ok(session) => match self.check(&session, position, key, now, wall).await {
                     // On a chain that has halted all are old, and the newest is right.
                     Ok(Some(made_at)) if !is_last_resort => {
-                        let is_before =
-                            |(of, last): &(usize, bool)| !last || self.checks[*of].old_since >= Some(made_at);
+                        let is_before = |(of, last): &(usize, bool)| {
+                            !last || lock(&self.facts[*of]).old_since >= Some(made_at)
+                        };
                         order.insert(order.iter().take_while(|of| is_before(of)).count(), (position, true));
                         continue;
                     }
-                    Ok(_) => self.ask(&session, key, now, wall, report).await,
+                    Ok(_) => self.ask(&session, position, key, now, report).await,
                     Err(error) => Err(error),
                 },
                 Err(why) => Err(AskError::Unusable(why)),
@@ -148,28 +181,22 @@ impl Rest {
             }
         }
         if let Err(error) = asked {
-            for signal in [Signal::MissedBlocks, Signal::MissedRatio, Signal::Jailed, Signal::Tombstoned] {
-                report.put(signal, Err(error.unknown()));
+            for signal in SLASHING.signals {
+                report.put(*signal, Err(error.unknown()));
             }
         }
-        report.reported.upgrade = self.plan.latest(now);
     }
 
-    /// Verifies the chain of an endpoint, and reads the plan from the node's own. Returns the time of its newest block if
-    /// that is old.
-    async fn check(
+    /// Verifies the chain of an endpoint, and reads the plan from the node's own.
+    async fn verify_and_read_plan(
         &mut self,
         session: &Session<'_>,
         position: usize,
-        key: &Key,
         now: Mono,
-        wall: i64,
-    ) -> Result<Option<i64>, AskError> {
-        let is_due = |at: Option<Mono>, every| at.is_none_or(|at| now.since(at) >= every);
-        let (has_choice, checks) = (self.checks.len() > 1, &mut self.checks[position]);
-        if is_due(checks.verified_at, PARAMS_EVERY) {
+    ) -> Result<(), AskError> {
+        if is_due(lock(&self.facts[position]).verified_at, PARAMS_EVERY, now) {
             self.chain.check(&[&excerpt(chain(session).await?.as_bytes())])?;
-            checks.verified_at = Some(now);
+            lock(&self.facts[position]).verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
         if self.has_own
@@ -179,36 +206,55 @@ impl Rest {
         {
             return Err(error);
         }
+        Ok(())
+    }
+
+    /// The same; returns the time of the endpoint's newest block if that is old.
+    async fn check(
+        &mut self,
+        session: &Session<'_>,
+        position: usize,
+        key: &Key,
+        now: Mono,
+        wall: i64,
+    ) -> Result<Option<i64>, AskError> {
+        self.verify_and_read_plan(session, position, now).await?;
+        let facts = &self.facts[position];
         // A block is large, and most nodes have no key that the chain knows.
-        if has_choice
+        if self.facts.len() > 1
             && (key.signs == Some(true) || now >= self.stranger_until)
-            && is_due(checks.dated_at, AGE_EVERY)
+            && is_due(lock(facts).dated_at, AGE_EVERY, now)
         {
             let made_at = read_block_time(session, Family::CometBFT).await;
-            (checks.dated_at, checks.old_since) = (Some(now), made_at.filter(|at| wall / 1000 - at > OLD_AFTER));
+            let mut facts = lock(facts);
+            (facts.dated_at, facts.old_since) = (Some(now), made_at.filter(|at| wall / 1000 - at > OLD_AFTER));
         }
-        Ok(checks.old_since)
+        Ok(lock(facts).old_since)
     }
 
     async fn ask(
         &mut self,
         session: &Session<'_>,
+        position: usize,
         key: &Key,
         now: Mono,
-        wall: i64,
         report: &mut Report<'_>,
     ) -> Result<(), AskError> {
-        let params = self.params(session, now).await?;
         let signs = key.signs == Some(true);
         if !signs && now < self.stranger_until {
             return Err(AskError::unsupported());
         }
+        let params = self.params(session, position, now).await?;
         let address = consensus_address(&params.prefix, &key.address)?;
         let path = format!("/cosmos/slashing/v1beta1/signing_infos/{address}");
         let reported = session.get::<SigningInfo>(&path).await;
-        if reported.is_err() {
-            // For a key that was never in the active set the gateway answers 404, older versions 500.
-            self.stranger_until = now.plus(STRANGER_EVERY);
+        if let Err(error) = &reported {
+            // For a key that was never in the active set the gateway answers 404, older versions 500. A node that catches
+            // up may only not have reached its entry yet.
+            let is_stranger = key.signs == Some(false) && error.unknown() == Unknown::Unsupported;
+            self.stranger_until = now.plus(if is_stranger { STRANGER_EVERY } else { FAILED_EVERY });
+        } else {
+            self.stranger_until = Mono(0);
         }
         let Info { jailed_until, tombstoned, missed_blocks_counter } = reported?.val_signing_info;
         let missed = missed_blocks_counter.0;
@@ -224,7 +270,7 @@ impl Rest {
         report.set(Signal::Tombstoned, flag(tombstoned));
         // A validator cannot leave jail before this time, and a jailed validator is not in the active set. Otherwise only
         // its own record shows it: it leaves jail by a transaction, and the time stays.
-        let jailed = if is_after(&jailed_until, wall)? {
+        let jailed = if is_after(&jailed_until, report.clock.wall().0)? {
             Ok(true)
         } else if signs {
             Ok(false)
@@ -235,17 +281,20 @@ impl Rest {
         Ok(())
     }
 
-    async fn params(&mut self, session: &Session<'_>, now: Mono) -> Result<Params, AskError> {
-        if let Some((params, at)) = &self.params
-            && now.since(*at) < PARAMS_EVERY
-        {
-            return Ok(params.clone());
+    async fn params(&self, session: &Session<'_>, position: usize, now: Mono) -> Result<Params, AskError> {
+        let known = lock(&self.facts[position]).params.clone();
+        if let Some((params, _)) = known.filter(|(_, at)| now.since(*at) < PARAMS_EVERY) {
+            return Ok(params);
         }
         let allowed = slashing(session).await?.allowed();
         let params = Params { prefix: consensus_prefix(session).await?, allowed };
-        self.params = Some((params.clone(), now));
+        lock(&self.facts[position]).params = Some((params.clone(), now));
         Ok(params)
     }
+}
+
+fn is_due(last: Option<Mono>, every: u64, now: Mono) -> bool {
+    last.is_none_or(|at| now.since(at) >= every)
 }
 
 impl SlashingParams {

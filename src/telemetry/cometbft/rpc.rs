@@ -1,8 +1,8 @@
 //! Polls a node's RPC, and its Cosmos REST API where one is configured.
 //!
-//! `/status` decides reachability. `/net_info`, `/num_unconfirmed_txs`, `/abci_info` and sometimes `/blockchain` follow.
-//! `/consensus_state` is last: it hangs on a node whose remote signer does not answer, which is how a silent signer is
-//! detected. `/dump_consensus_state` follows only while the head stands and the network has no references.
+//! `/status` decides reachability; the other questions are rare. `/consensus_state` is last: it takes the node's consensus
+//! lock, and so hangs on a node whose remote signer does not answer, which is how a silent signer is detected.
+//! `/dump_consensus_state` follows only while the head stands and the network has no references.
 
 use std::time::Duration;
 
@@ -22,6 +22,8 @@ use crate::{
     heights::Heights,
     peer_heads::PeerHeads,
     report::{Report, flag},
+    schedule::{AskedOf, Question},
+    shared::SharedAnswers,
     source::{Asked, Expected, Node},
     support::Support,
 };
@@ -32,6 +34,14 @@ const MEASURED: u64 = 20;
 const BUSY_POLLS: u8 = 2;
 /// `/dump_consensus_state` has the proposed block and all votes before the peers.
 const DUMP_CAP: usize = 4 * BODY_CAP;
+
+const PEERS: Question = Question::detail(&[Signal::Peers]);
+const MEMPOOL: Question = Question::detail(&[Signal::Mempool]);
+const STATE: Question = Question::evidence(&[Signal::AppHash]);
+const PACE: Question = Question::detail(&[Signal::BlockInterval, Signal::TxThroughput]).of(AskedOf::OneTarget);
+const ROUND: Question = Question { every: 120_000, in_doubt: 30_000, ..SIGNER };
+/// The same request to a node that signs.
+const SIGNER: Question = Question::evidence(&[Signal::Round, Signal::RoundAge, Signal::SignerAnswers]);
 
 #[derive(Clone, Debug)]
 pub struct CometBft {
@@ -64,6 +74,29 @@ impl CometBft {
             key,
             busy_polls: 0,
             peer_heads: PeerHeads::new(),
+        }
+    }
+
+    pub(crate) fn share(&mut self, shared: &SharedAnswers) {
+        if let Some(rest) = &mut self.rest {
+            rest.share(shared);
+        }
+    }
+
+    async fn details(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+        if report.asks(&PEERS) {
+            let peers = self.reported(session, "/net_info", decode::peers).await;
+            report.report(Signal::Peers, peers, Value::Whole);
+        }
+        if report.asks(&MEMPOOL) {
+            let pool = self.reported(session, "/num_unconfirmed_txs", decode::mempool).await;
+            report.report(Signal::Mempool, pool, Value::Whole);
+        }
+        if report.asks(&STATE) {
+            let state = self.reported(session, "/abci_info", decode::state).await;
+            report.reported.state = state.as_ref().ok().copied().flatten();
+            let state = state.and_then(|state| state.ok_or_else(AskError::unsupported));
+            report.report(Signal::AppHash, state, |state| Value::Text(state.hash.to_string()));
         }
     }
 
@@ -176,16 +209,17 @@ impl Node for CometBft {
             Ok(reported) => reported,
             Err(error) => {
                 if let (Some(rest), Some(key)) = (&mut self.rest, &self.key) {
-                    rest.poll(key, clock.mono(), clock.wall().0, report).await;
+                    rest.poll(key, true, report).await;
                 }
                 return Err(error);
             }
         };
         report.answered(latency);
         let Status { chain, version, head, hash, block_time_skew, syncing, signing, address, key } = status;
+        self.support.count_poll();
         self.support.version(&version);
         report.reported.identity = Some(Identity { chain, version });
-        report.set(Signal::Head, Value::Whole(head));
+        report.set_head(head);
         report.set(Signal::BlockHash, Value::Text(hash));
         report.put(Signal::BlockTimeSkew, block_time_skew.map(Value::Micros));
         report.set(Signal::Syncing, flag(syncing));
@@ -193,24 +227,21 @@ impl Node for CometBft {
         let signs = (signing || !syncing).then_some(signing);
         report.put(Signal::Signing, signs.map(flag).ok_or(Unknown::NotYet));
         report.reported.address = signing.then(|| address.to_uppercase());
-        let peers = self.reported(session, "/net_info", decode::peers).await;
-        report.report(Signal::Peers, peers, Value::Whole);
-        let pool = self.reported(session, "/num_unconfirmed_txs", decode::mempool).await;
-        report.report(Signal::Mempool, pool, Value::Whole);
-        let state = self.reported(session, "/abci_info", decode::state).await;
-        report.reported.state = state.as_ref().ok().copied().flatten();
-        match state {
-            Ok(Some(state)) => report.set(Signal::AppHash, Value::Text(state.hash.to_string())),
-            Ok(None) => report.put(Signal::AppHash, Err(Unknown::Unsupported)),
-            Err(error) => report.put(Signal::AppHash, Err(error.unknown())),
+        self.details(session, report).await;
+        if report.asks(&PACE) {
+            self.pace(session, head, report).await;
         }
-        self.pace(session, head, report).await;
         self.blocks(session, asks, head, report).await;
-        let key = self.key.insert(Key { address, public: key, signs });
+        let key = Key { address, public: key, signs };
+        // A validator that is jailed or tombstoned loses its voting power.
+        let has_changed = self.key.as_ref() != Some(&key);
+        let key = self.key.insert(key);
         if let Some(rest) = &mut self.rest {
-            rest.poll(key, clock.mono(), clock.wall().0, report).await;
+            rest.poll(key, has_changed, report).await;
         }
-        self.consensus(session, signing, report).await;
+        if report.asks_or(has_changed, if signing { &SIGNER } else { &ROUND }) {
+            self.consensus(session, signing, report).await;
+        }
         if !signing && self.peer_heads.is_due(head, clock.mono()) {
             let peers_head = self.reported(session, "/dump_consensus_state", decode::peers_head).await;
             report.reported.peers_head = self.peer_heads.note(peers_head.ok().flatten(), clock.mono());
@@ -234,8 +265,8 @@ async fn status(
 async fn fetch(session: &Session<'_>, path: &str) -> Result<Vec<u8>, AskError> {
     // These two grow to megabytes with many peers or rounds, and have the wanted number before their list.
     let answer = match path {
-        "/net_info" => session.fetch_before(path, "peers").await,
-        "/consensus_state" => session.fetch_before(path, "height_vote_set").await,
+        "/net_info" => session.fetch_before(path, "n_peers", "peers").await,
+        "/consensus_state" => session.fetch_before(path, "height/round/step", "height_vote_set").await,
         "/dump_consensus_state" => session.fetch_up_to(path, DUMP_CAP).await,
         _ => session.fetch(path).await,
     }?;

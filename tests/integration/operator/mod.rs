@@ -21,6 +21,7 @@ mod network;
 mod never_silent;
 mod outages;
 mod peer_observations;
+mod questions;
 mod removal;
 mod rerouting;
 mod rerouting_times;

@@ -97,6 +97,17 @@ async fn second_hung_node_leaves_when_the_first_has_not_recovered_without_load()
     assert_eq!(serving(&scenario), ["full-nodes-2"]);
 }
 
+/// The healthy pods of such a policy are evaluated less often.
+#[tokio::test(start_paused = true)]
+async fn node_among_forty_leaves_as_soon_as_one_among_few() {
+    let scenario = start_behind_service(40).await;
+    scenario.stall(POD);
+    assert_leaves_within(&scenario, POD, 35 * SECOND).await;
+    sleep(MINUTE).await;
+    scenario.hang("full-nodes-1");
+    assert_leaves_within(&scenario, "full-nodes-1", 15 * SECOND).await;
+}
+
 /// The first pod cannot bear its share of the load, and three others cannot bear more than theirs.
 #[tokio::test(start_paused = true)]
 async fn overloaded_fleet_is_not_emptied() {

@@ -95,7 +95,7 @@ fn mutate(body: &mut Vec<u8>, rng: &mut Rng) {
 }
 
 /// A valid answer of the software that a source polls.
-fn valid_answer(kind: &SourceKind, family: Family, question: &str) -> Option<String> {
+pub fn valid_answer(kind: &SourceKind, family: Family, question: &str) -> Option<String> {
     let of = |text| recorded_answers::recording(text).answer(question);
     match kind {
         SourceKind::CometBft { .. } => match question {

@@ -4,6 +4,7 @@
 
 mod client_variants;
 mod cometbft;
+mod cost;
 mod custom_chains;
 mod decode;
 mod duties;

@@ -1,0 +1,62 @@
+//! Polls the references of a network. They are often public endpoints with a rate limit, and are asked only for their vote.
+
+use std::{sync::Arc, time::Duration};
+
+use mainstay_core::{
+    policy::{NetworkPlan, Reference},
+    signal::{Signal, Unknown},
+};
+use mainstay_telemetry::{AnySource, Asks, Demand, Source, reference_every};
+
+use super::{context::Context, observation::wake};
+
+const LONGEST_POLL: Duration = Duration::from_secs(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+
+/// Runs until it is cancelled.
+pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Reference, asks: Asks) {
+    let block_time = Duration::from_millis(network.block_time);
+    let every = reference_every(block_time, true);
+    let source = AnySource::of_reference(
+        network.family,
+        &network.chain_id,
+        &reference,
+        &ctx.probes,
+        every.min(LONGEST_POLL),
+    );
+    let Some(source) = source else { return };
+    let mut source =
+        source.schedule(Demand { block_time: network.block_time, is_reference: true, ..Demand::default() });
+    let mut refusals = 0;
+    loop {
+        let heights = Arc::clone(&asks.borrow());
+        let poll = source.poll(ctx.clock.as_ref(), &heights).await;
+        let polled_at = ctx.clock.mono();
+        let touched = ctx.fleet().file_reference(&network.name, &reference.name, &poll, polled_at);
+        wake(&ctx, touched);
+        // In the leader's steps, so that a new leader does not wait out the longer interval.
+        let waited = || Duration::from_millis(ctx.clock.mono().since(polled_at));
+        let is_refused = matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(_))));
+        refusals = if is_refused { refusals + 1 } else { 0 };
+        tokio::time::sleep(back_off(every, refusals)).await;
+        while !ctx.leads() && waited() + every / 2 < reference_every(block_time, false) {
+            tokio::time::sleep(every).await;
+        }
+    }
+}
+
+/// The pause after so many unusable answers in a row, such as those of a rate limit. Two may be chance.
+fn back_off(every: Duration, refusals: u32) -> Duration {
+    every.saturating_mul(2_u32.saturating_pow(refusals.saturating_sub(2))).min(LONGEST_PAUSE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reference_that_keeps_refusing_is_asked_less_and_less_often() {
+        let pause = |refusals| back_off(Duration::from_secs(3), refusals).as_secs();
+        assert_eq!([0, 2, 3, 4, 5, 6, u32::MAX].map(pause), [3, 3, 6, 12, 24, 30, 30]);
+    }
+}

@@ -1,0 +1,298 @@
+//! PURE. Which questions a poll asks beside its first, which shows whether the node answers and where its head is.
+//!
+//! A healthy node gets the others rarely, and the polls between repeat their last answers. A node is *in doubt* while it is
+//! not healthy, has a finding, has failed its last poll, syncs, or while its next block is overdue. Then they are asked at
+//! once, and often. A signal that a rule needs is read in every poll.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
+
+use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value};
+
+use super::shared::SharedAnswers;
+
+/// The intervals of questions are for this interval of the polls (milliseconds). They shrink with that of a target.
+const USUAL_INTERVAL: u64 = 5_000;
+/// A replica that does not lead asks a healthy node this many times less often.
+const RARER_WITHOUT_LEAD: u64 = 5;
+
+/// One or a few requests, and the signals in their answers.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Question {
+    pub signals: &'static [Signal],
+    /// Milliseconds between two of them to a healthy node, and to one in doubt. With 0 it is in every poll.
+    pub every: u64,
+    pub in_doubt: u64,
+    pub asked_of: AskedOf,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AskedOf {
+    Targets,
+    TargetsAndReferences,
+    /// The answer is about the chain, and serves all targets of the network.
+    OneTarget,
+}
+
+impl Question {
+    /// For a number that describes the node, and that no step waits for.
+    pub const fn detail(signals: &'static [Signal]) -> Self {
+        Self { signals, every: 60_000, in_doubt: 15_000, asked_of: AskedOf::Targets }
+    }
+
+    /// For what a diagnosis or a step needs as soon as the node has a fault.
+    pub const fn evidence(signals: &'static [Signal]) -> Self {
+        Self { in_doubt: 0, ..Self::detail(signals) }
+    }
+
+    pub const fn every(self, every: u64) -> Self {
+        Self { every, ..self }
+    }
+
+    pub const fn of(self, asked_of: AskedOf) -> Self {
+        Self { asked_of, ..self }
+    }
+}
+
+/// Set by the operator while a probe runs. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct Flag(Arc<AtomicBool>);
+
+impl Flag {
+    pub fn set(&self, holds: bool) {
+        self.0.store(holds, Relaxed);
+    }
+
+    fn holds(&self) -> bool {
+        self.0.load(Relaxed)
+    }
+}
+
+/// What the operator needs of one probe.
+#[derive(Clone, Debug, Default)]
+pub struct Demand {
+    /// The signals that are read in every poll.
+    pub urgent: Arc<[Signal]>,
+    /// The interval of its polls, and the block time of its network (milliseconds).
+    pub every: u64,
+    pub block_time: u64,
+    /// Spreads the rare questions of a fleet over time.
+    pub seed: u64,
+    pub is_reference: bool,
+    /// Whether the operator has a doubt about the node.
+    pub doubt: Flag,
+    /// Whether another replica leads.
+    pub follows: Flag,
+    pub shared: Arc<SharedAnswers>,
+}
+
+/// The last answer to a question.
+#[derive(Clone, Debug)]
+pub(crate) struct Answered {
+    pub question: &'static Question,
+    pub at: Mono,
+    was_in_doubt: bool,
+    /// One for each signal of the question.
+    values: Box<[Result<Value, Unknown>]>,
+}
+
+impl Answered {
+    fn has_failed(&self) -> bool {
+        self.values.iter().any(|value| value.as_ref().is_err_and(|why| *why != Unknown::Unsupported))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Schedule {
+    demand: Demand,
+    answers: Vec<Answered>,
+    /// The node's head, and when it was first seen.
+    head: Option<(u64, Mono)>,
+    /// Whether that head has stood for longer than a block should take.
+    is_overdue: bool,
+    /// Whether the head of the last poll is so far from the one before that it may be of another chain.
+    has_jumped: bool,
+    /// Whether the last poll failed, had no head or one that jumped, or found the node syncing.
+    had_trouble: bool,
+}
+
+impl Schedule {
+    pub fn new(demand: Demand) -> Self {
+        Self { demand, answers: Vec::new(), head: None, is_overdue: false, has_jumped: false, had_trouble: false }
+    }
+
+    pub fn note_head(&mut self, head: u64, now: Mono) {
+        let block_time = self.demand.block_time.max(1);
+        // The blocks of a chain ten times as fast, plus 20. A node that syncs is expected to jump.
+        let is_far = |(before, at): (u64, Mono)| head.abs_diff(before) > now.since(at) * 10 / block_time + 20;
+        self.has_jumped = !self.had_trouble && self.head.is_some_and(is_far);
+        self.head.take_if(|(before, _)| *before != head);
+        let stood = now.since(self.head.get_or_insert((head, now)).1);
+        self.is_overdue = stood > block_time.saturating_mul(3) / 2;
+    }
+
+    /// Whether the head of the last poll has jumped. That of the next cannot.
+    pub fn take_jump(&mut self) -> bool {
+        std::mem::take(&mut self.has_jumped)
+    }
+
+    fn is_in_doubt(&self) -> bool {
+        self.is_overdue || self.had_trouble || self.demand.doubt.holds()
+    }
+
+    pub fn is_of_reference(&self) -> bool {
+        self.demand.is_reference
+    }
+
+    pub fn is_due(&mut self, question: &'static Question, now: Mono) -> bool {
+        let Demand { urgent, every: interval, seed, follows, shared, .. } = &self.demand;
+        if question.signals.iter().any(|signal| urgent.contains(signal)) {
+            return true;
+        }
+        let interval = if self.is_of_reference() { USUAL_INTERVAL } else { USUAL_INTERVAL.min(*interval) };
+        let scaled = |every: u64| every * interval / USUAL_INTERVAL;
+        let every = scaled(question.every) * if follows.holds() { RARER_WITHOUT_LEAD } else { 1 };
+        if question.asked_of == AskedOf::OneTarget
+            && let Some(answered) = shared.find_or_claim(question, every, now)
+        {
+            self.keep(answered);
+            return false;
+        }
+        let Some(last) = self.find(question) else { return true };
+        let is_in_doubt = self.is_in_doubt() && question.asked_of != AskedOf::OneTarget;
+        // Also once after a doubt, so that the values of a fault do not outlast it.
+        let period = if last.was_in_doubt || last.has_failed() { scaled(question.in_doubt) } else { every };
+        let round = |at: Mono| (at.0 + seed % period) / period;
+        (is_in_doubt && !last.was_in_doubt) || period == 0 || round(now) != round(last.at)
+    }
+
+    /// The values of the last answer.
+    pub fn repeat(&self, question: &'static Question) -> impl Iterator<Item = (Signal, Result<Value, Unknown>)> {
+        let values = self.find(question).into_iter().flat_map(|last| last.values.iter().cloned());
+        question.signals.iter().copied().zip(values)
+    }
+
+    /// Notes a poll, and its answers to the questions that it has asked.
+    pub fn note(&mut self, poll: &Poll, asked: impl Iterator<Item = &'static Question>) {
+        let was_in_doubt = self.is_in_doubt();
+        self.had_trouble = self.has_jumped
+            || poll.whole(Signal::Reachable) != Some(1)
+            || poll.value(Signal::Head).is_some_and(Result::is_err)
+            || poll.whole(Signal::Syncing) == Some(1);
+        for question in asked {
+            let value = |signal: &Signal| poll.value(*signal).cloned().unwrap_or(Err(Unknown::Unsupported));
+            let is_shared = question.asked_of == AskedOf::OneTarget;
+            let answered = Answered {
+                question,
+                at: poll.observed_at,
+                // The first answer may be that of a node that has just started, and has few peers yet.
+                was_in_doubt: !is_shared && (was_in_doubt || self.had_trouble || self.find(question).is_none()),
+                values: question.signals.iter().map(value).collect(),
+            };
+            // A node that is behind knows the chain as it was.
+            if is_shared && !was_in_doubt && !self.had_trouble && answered.values.iter().all(Result::is_ok) {
+                self.demand.shared.publish(answered.clone());
+            }
+            self.keep(answered);
+        }
+    }
+
+    fn find(&self, question: &Question) -> Option<&Answered> {
+        self.answers.iter().find(|last| last.question.signals == question.signals)
+    }
+
+    fn keep(&mut self, answered: Answered) {
+        self.answers.retain(|last| last.question.signals != answered.question.signals);
+        self.answers.reserve_exact(1);
+        self.answers.push(answered);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PEERS: Question = Question::detail(&[Signal::Peers]);
+    const STATE: Question = Question::evidence(&[Signal::Mempool]);
+    const PACE: Question = Question::detail(&[Signal::TxThroughput]).of(AskedOf::OneTarget);
+
+    fn demand() -> Demand {
+        Demand { every: 5_000, block_time: 6_000, ..Demand::default() }
+    }
+
+    /// One poll. Returns whether it has asked the question.
+    fn poll(schedule: &mut Schedule, question: &'static Question, head: u64, second: u64) -> bool {
+        let now = Mono(second * 1000);
+        schedule.note_head(head, now);
+        let is_due = schedule.is_due(question, now);
+        let values = [(Signal::Reachable, 1), (question.signals[0], second)];
+        let values = values.map(|(signal, value)| (signal, Ok(Value::Whole(value)))).into();
+        schedule
+            .note(&Poll { observed_at: now, values, ..Poll::default() }, is_due.then_some(question).into_iter());
+        is_due
+    }
+
+    /// The seconds of a question in three minutes of polls.
+    fn list_questions(demand: Demand, question: &'static Question, head: impl Fn(u64) -> u64) -> Vec<u64> {
+        let mut schedule = Schedule::new(demand);
+        (0..180).step_by(5).filter(|second| poll(&mut schedule, question, head(*second), *second)).collect()
+    }
+
+    #[test]
+    fn healthy_node_is_asked_at_its_start_and_then_once_a_minute() {
+        assert_eq!(list_questions(demand(), &PEERS, |second| second / 6), [0, 15, 60, 120]);
+    }
+
+    #[test]
+    fn overdue_block_brings_the_questions_at_once_and_once_more_after_its_end() {
+        let pauses = |second: u64| if (70..100).contains(&second) { 70 } else { second };
+        assert_eq!(list_questions(demand(), &STATE, pauses), [0, 5, 60, 80, 85, 90, 95, 100, 120]);
+        assert_eq!(list_questions(demand(), &PEERS, pauses), [0, 15, 60, 80, 90, 105, 120]);
+    }
+
+    #[test]
+    fn signal_of_a_rule_is_read_in_every_poll() {
+        let demand = Demand { urgent: [Signal::Peers].into(), ..demand() };
+        assert_eq!(list_questions(demand, &PEERS, |second| second).len(), 36);
+    }
+
+    #[test]
+    fn replica_without_the_lead_asks_rarely_until_it_has_a_doubt_or_the_lead() {
+        for ends_by_doubt in [true, false] {
+            let demand = demand();
+            let mut schedule = Schedule::new(demand.clone());
+            demand.follows.set(true);
+            let asked = (0..200).step_by(5).filter(|second| poll(&mut schedule, &PEERS, *second, *second));
+            assert_eq!(asked.collect::<Vec<_>>(), [0, 15]);
+            demand.doubt.set(ends_by_doubt);
+            demand.follows.set(ends_by_doubt);
+            assert!(poll(&mut schedule, &PEERS, 200, 200));
+        }
+    }
+
+    #[test]
+    fn one_node_is_asked_about_the_chain_and_all_repeat_its_answer() {
+        let demand = demand();
+        let mut fleet: Vec<_> = (0..50).map(|seed| Schedule::new(Demand { seed, ..demand.clone() })).collect();
+        let mut asked = 0;
+        for second in (0..180).step_by(5) {
+            asked += fleet.iter_mut().map(|node| u32::from(poll(node, &PACE, second, second))).sum::<u32>();
+        }
+        assert_eq!(asked, 3);
+        assert_eq!(fleet[49].repeat(&PACE).collect::<Vec<_>>(), [(Signal::TxThroughput, Ok(Value::Whole(120)))]);
+    }
+
+    #[test]
+    fn no_value_is_older_than_its_interval_and_the_questions_of_a_fleet_are_spread() {
+        let mut per_poll = [0; 12];
+        for seed in (0..600).map(|node| node * 7_919) {
+            let seconds = list_questions(Demand { seed, ..demand() }, &PEERS, |second| second);
+            assert!(seconds.windows(2).all(|pair| pair[1] - pair[0] <= 60), "{seconds:?}");
+            let last = seconds.into_iter().find_map(|second| second.checked_sub(120)).unwrap();
+            per_poll[usize::try_from(last / 5).unwrap()] += 1;
+        }
+        assert!(per_poll.into_iter().all(|nodes| (40..=60).contains(&nodes)), "{per_poll:?}");
+    }
+}

@@ -1,0 +1,52 @@
+//! Answers that serve all probes of a network, so that one asks for all.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use mainstay_core::signal::Mono;
+
+use super::{
+    cometbft::EndpointFacts,
+    schedule::{Answered, Question},
+};
+
+/// While one probe asks anew, the others repeat the old answer for this long (milliseconds).
+const CLAIMED_FOR: u64 = 2_000;
+
+#[derive(Debug, Default)]
+pub struct SharedAnswers {
+    /// Each with the time until which a probe has taken on its renewal.
+    answers: Mutex<Vec<(Answered, Mono)>>,
+    /// By the URL of a reference's REST API.
+    endpoints: Mutex<BTreeMap<String, Arc<Mutex<EndpointFacts>>>>,
+}
+
+impl SharedAnswers {
+    /// The answer, unless there is none or it is the caller's turn to renew it. It is valid for `every` milliseconds.
+    pub(crate) fn find_or_claim(&self, question: &Question, every: u64, now: Mono) -> Option<Answered> {
+        let mut answers = lock(&self.answers);
+        let (last, claimed_until) = answers.iter_mut().find(|(last, _)| last.question == question)?;
+        let age = now.since(last.at);
+        if age < every || (now < *claimed_until && age < 2 * every) {
+            return Some(last.clone());
+        }
+        *claimed_until = now.plus(CLAIMED_FOR);
+        None
+    }
+
+    pub(crate) fn publish(&self, answered: Answered) {
+        let mut answers = lock(&self.answers);
+        answers.retain(|(last, _)| last.question != answered.question);
+        answers.push((answered, Mono(0)));
+    }
+
+    pub(crate) fn facts_of(&self, url: &str) -> Arc<Mutex<EndpointFacts>> {
+        Arc::clone(lock(&self.endpoints).entry(url.to_owned()).or_default())
+    }
+}
+
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
