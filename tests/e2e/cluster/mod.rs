@@ -2,6 +2,7 @@
 //! and installation, so that scenarios run in parallel. `scripts/suites` starts the cluster first.
 
 mod admission;
+mod beside_readiness_probe;
 mod chart_lifecycle;
 mod discover;
 mod dist;

@@ -20,7 +20,6 @@ mod foreign_objects;
 mod handovers;
 mod invalid_orders;
 mod key_sets;
-mod load;
 mod other_operators;
 mod readiness_gate;
 #[cfg(target_os = "linux")]

@@ -33,15 +33,26 @@ pub struct Client {
 }
 
 impl Client {
+    /// Each request follows the answer to the last.
     pub fn of(service: SocketAddr) -> Self {
+        Self::repeating(Duration::from_millis(10), move |seen| request(service, seen))
+    }
+
+    /// Twenty requests a second, also while earlier ones wait for their answers.
+    pub fn at_steady_rate(service: SocketAddr) -> Self {
+        Self::repeating(Duration::from_millis(50), move |seen| {
+            let seen = Arc::clone(seen);
+            thread::spawn(move || request(service, &seen));
+        })
+    }
+
+    fn repeating(pause: Duration, send: impl Fn(&Arc<Mutex<Vec<Seen>>>) + Send + 'static) -> Self {
         let (seen, end) = (Arc::new(Mutex::new(Vec::new())), Arc::new(AtomicBool::new(false)));
         let (mine, ends) = (Arc::clone(&seen), Arc::clone(&end));
         let task = thread::spawn(move || {
             while !ends.load(Relaxed) {
-                let at = now();
-                let answer = moniker(service).map_err(|error| error.to_string());
-                mine.lock().expect("a lock").push((at, answer));
-                thread::sleep(Duration::from_millis(10));
+                send(&mine);
+                thread::sleep(pause);
             }
         });
         Self { seen, end, task: Some(task) }
@@ -76,6 +87,12 @@ impl Drop for Client {
     }
 }
 
+fn request(service: SocketAddr, seen: &Mutex<Vec<Seen>>) {
+    let at = now();
+    let answer = moniker(service).map_err(|error| error.to_string());
+    seen.lock().expect("a lock").push((at, answer));
+}
+
 /// Requests the name of a node over a new connection.
 pub fn moniker(at: SocketAddr) -> io::Result<String> {
     let mut stream = TcpStream::connect_timeout(&at, Duration::from_secs(2))?;
@@ -100,15 +117,20 @@ pub fn service(scenario: &Scenario, template: &Value, selector: &Value) -> Socke
     let change = json!({"spec": {"template": template}});
     scenario.kubectl(&["patch", "statefulset", "full", "-p", &change.to_string()]);
     scenario.kubectl(&["rollout", "status", "statefulset", "full", "--timeout=300s"]);
+    add_service(scenario, "rpc", selector)
+}
+
+/// Creates a Service for the RPC of these pods, and returns its address.
+pub fn add_service(scenario: &Scenario, name: &str, selector: &Value) -> SocketAddr {
     let service = json!({
-        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": scenario.namespace},
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": scenario.namespace},
         "spec": {
             "selector": selector,
             "ports": [{"name": "rpc", "port": 26657, "targetPort": "rpc"}],
         },
     });
     apply(&service.to_string()).expect("a Service");
-    let address = get(&["-n", &scenario.namespace, "service", "rpc"])["spec"]["clusterIP"].clone();
+    let address = get(&["-n", &scenario.namespace, "service", name])["spec"]["clusterIP"].clone();
     format!("{}:26657", address.as_str().unwrap_or_default()).parse().expect("an address")
 }
 

@@ -1,23 +1,14 @@
-//! The objects of a large fleet, and one server that answers for all its nodes, each at a loopback address of its own.
+//! The objects of a large fleet.
 
-use std::{
-    collections::BTreeSet,
-    net::Ipv4Addr,
-    ops::Range,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use kube::Client;
-use mainstay_test_support::requests::create;
+use mainstay_test_support::{cluster::traffic::LABEL, requests::create};
 use serde_json::{Value, json};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpSocket, TcpStream},
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 
+use super::nodes::{Nodes, address};
 use crate::api_server::fixtures::{
     installation::{install, install_emergency_stop},
     operator::{Flags, Operator},
@@ -28,41 +19,24 @@ pub const NETWORKS: u32 = 50;
 pub const POLICIES: u32 = 200;
 /// Coprime to the policies, so that a machine has pods of many.
 pub const MACHINES: u32 = 199;
-/// Concurrent actions of a network, and actions of a policy in a day.
+/// Concurrent actions of a network.
 pub const AT_ONCE: usize = 2;
-pub const BUDGET: usize = 4;
+/// For one pod of Mainstay.
+pub const MOST_MEGABYTES: u64 = 250;
 pub const PODS: &str = "/api/v1/namespaces/default/pods";
-const FIRST: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
 
 /// A pod has a number; its remainders are its network, policy and machine.
 #[derive(Clone)]
 pub struct Fleet {
     pub client: Client,
-    pub port: u16,
-    pub silent: Arc<Mutex<BTreeSet<u32>>>,
-}
-
-pub fn address(pod: u32) -> Ipv4Addr {
-    (FIRST.to_bits() + pod).into()
+    pub nodes: Arc<Nodes>,
 }
 
 impl Fleet {
-    pub async fn start(server: &ApiServer) -> Self {
-        let socket = TcpSocket::new_v4().unwrap();
+    /// Its policies have the shipped preset, with these further fields.
+    pub async fn start(server: &ApiServer, fields: &Value) -> Self {
         install(&server.client).await;
-        socket.bind_device(Some(b"lo")).unwrap();
-        socket.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();
-        let fleet = Self {
-            client: server.client.clone(),
-            port: socket.local_addr().unwrap().port(),
-            silent: Arc::default(),
-        };
-        let (listener, silent, began) = (socket.listen(4096).unwrap(), Arc::clone(&fleet.silent), Instant::now());
-        tokio::spawn(async move {
-            loop {
-                tokio::spawn(answer(listener.accept().await.unwrap().0, Arc::clone(&silent), began));
-            }
-        });
+        let fleet = Self { client: server.client.clone(), nodes: Nodes::start() };
         install_emergency_stop(&server.client).await;
         for machine in 0..MACHINES {
             fleet.send("POST", "/api/v1/nodes", json!({"metadata": {"name": format!("m-{machine}")}})).await;
@@ -79,19 +53,16 @@ impl Fleet {
         }
         for policy in 0..POLICIES {
             let name = format!("p-{policy}");
-            let policy = json!({
+            let mut policy = json!({
                 "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
                 "metadata": {"name": name, "namespace": "default"},
                 "spec": {
                     "network": format!("n-{}", policy % NETWORKS), "role": "FullNode", "mode": "Enforce",
                     "selector": {"matchLabels": {"app": name}},
-                    "telemetry": [{"name": "rpc", "scrape": {"port": "metrics"}, "every": "15s", "timeout": "5s"}],
-                    "rules": [{"name": "preset/silent", "signal": "reachable", "below": 1, "for": "25s"}],
-                    "remediation": {"restart": {"within": "5m"}},
-                    "guard": {"warmUp": "10s", "budget": [{"actions": BUDGET, "per": "24h"}],
-                        "storm": {"targets": 10, "per": "10m", "cooldown": "10m"}},
+                    "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}],
                 },
             });
+            policy["spec"].as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
             create(&server.client, &policy).await;
         }
         fleet
@@ -124,10 +95,10 @@ impl Fleet {
     pub async fn create(&self, pod: u32) {
         let (name, ip) = (format!("node-{pod}"), address(pod));
         let object = json!({
-            "metadata": {"name": name, "labels": {"app": format!("p-{}", pod % POLICIES), "replica": name},
+            "metadata": {"name": name, "labels": {"app": format!("p-{}", pod % POLICIES), "replica": name, LABEL: "true"},
                 "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": name, "uid": name, "controller": true}]},
             "spec": {"nodeName": format!("m-{}", pod % MACHINES), "containers": [
-                {"name": "node", "image": "node:v1", "ports": [{"name": "metrics", "containerPort": self.port}]}]},
+                {"name": "node", "image": "node:v1", "ports": [{"name": "rpc", "containerPort": self.nodes.port}]}]},
         });
         self.send("POST", PODS, object).await;
         let now = format!("{:.0}", jiff::Timestamp::now());
@@ -148,26 +119,6 @@ impl Fleet {
             .filter_map(|of| of["status"]["counts"]["healthy"].as_u64())
             .sum()
     }
-}
-
-async fn answer(mut socket: TcpStream, silent: Arc<Mutex<BTreeSet<u32>>>, began: Instant) -> std::io::Result<()> {
-    let std::net::IpAddr::V4(ip) = socket.local_addr()?.ip() else { return Ok(()) };
-    let mut request = [0; 1024];
-    while socket.read(&mut request).await? > 0 {
-        if !silent.lock().unwrap().contains(&(ip.to_bits() - FIRST.to_bits())) {
-            let height = 1000 + began.elapsed().as_secs() / 6;
-            let page = format!(
-                "cometbft_consensus_latest_block_height {height}\ncometbft_consensus_height {height}\n\
-                 cometbft_blocksync_syncing 0\ncometbft_p2p_peers 20\ncometbft_mempool_size 3\ncometbft_consensus_rounds 0\n"
-            );
-            let answer = format!(
-                "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n\r\n{page}",
-                page.len()
-            );
-            socket.write_all(answer.as_bytes()).await?;
-        }
-    }
-    Ok(())
 }
 
 pub struct Replica(pub Operator);

@@ -1,17 +1,23 @@
-//! How CPU, memory and requests grow with the fleet, beside Prometheus scraping the same targets as often.
+//! How CPU, memory and requests grow with the fleet, and how soon a hung node among it leaves its Service. Mainstay has the
+//! shipped preset, and Prometheus scrapes the same nodes as often.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path, process::Command, sync::atomic::Ordering::Relaxed, time::Duration};
 
+use futures::future::join_all;
 use kube::{
     api::{ListParams, ObjectList},
     core::Request,
 };
-use mainstay_test_support::ports::free_port;
+use mainstay_analysis::foresight::float;
+use mainstay_test_support::{cluster::traffic::LABEL, ports::free_port};
 use serde::de::IgnoredAny;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::fleet::{Fleet, PODS, Replica, address, seconds_until};
+use super::{
+    fleet::{Fleet, MOST_MEGABYTES, PODS, Replica, seconds_until},
+    nodes::address,
+};
 use crate::api_server::fixtures::{
     process::{Process, cpu_seconds, peak_megabytes},
     server::ApiServer,
@@ -24,54 +30,118 @@ const COLD_START: f64 = 1.5;
 /// By how much a cost per pod may exceed that of the previous size: measurements on shared cores vary.
 const LINEAR: f64 = 1.25;
 
+/// Seconds: an interval of the polls, `reroute.after`, and the requests of the step.
+const LEAVES_WITHIN: f64 = 15.5;
+/// The nodes that hang, each in a network of its own.
+const HUNG: u32 = 10;
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement of seven minutes; needs the real API server (KUBEBUILDER_ASSETS) and Prometheus"]
+#[ignore = "a measurement of twelve minutes; needs the real API server (KUBEBUILDER_ASSETS) and Prometheus"]
 async fn growth() {
     let server = ApiServer::real().await;
-    let fleet = Fleet::start(&server).await;
-    println!(
-        "| pods | CPU | memory | requests/s | five cold starts without listing (s) | with it | Prometheus CPU | memory |"
-    );
-    let mut per_pod = [f64::INFINITY; 4];
+    let fleet = Fleet::start(&server, &json!({})).await;
+    for policy in (0..HUNG).map(|policy| format!("p-{policy}")) {
+        let spec =
+            json!({"clusterIP": "None", "selector": {"app": policy, LABEL: "true"}, "ports": [{"port": 26657}]});
+        fleet
+            .send(
+                "POST",
+                "/api/v1/namespaces/default/services",
+                json!({"metadata": {"name": policy}, "spec": spec}),
+            )
+            .await;
+    }
+    let (mut per_pod, mut misses) = ([f64::INFINITY; 4], Vec::new());
     for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
         fleet.add(before..pods).await;
-        let (mut starts, mut whole) = (Vec::new(), Vec::new());
-        for _ in 0..5 {
-            let listing = listing(&fleet).await;
-            let replica = Replica::start(&server);
-            let cold =
-                seconds_until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
-            starts.push(cold - listing);
-            whole.push(cold);
-        }
-        starts.sort_by(f64::total_cmp);
-        whole.sort_by(f64::total_cmp);
+        let (start, whole_start) = measure_cold_starts(&server, &fleet, pods).await;
         let replica = Replica::start(&server);
-        let folder = tempfile::tempdir().unwrap();
-        let rival = free_port();
-        let prometheus = prometheus(folder.path(), pods, fleet.port, rival);
-        seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
-        let pids = [replica.pid(), prometheus.pid()];
-        let (cpu, requests) = (pids.map(cpu_seconds), server.audit_log().lines().count());
-        for _ in 0..2 {
-            tokio::time::sleep(Duration::from_secs(MEASURED.into()) / 2).await;
-            assert_eq!(replica.metric("mainstay_targets{verdict=\"Healthy\"").await, pods);
-        }
-        let requests = mainstay_analysis::foresight::float(server.audit_log().lines().count() - requests)
-            / f64::from(MEASURED);
-        let cpu = [0, 1].map(|of| (cpu_seconds(pids[of]) - cpu[of]) * 100.0 / f64::from(MEASURED));
-        let memory = pids.map(|pid| f64::from(u32::try_from(peak_megabytes(pid)).unwrap()));
-        let [ours, theirs] = [0, 1].map(|of| format!("{:.1} % | {} MB", cpu[of], memory[of]));
-        println!("| {pods} | {ours} | {requests:.1} | {starts:.2?} | {:.2} | {theirs} |", whole[2]);
-        assert_eq!(scraped(rival).await, pods.to_string(), "targets that Prometheus scrapes");
-        assert!(memory[0] < 200.0 && requests < f64::from(pods) / 200.0 && starts[2] < COLD_START);
-        let costs = [("CPU", cpu[0]), ("memory", memory[0]), ("requests", requests), ("cold start", whole[2])];
+        let Costs { cpu, memory, requests } = measure_costs(&server, &fleet, &replica, pods).await;
+        println!(
+            "{pods} pods: {requests:.1} requests a second; cold start {whole_start:.2} s, {start:.2} s without listing"
+        );
+        let mut require =
+            |holds: bool, what: &str| misses.extend((!holds).then(|| format!("{pods} pods: {what}")));
+        require(cpu[0] <= cpu[1] / 2.0, "more than half of Prometheus' CPU");
+        require(memory <= MOST_MEGABYTES, "too much memory");
+        require(requests < f64::from(pods) / 200.0, "too many requests");
+        require(start < COLD_START, "a slow start");
+        let memory = f64::from(u32::try_from(memory).unwrap());
+        let costs = [("CPU", cpu[0]), ("memory", memory), ("requests", requests), ("cold start", whole_start)];
         for ((what, cost), previous) in costs.into_iter().zip(&mut per_pod) {
             let cost = cost / f64::from(pods);
-            assert!(cost <= *previous * LINEAR, "{what} grows faster than linearly from {before} to {pods} pods");
+            require(cost <= *previous * LINEAR, &format!("{what} grows faster than linearly"));
             *previous = cost;
         }
+        if pods == 10_000 {
+            let mut seconds = join_all((0..HUNG).map(|pod| measure_rerouting(&fleet, pod))).await;
+            seconds.sort_by(f64::total_cmp);
+            println!("hung nodes left their Services after {seconds:.1?} s");
+            require(seconds.iter().all(|seconds| *seconds <= LEAVES_WITHIN), "a hung node left late");
+        }
     }
+    assert_eq!(misses, [""; 0]);
+}
+
+/// The medians of five, in seconds: without the time of a plain listing of the pods, and whole.
+async fn measure_cold_starts(server: &ApiServer, fleet: &Fleet, pods: u32) -> (f64, f64) {
+    let (mut starts, mut whole) = (Vec::new(), Vec::new());
+    for _ in 0..5 {
+        let listing = listing(fleet).await;
+        let replica = Replica::start(server);
+        let cold =
+            seconds_until("all targets", 50, async || replica.metric("mainstay_targets{").await == pods).await;
+        starts.push(cold - listing);
+        whole.push(cold);
+    }
+    starts.sort_by(f64::total_cmp);
+    whole.sort_by(f64::total_cmp);
+    (starts[2], whole[2])
+}
+
+struct Costs {
+    /// Of Mainstay and of Prometheus, in percent of a core.
+    cpu: [f64; 2],
+    /// Mainstay's peak, in MB.
+    memory: u64,
+    /// To the API server, in a second.
+    requests: f64,
+}
+
+async fn measure_costs(server: &ApiServer, fleet: &Fleet, replica: &Replica, pods: u32) -> Costs {
+    let (folder, rival) = (tempfile::tempdir().unwrap(), free_port());
+    seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
+    let prometheus = prometheus(folder.path(), pods, fleet.nodes.port, rival);
+    seconds_until("all scraped", 2_000, async || count_scraped(rival).await == Some(pods)).await;
+    // Both do more in their first polls.
+    tokio::time::sleep(Duration::from_secs(20)).await;
+    let (processes, counters) = ([replica.pid(), prometheus.pid()], [&fleet.nodes.polls, &fleet.nodes.scrapes]);
+    let count_requests = || server.audit_log().lines().count();
+    let requests = count_requests();
+    let (cpu, answered, begun) = (processes.map(cpu_seconds), counters.map(|of| of.load(Relaxed)), Instant::now());
+    for _ in 0..2 {
+        tokio::time::sleep(Duration::from_secs(MEASURED.into()) / 2).await;
+        assert_eq!(replica.metric("mainstay_targets{verdict=\"Healthy\"").await, pods);
+    }
+    let (seconds, memory) = (begun.elapsed().as_secs_f64(), processes.map(peak_megabytes));
+    let cpu = [0, 1].map(|of| (cpu_seconds(processes[of]) - cpu[of]) * 100.0 / seconds);
+    for (of, name) in ["Mainstay", "Prometheus"].into_iter().enumerate() {
+        let rate = f64::from(counters[of].load(Relaxed) - answered[of]) / seconds;
+        let (each, share) = (cpu[of] * 1e4 / rate, rate * 500.0 / f64::from(pods));
+        println!(
+            "{pods} pods, {name}: {:.1} % of a core, {} MB; {each:.0} µs a poll, {share:.0} % of the polls",
+            cpu[of], memory[of]
+        );
+    }
+    Costs { cpu, memory: memory[0], requests: float(count_requests() - requests) / seconds }
+}
+
+/// The seconds from the hang of a pod until its Service no longer selects it.
+async fn measure_rerouting(fleet: &Fleet, pod: u32) -> f64 {
+    fleet.nodes.silent.lock().unwrap().insert(pod);
+    let path = format!("{PODS}/node-{pod}");
+    let has_left = async || fleet.send("GET", &path, Value::Null).await["metadata"]["labels"][LABEL] != "true";
+    seconds_until("the re-routing", 100, has_left).await
 }
 
 /// The seconds that the API server takes to send all pods, in the operator's pages.
@@ -88,15 +158,15 @@ async fn listing(fleet: &Fleet) -> f64 {
     }
 }
 
-async fn scraped(prometheus: u16) -> String {
-    let answer = reqwest::get(format!("http://127.0.0.1:{prometheus}/api/v1/query?query=sum(up)")).await.unwrap();
-    let answer: serde_json::Value = answer.json().await.unwrap();
-    answer["data"]["result"][0]["value"][1].as_str().unwrap_or_default().to_owned()
+async fn count_scraped(prometheus: u16) -> Option<u32> {
+    let answer = reqwest::get(format!("http://127.0.0.1:{prometheus}/api/v1/query?query=sum(up)")).await.ok()?;
+    answer.json::<Value>().await.ok()?["data"]["result"][0]["value"][1].as_str()?.parse().ok()
 }
 
+/// It has the lower priority, so that on a small machine it does not starve the nodes. That can only lower its cost.
 fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
     let targets: Vec<_> = (0..pods).map(|pod| format!("{}:{port}", address(pod))).collect();
-    let job = json!({"job_name": "nodes", "scrape_interval": "15s", "static_configs": [{"targets": targets}]});
+    let job = json!({"job_name": "nodes", "scrape_interval": "5s", "static_configs": [{"targets": targets}]});
     fs::write(folder.join("config.yaml"), json!({"scrape_configs": [job]}).to_string()).unwrap();
     let at = folder.display();
     let arguments = [
@@ -104,5 +174,7 @@ fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
         format!("--storage.tsdb.path={at}/data"),
         format!("--web.listen-address=127.0.0.1:{listen}"),
     ];
-    Process::start_program("prometheus", &arguments, folder)
+    let mut command = Command::new("nice");
+    command.arg("prometheus").args(arguments);
+    Process::start(command, &folder.join("prometheus.log"))
 }

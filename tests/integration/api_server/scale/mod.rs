@@ -2,4 +2,5 @@
 
 mod fleet;
 mod growth;
+mod nodes;
 mod soak;

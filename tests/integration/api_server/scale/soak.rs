@@ -15,10 +15,12 @@ use mainstay_resources::{NetworkLedger, NodeRemediation, Phase};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::fleet::{AT_ONCE, BUDGET, Fleet, MACHINES, NETWORKS, PODS, POLICIES, Replica, seconds_until};
+use super::fleet::{AT_ONCE, Fleet, MACHINES, MOST_MEGABYTES, NETWORKS, PODS, POLICIES, Replica, seconds_until};
 use crate::api_server::fixtures::{process::peak_megabytes, server::ApiServer};
 
 const SIZE: u32 = 10_000;
+/// The actions of a policy in a day.
+const BUDGET: usize = 4;
 const ROUND: Duration = Duration::from_secs(200);
 /// The hung pods of the policy that has more of them than its budget allows to restart.
 const TOO_MANY: [u32; BUDGET + 2] = [9_849, 9_649, 9_449, 9_249, 9_049, 8_849];
@@ -28,7 +30,14 @@ const TOO_MANY: [u32; BUDGET + 2] = [9_849, 9_649, 9_449, 9_249, 9_049, 8_849];
 async fn soak() {
     let rounds: u32 = std::env::var("ROUNDS").map_or(18, |rounds| rounds.parse().unwrap());
     let mut server = ApiServer::real().await;
-    let fleet = Fleet::start(&server).await;
+    // The polls are those of the preset. Shorter waits make room for more faults.
+    let fields = json!({
+        "rules": [{"name": "preset/silent", "signal": "reachable", "below": 1, "for": "25s"}],
+        "remediation": {"restart": {"within": "5m"}},
+        "guard": {"warmUp": "10s", "budget": [{"actions": BUDGET, "per": "24h"}],
+            "storm": {"targets": 10, "per": "10m", "cooldown": "10m"}},
+    });
+    let fleet = Fleet::start(&server, &fields).await;
     fleet.add(0..SIZE).await;
     let mut replicas = [(); 2].map(|()| Replica::start(&server));
     seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
@@ -46,7 +55,7 @@ async fn soak() {
             .find(|machine| pods.iter().chain(&TOO_MANY).all(|pod| pod % MACHINES != *machine))
             .unwrap();
         fleet.machine(machine, "Unknown").await;
-        fleet.silent.lock().unwrap().extend((0..SIZE).filter(|pod| pod % MACHINES == machine));
+        fleet.nodes.silent.lock().unwrap().extend((0..SIZE).filter(|pod| pod % MACHINES == machine));
 
         let fault = ["leader", "API server", "both replicas", "leader and API server"][round as usize % 4];
         let leading = join_all(replicas.iter().map(|replica| replica.metric("mainstay_leader "))).await;
@@ -60,7 +69,7 @@ async fn soak() {
         if fault.contains("API server") {
             server.restart().await;
         }
-        fleet.silent.lock().unwrap().retain(|pod| pod % MACHINES != machine);
+        fleet.nodes.silent.lock().unwrap().retain(|pod| pod % MACHINES != machine);
         let report = tokio::spawn(explain_backlog(fleet.clone()));
         let cleared = seconds_until("the backlog", 3_000, async || {
             let left = TOO_MANY.iter().filter(|pod| !hung[pod].is_finished()).count() as u64;
@@ -101,7 +110,7 @@ async fn soak() {
         networks.len()
     );
     assert!(at_once <= AT_ONCE && spent <= BUDGET);
-    assert!(memory < 200, "{memory} MB");
+    assert!(memory <= MOST_MEGABYTES, "{memory} MB");
 }
 
 /// Waits until that many restarts are announced in the journal. A crash is hardest to recover from right then, because the
@@ -155,14 +164,14 @@ async fn explain_backlog(fleet: Fleet) {
 /// Lets a pod hang until it is evicted, and replaces it as its workload would. Returns when it went and came back.
 async fn hang(fleet: Fleet, pod: u32) -> (Timestamp, Timestamp) {
     let path = format!("{PODS}/node-{pod}");
-    fleet.silent.lock().unwrap().insert(pod);
+    fleet.nodes.silent.lock().unwrap().insert(pod);
     while fleet.send("GET", &path, Value::Null).await["metadata"]["deletionTimestamp"].is_null() {
         sleep(Duration::from_secs(2)).await;
     }
     let noticed = Timestamp::now();
     fleet.send("DELETE", &path, json!({"gracePeriodSeconds": 0})).await;
     sleep(Duration::from_secs(3)).await;
-    fleet.silent.lock().unwrap().remove(&pod);
+    fleet.nodes.silent.lock().unwrap().remove(&pod);
     fleet.create(pod).await;
     (noticed, Timestamp::now())
 }
