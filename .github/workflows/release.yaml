@@ -15,7 +15,7 @@ jobs:
   # Runs the build scripts of all dependencies, so it can neither write nor sign.
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     permissions:
       contents: read
     env:

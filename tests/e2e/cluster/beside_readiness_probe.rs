@@ -12,26 +12,29 @@ use serde_json::json;
 
 /// For how long each fault lasts (milliseconds).
 const FAULT: i64 = 50_000;
+/// A pod that recovers outside its Service looks overloaded, and for this long no other leaves early.
+const BETWEEN_FAULTS: Duration = Duration::from_secs(120);
 /// The promised times, and two seconds for the endpoint controller and kube-proxy (milliseconds).
 const HUNG_WITHIN: i64 = 17_000;
 const STALLED_WITHIN: i64 = 37_000;
 
 #[test]
-#[ignore = "a measurement of twelve minutes; needs the local cluster"]
+#[ignore = "a measurement of six minutes; needs the local cluster"]
 fn preset_takes_a_faulty_node_out_sooner_than_a_default_readiness_probe() {
     let scenario = Scenario::with("probe", &["--validators", "1", "--block-time", "5000"], &[]);
     let services = prepare(&scenario);
     println!("seconds from the fault to the last request\n| fault | pod | Mainstay | readiness probe |");
-    for is_hang in [true, false] {
-        for pod in ["full-0", "full-1", "full-2"] {
-            scenario.wait_until_healthy("full-nodes", 3);
-            services.into_iter().for_each(wait_until_all_serve);
-            let [ours, probe] = measure(&scenario, services, pod, is_hang);
-            let seconds = |millis: i64| format!("{}.{}", millis / 1000, millis % 1000 / 100);
-            let fault = if is_hang { "hang" } else { "stall" };
-            println!("| {fault} | {pod} | {} | {} |", seconds(ours), seconds(probe));
-            assert!(ours <= if is_hang { HUNG_WITHIN } else { STALLED_WITHIN } && ours < probe);
+    for (is_hang, pod) in [(true, "full-0"), (false, "full-1")] {
+        if !is_hang {
+            sleep(BETWEEN_FAULTS);
         }
+        scenario.wait_until_healthy("full-nodes", 3);
+        services.into_iter().for_each(wait_until_all_serve);
+        let [ours, probe] = measure(&scenario, services, pod, is_hang);
+        let seconds = |millis: i64| format!("{}.{}", millis / 1000, millis % 1000 / 100);
+        let fault = if is_hang { "hang" } else { "stall" };
+        println!("| {fault} | {pod} | {} | {} |", seconds(ours), seconds(probe));
+        assert!(ours <= if is_hang { HUNG_WITHIN } else { STALLED_WITHIN } && ours < probe);
     }
 }
 

@@ -1,7 +1,7 @@
 //! How CPU, memory and requests grow with the fleet, and how soon a hung node among it leaves its Service. Mainstay has the
 //! shipped preset, and Prometheus scrapes the same nodes as often.
 
-use std::{fs, path::Path, process::Command, sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{fs, path::Path, sync::atomic::Ordering::Relaxed, time::Duration};
 
 use futures::future::join_all;
 use kube::{
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{
-    fleet::{Fleet, MOST_MEGABYTES, PODS, Replica, seconds_until},
+    fleet::{Fleet, MOST_MEGABYTES, PODS, POLICIES, Replica, seconds_until},
     nodes::address,
 };
 use crate::api_server::fixtures::{
@@ -32,6 +32,8 @@ const LINEAR: f64 = 1.25;
 
 /// Seconds: an interval of the polls, `reroute.after`, and the requests of the step.
 const LEAVES_WITHIN: f64 = 15.5;
+/// Prometheus would need more than two cores for all. Its cost for each scrape is compared, which grows with its targets.
+const MOST_SCRAPED: u32 = 3_000;
 /// The nodes that hang, each in a network of its own.
 const HUNG: u32 = 10;
 
@@ -40,40 +42,33 @@ const HUNG: u32 = 10;
 async fn growth() {
     let server = ApiServer::real().await;
     let fleet = Fleet::start(&server, &json!({})).await;
-    for policy in (0..HUNG).map(|policy| format!("p-{policy}")) {
-        let spec =
-            json!({"clusterIP": "None", "selector": {"app": policy, LABEL: "true"}, "ports": [{"port": 26657}]});
-        fleet
-            .send(
-                "POST",
-                "/api/v1/namespaces/default/services",
-                json!({"metadata": {"name": policy}, "spec": spec}),
-            )
-            .await;
-    }
     let (mut per_pod, mut misses) = ([f64::INFINITY; 4], Vec::new());
-    for (before, pods) in [(0, 1_000), (1_000, 3_000), (3_000, 10_000)] {
+    // `LARGEST=1` leaves out the smaller fleets.
+    let all: &[_] = &[(0, 1_000), (1_000, 3_000), (3_000, 10_000)];
+    for &(before, pods) in if std::env::var_os("LARGEST").is_some() { &[(0, 10_000)] } else { all } {
         fleet.add(before..pods).await;
         let (start, whole_start) = measure_cold_starts(&server, &fleet, pods).await;
         let replica = Replica::start(&server);
-        let Costs { cpu, memory, requests } = measure_costs(&server, &fleet, &replica, pods).await;
+        let Costs { cpu, micros_a_poll: [ours, theirs], memory, requests } =
+            measure_costs(&server, &fleet, &replica, pods).await;
         println!(
             "{pods} pods: {requests:.1} requests a second; cold start {whole_start:.2} s, {start:.2} s without listing"
         );
         let mut require =
             |holds: bool, what: &str| misses.extend((!holds).then(|| format!("{pods} pods: {what}")));
-        require(cpu[0] <= cpu[1] / 2.0, "more than half of Prometheus' CPU");
+        require(ours <= theirs / 2.0, "more than half of Prometheus' CPU");
         require(memory <= MOST_MEGABYTES, "too much memory");
         require(requests < f64::from(pods) / 200.0, "too many requests");
         require(start < COLD_START, "a slow start");
         let memory = f64::from(u32::try_from(memory).unwrap());
-        let costs = [("CPU", cpu[0]), ("memory", memory), ("requests", requests), ("cold start", whole_start)];
+        let costs = [("CPU", cpu), ("memory", memory), ("requests", requests), ("cold start", whole_start)];
         for ((what, cost), previous) in costs.into_iter().zip(&mut per_pod) {
             let cost = cost / f64::from(pods);
             require(cost <= *previous * LINEAR, &format!("{what} grows faster than linearly"));
             *previous = cost;
         }
         if pods == 10_000 {
+            join_all((0..HUNG).map(|pod| add_service(&fleet, pod))).await;
             let mut seconds = join_all((0..HUNG).map(|pod| measure_rerouting(&fleet, pod))).await;
             seconds.sort_by(f64::total_cmp);
             println!("hung nodes left their Services after {seconds:.1?} s");
@@ -100,8 +95,10 @@ async fn measure_cold_starts(server: &ApiServer, fleet: &Fleet, pods: u32) -> (f
 }
 
 struct Costs {
-    /// Of Mainstay and of Prometheus, in percent of a core.
-    cpu: [f64; 2],
+    /// Mainstay's, in percent of a core.
+    cpu: f64,
+    /// The CPU time of Mainstay and of Prometheus.
+    micros_a_poll: [f64; 2],
     /// Mainstay's peak, in MB.
     memory: u64,
     /// To the API server, in a second.
@@ -111,8 +108,9 @@ struct Costs {
 async fn measure_costs(server: &ApiServer, fleet: &Fleet, replica: &Replica, pods: u32) -> Costs {
     let (folder, rival) = (tempfile::tempdir().unwrap(), free_port());
     seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(pods)).await;
-    let prometheus = prometheus(folder.path(), pods, fleet.nodes.port, rival);
-    seconds_until("all scraped", 2_000, async || count_scraped(rival).await == Some(pods)).await;
+    let scraped = pods.min(MOST_SCRAPED);
+    let prometheus = prometheus(folder.path(), scraped, fleet.nodes.port, rival);
+    seconds_until("all scraped", 2_000, async || count_scraped(rival).await == Some(scraped)).await;
     // Both do more in their first polls.
     tokio::time::sleep(Duration::from_secs(20)).await;
     let (processes, counters) = ([replica.pid(), prometheus.pid()], [&fleet.nodes.polls, &fleet.nodes.scrapes]);
@@ -125,15 +123,31 @@ async fn measure_costs(server: &ApiServer, fleet: &Fleet, replica: &Replica, pod
     }
     let (seconds, memory) = (begun.elapsed().as_secs_f64(), processes.map(peak_megabytes));
     let cpu = [0, 1].map(|of| (cpu_seconds(processes[of]) - cpu[of]) * 100.0 / seconds);
-    for (of, name) in ["Mainstay", "Prometheus"].into_iter().enumerate() {
+    let micros_a_poll = [(0, "Mainstay", pods), (1, "Prometheus", scraped)].map(|(of, name, nodes)| {
         let rate = f64::from(counters[of].load(Relaxed) - answered[of]) / seconds;
-        let (each, share) = (cpu[of] * 1e4 / rate, rate * 500.0 / f64::from(pods));
-        println!(
-            "{pods} pods, {name}: {:.1} % of a core, {} MB; {each:.0} µs a poll, {share:.0} % of the polls",
-            cpu[of], memory[of]
-        );
+        let (each, share) = (cpu[of] * 1e4 / rate, rate * 500.0 / f64::from(nodes));
+        println!("{nodes} pods, {name}: {:.1} % of a core, {} MB; {each:.0} µs a poll", cpu[of], memory[of]);
+        assert!(share > 95.0, "{name} made only {share:.0} % of its polls");
+        each
+    });
+    Costs { cpu: cpu[0], micros_a_poll, memory: memory[0], requests: float(count_requests() - requests) / seconds }
+}
+
+/// A Service for the policy of a pod. No controller runs here, so its endpoints are written too: the pod and a sibling.
+async fn add_service(fleet: &Fleet, pod: u32) {
+    let (name, mut endpoints) = (format!("p-{pod}"), Vec::new());
+    for pod in [pod, pod + POLICIES] {
+        let meta = &fleet.send("GET", &format!("{PODS}/node-{pod}"), Value::Null).await["metadata"];
+        // The API server refuses loopback addresses in endpoints. Nothing connects to these.
+        endpoints.push(json!({"addresses": [format!("192.0.2.{}", pod % 250 + 1)], "conditions": {"ready": true},
+            "targetRef": {"kind": "Pod", "name": meta["name"], "uid": meta["uid"]}}));
     }
-    Costs { cpu, memory: memory[0], requests: float(count_requests() - requests) / seconds }
+    let spec = json!({"clusterIP": "None", "selector": {"app": name, LABEL: "true"}, "ports": [{"port": 26657}]});
+    let service = json!({"metadata": {"name": name}, "spec": spec});
+    fleet.send("POST", "/api/v1/namespaces/default/services", service).await;
+    let slice = json!({"metadata": {"name": name, "labels": {"kubernetes.io/service-name": name}},
+        "addressType": "IPv4", "endpoints": endpoints});
+    fleet.send("POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", slice).await;
 }
 
 /// The seconds from the hang of a pod until its Service no longer selects it.
@@ -163,7 +177,6 @@ async fn count_scraped(prometheus: u16) -> Option<u32> {
     answer.json::<Value>().await.ok()?["data"]["result"][0]["value"][1].as_str()?.parse().ok()
 }
 
-/// It has the lower priority, so that on a small machine it does not starve the nodes. That can only lower its cost.
 fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
     let targets: Vec<_> = (0..pods).map(|pod| format!("{}:{port}", address(pod))).collect();
     let job = json!({"job_name": "nodes", "scrape_interval": "5s", "static_configs": [{"targets": targets}]});
@@ -174,7 +187,5 @@ fn prometheus(folder: &Path, pods: u32, port: u16, listen: u16) -> Process {
         format!("--storage.tsdb.path={at}/data"),
         format!("--web.listen-address=127.0.0.1:{listen}"),
     ];
-    let mut command = Command::new("nice");
-    command.arg("prometheus").args(arguments);
-    Process::start(command, &folder.join("prometheus.log"))
+    Process::start_program("prometheus", &arguments, folder)
 }
