@@ -1,6 +1,7 @@
 //! The values of each replica's signals in the last hour, for charts. No decision reads them.
 //!
 //! A value takes two bytes, and a replica has at most [`MOST_SIGNALS`] signals, so that 10,000 replicas need less than 30 MB.
+//! A signal that keeps its value, as most do on a healthy node, takes eight bytes in all.
 
 use std::collections::BTreeMap;
 
@@ -49,8 +50,18 @@ struct PolicyHistory {
 struct ReplicaHistory {
     step: u64,
     sampled_at: Mono,
-    /// A ring of points for each signal.
+    /// One for each signal.
+    columns: Vec<Column>,
+    /// A ring of points for each signal that has changed.
     codes: Vec<i16>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Column {
+    /// The signal has had this value in every period from `since` on, and none before.
+    Steady { code: i16, since: u32 },
+    /// The number of its ring.
+    Changed(u32),
 }
 
 /// Equal periods, of which the last ends at `until`.
@@ -91,11 +102,7 @@ impl SignalHistory {
             let replica = history.replicas.entry(slot).or_insert_with(|| {
                 let is_fine = self.fine < MOST_FINE;
                 self.fine += usize::from(is_fine);
-                ReplicaHistory {
-                    step: if is_fine { FINE } else { COARSE },
-                    sampled_at: Mono(0),
-                    codes: Vec::new(),
-                }
+                ReplicaHistory::new(if is_fine { FINE } else { COARSE })
             });
             if !is_healthy || replica.step == FINE || now.since(replica.sampled_at) >= COARSE / 2 {
                 // A node that is polled just after a block is ahead of the network's last known head.
@@ -137,9 +144,8 @@ impl SignalHistory {
     /// The memory of its values and names (bytes), without what the allocator adds.
     pub fn size(&self) -> usize {
         let replicas = self.policies.values().flat_map(|policy| &policy.replicas);
-        replicas
-            .map(|(name, of)| size_of::<(String, ReplicaHistory)>() + name.capacity() + 2 * of.codes.capacity())
-            .sum()
+        let values = |of: &ReplicaHistory| size_of_val(of.columns.as_slice()) + 2 * of.codes.capacity();
+        replicas.map(|(name, of)| size_of::<(String, ReplicaHistory)>() + name.capacity() + values(of)).sum()
     }
 }
 
@@ -164,27 +170,42 @@ impl PolicyHistory {
 }
 
 impl ReplicaHistory {
+    const fn new(step: u64) -> Self {
+        Self { step, sampled_at: Mono(0), columns: Vec::new(), codes: Vec::new() }
+    }
+
     fn points(&self) -> u64 {
         HOUR / self.step + 1
     }
 
-    fn index(&self, column: usize, period: u64) -> usize {
-        usize::try_from(column as u64 * self.points() + period % self.points()).unwrap_or(usize::MAX)
+    fn index(&self, ring: u32, period: u64) -> usize {
+        usize::try_from(u64::from(ring) * self.points() + period % self.points()).unwrap_or(usize::MAX)
     }
 
     fn note(&mut self, signals: &[(Signal, bool)], read: impl Fn(Signal) -> Option<i64>, now: Mono) {
-        let length = self.index(signals.len(), 0);
-        self.codes.reserve_exact(length.saturating_sub(self.codes.len()));
-        self.codes.resize(length, GAP);
+        self.columns.reserve_exact(signals.len().saturating_sub(self.columns.len()));
+        self.columns.resize(signals.len(), Column::Steady { code: GAP, since: 0 });
         let (before, period) = (self.sampled_at.0 / self.step, now.0 / self.step);
+        // A sample that comes a moment late leaves no gap.
+        let is_in_time = period.saturating_sub(before) <= 2;
         for (column, (signal, is_worse_when_low)) in signals.iter().enumerate() {
             let code = read(*signal).map_or(GAP, encode);
+            let ring = match self.columns[column] {
+                Column::Changed(ring) => ring,
+                Column::Steady { code: GAP, .. } => {
+                    let since = if is_in_time { period.min(before + 1) } else { period };
+                    self.columns[column] =
+                        Column::Steady { code, since: u32::try_from(since).unwrap_or(u32::MAX) };
+                    continue;
+                }
+                Column::Steady { code: steady, .. } if steady == code && is_in_time => continue,
+                Column::Steady { .. } => self.add_ring(column),
+            };
             for passed in (before + 1).max(period.saturating_sub(self.points() - 1))..=period {
-                let index = self.index(column, passed);
-                // A sample that comes a moment late leaves no gap.
-                self.codes[index] = if period - before <= 2 { code } else { GAP };
+                let index = self.index(ring, passed);
+                self.codes[index] = if is_in_time { code } else { GAP };
             }
-            let index = self.index(column, period);
+            let index = self.index(ring, period);
             self.codes[index] = match self.codes[index] {
                 GAP => code,
                 known if code == GAP => known,
@@ -195,9 +216,28 @@ impl ReplicaHistory {
         self.sampled_at = now;
     }
 
+    /// Writes out the points of a signal that has been steady.
+    fn add_ring(&mut self, column: usize) -> u32 {
+        let ring = u32::try_from(self.codes.len() as u64 / self.points()).unwrap_or(u32::MAX);
+        let length = self.index(ring + 1, 0);
+        self.codes.reserve_exact(length - self.codes.len());
+        self.codes.resize(length, GAP);
+        let last = self.sampled_at.0 / self.step;
+        for period in last.saturating_sub(self.points() - 1)..=last {
+            let index = self.index(ring, period);
+            self.codes[index] = self.read(column, period).unwrap_or(GAP);
+        }
+        self.columns[column] = Column::Changed(ring);
+        ring
+    }
+
     fn read(&self, column: usize, period: u64) -> Option<i16> {
         let age = (self.sampled_at.0 / self.step).checked_sub(period)?;
-        self.codes.get(self.index(column, period)).copied().filter(|code| *code != GAP && age < self.points())
+        let code = match *self.columns.get(column)? {
+            Column::Steady { code, since } => (period >= since.into()).then_some(code),
+            Column::Changed(ring) => self.codes.get(self.index(ring, period)).copied(),
+        };
+        code.filter(|code| *code != GAP && age < self.points())
     }
 }
 
@@ -227,7 +267,7 @@ mod tests {
     const LAG: [(Signal, bool); 1] = [(Signal::HeadLag, false)];
 
     fn history(step: u64, samples: impl IntoIterator<Item = (u64, i64)>) -> SignalHistory {
-        let mut replica = ReplicaHistory { step, sampled_at: Mono(0), codes: Vec::new() };
+        let mut replica = ReplicaHistory::new(step);
         for (second, lag) in samples {
             replica.note(&LAG, |_| Some(lag * 1_000_000), Mono(HOUR + 1000 * second));
         }
@@ -271,17 +311,49 @@ mod tests {
     }
 
     #[test]
-    fn ten_thousand_replicas_with_every_signal_take_less_than_26_megabytes() {
+    fn steady_signal_reads_like_one_whose_points_are_written_out() {
+        for seed in 0..200 {
+            let (mut random, mut now) = (fastrand::Rng::with_seed(seed), Mono(seed * 7_000));
+            let (mut lazy, mut written) = (ReplicaHistory::new(COARSE), ReplicaHistory::new(COARSE));
+            written.note(&LAG, |_| None, Mono(0));
+            written.add_ring(0);
+            let mut value = None;
+            for _ in 0..300 {
+                now =
+                    now.plus(if random.u8(..60) == 0 { random.u64(..2 * HOUR) } else { random.u64(..2 * COARSE) });
+                if random.u8(..40) == 0 {
+                    value = random.bool().then(|| random.i64(0..3) * 1_000_000);
+                }
+                let [lazy, written] = [&mut lazy, &mut written].map(|replica| {
+                    replica.note(&LAG, |_| value, now);
+                    let last = now.0 / COARSE;
+                    (last.saturating_sub(70)..last + 2).map(|period| replica.read(0, period)).collect::<Vec<_>>()
+                });
+                assert_eq!(lazy, written, "seed {seed}");
+            }
+        }
+    }
+
+    /// The bytes for 10,000 replicas, all of whose signals have these values in turn.
+    fn measure_fleet(values: [i64; 2]) -> usize {
         let signals = [LAG[0]; MOST_SIGNALS];
         let replicas = (0..10_000).map(|number| {
-            let step = if number < MOST_FINE { FINE } else { COARSE };
-            let mut replica = ReplicaHistory { step, sampled_at: Mono(0), codes: Vec::new() };
+            let mut replica = ReplicaHistory::new(if number < MOST_FINE { FINE } else { COARSE });
             // Signals are found one by one.
-            (1..=MOST_SIGNALS).step_by(5).for_each(|known| replica.note(&signals[..known], |_| Some(1), Mono(0)));
+            for known in (1..=MOST_SIGNALS).step_by(5) {
+                for value in values {
+                    replica.note(&signals[..known], |_| Some(value), Mono(0));
+                }
+            }
             (format!("a-statefulset-with-a-long-name-{number}"), replica)
         });
         let policy = PolicyHistory { replicas: replicas.collect(), ..PolicyHistory::default() };
-        let size = SignalHistory { policies: [(Key::default(), policy)].into(), fine: 0 }.size();
-        assert!((19_000_000..26_000_000).contains(&size), "{size}");
+        SignalHistory { policies: [(Key::default(), policy)].into(), fine: 0 }.size()
+    }
+
+    #[test]
+    fn ten_thousand_replicas_take_less_than_28_megabytes_and_a_tenth_if_nothing_changes() {
+        let [changing, steady] = [[1, 1_000_000], [1, 1]].map(measure_fleet);
+        assert!((19_000_000..28_000_000).contains(&changing) && steady < 3_000_000, "{changing} {steady}");
     }
 }

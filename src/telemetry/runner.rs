@@ -144,21 +144,24 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                     let (now, repeat_at) = (clock.mono(), repetition.repeat_at.filter(|_| probe.repeats_failures));
                     let wait = until_next(now, every, phase).min(repeat_at.map_or(every, |at| at.since(now)));
                     tokio::time::sleep(Duration::from_millis(wait)).await;
-                    // The target's deadline starts inside the poll, so waiting here does not count against the target.
-                    let common = if slow { &permits.slow } else { &permits.soon };
-                    let permit = tokio::select! {
-                        biased;
-                        permit = common.acquire() => permit,
-                        permit = own.acquire() => permit,
-                    };
-                    let begun = Instant::now();
-                    let asks = Arc::clone(&probe.asks.borrow());
-                    // Boxed: inline, the state of a poll would take its kilobytes between polls too.
-                    let poll = Box::pin(guarded(&mut probe.source, clock.as_ref(), &asks)).await;
-                    drop(permit);
-                    slow = begun.elapsed() > SLOW;
-                    repetition.note(&poll, every);
-                    if out.send((probe.key.clone(), poll)).await.is_err() {
+                    // Boxed: inline, the state of a poll and its result would take their kilobytes between polls too.
+                    let polled = Box::pin(async {
+                        // The target's deadline starts inside the poll, so waiting here does not count against the target.
+                        let common = if slow { &permits.slow } else { &permits.soon };
+                        let permit = tokio::select! {
+                            biased;
+                            permit = common.acquire() => permit,
+                            permit = own.acquire() => permit,
+                        };
+                        let begun = Instant::now();
+                        let asks = Arc::clone(&probe.asks.borrow());
+                        let poll = guarded(&mut probe.source, clock.as_ref(), &asks).await;
+                        drop(permit);
+                        slow = begun.elapsed() > SLOW;
+                        repetition.note(&poll, every);
+                        out.send((probe.key.clone(), poll)).await.is_ok()
+                    });
+                    if !polled.await {
                         return;
                     }
                 }

@@ -9,7 +9,10 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::Relaxed},
 };
 
-use mainstay_core::signal::{Mono, Poll, Signal, Unknown, Value};
+use mainstay_core::{
+    chain::is_jump,
+    signal::{Mono, Poll, Signal, Unknown, Value},
+};
 
 use super::shared::SharedAnswers;
 
@@ -125,8 +128,8 @@ impl Schedule {
 
     pub fn note_head(&mut self, head: u64, now: Mono) {
         let block_time = self.demand.block_time.max(1);
-        // The blocks of a chain ten times as fast, plus 20. A node that syncs is expected to jump.
-        let is_far = |(before, at): (u64, Mono)| head.abs_diff(before) > now.since(at) * 10 / block_time + 20;
+        let is_far = |(before, at): (u64, Mono)| is_jump(head.abs_diff(before), now.since(at), block_time);
+        // A node that syncs is expected to jump.
         self.has_jumped = !self.had_trouble && self.head.is_some_and(is_far);
         self.head.take_if(|(before, _)| *before != head);
         let stood = now.since(self.head.get_or_insert((head, now)).1);

@@ -7,13 +7,14 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
 };
 
 use super::{
     Who,
     tally::{Side, Tally},
 };
-use crate::signal::{AppState, Block, Hash, Reported};
+use crate::signal::{AppState, Block, Hash, Reported, ShortHash};
 
 /// Blocks kept per voter. With the one that is being added they fill a capacity of 16.
 const REMEMBERED: usize = 15;
@@ -30,8 +31,8 @@ pub enum Comparison {
     },
     Differs {
         height: u64,
-        own: Hash,
-        theirs: Hash,
+        own: ShortHash,
+        theirs: ShortHash,
         /// How many of the others have `theirs`.
         agree: u32,
         /// How many others there are.
@@ -60,11 +61,13 @@ pub(super) struct Blocks {
     hashes: Tally,
     /// Voters per application hash in the header at each height.
     app_hashes: Tally,
+    /// The last different blocks that were reported. Most voters report the same, and share one copy.
+    recent: VecDeque<Arc<Block>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Known {
-    blocks: VecDeque<Block>,
+    blocks: VecDeque<Arc<Block>>,
     /// The application state, and whether the previous report had the same.
     state: Option<(AppState, bool)>,
 }
@@ -85,42 +88,39 @@ impl Comparison {
     pub fn sentence(&self, name: &str) -> String {
         match self {
             Self::Same { height } => format!("{name} at height {height} matches the network"),
-            Self::Differs { height, own, theirs, agree, of } => format!(
-                "{name} at height {height} is {}, but {agree} of {of} others have {}",
-                own.short(),
-                theirs.short()
-            ),
+            Self::Differs { height, own, theirs, agree, of } => {
+                format!("{name} at height {height} is {own}, but {agree} of {of} others have {theirs}")
+            }
         }
     }
 }
 
 impl Known {
-    /// Stores what a node reported; returns the blocks that were added and removed.
-    fn take(&mut self, reported: &Reported) -> (Vec<Block>, Vec<Block>) {
-        let (mut came, mut went) = (Vec::new(), Vec::new());
-        for block in &reported.blocks {
-            came.push(*block);
+    /// Stores what a node reported; returns the blocks that were removed.
+    fn take(&mut self, blocks: Vec<Arc<Block>>, state: Option<AppState>) -> Vec<Arc<Block>> {
+        let mut went = Vec::new();
+        for block in blocks {
             let place = self.blocks.iter().position(|known| known.height >= block.height);
             match place {
                 Some(index) if self.blocks[index].height == block.height => {
-                    went.push(std::mem::replace(&mut self.blocks[index], *block));
+                    went.push(std::mem::replace(&mut self.blocks[index], block));
                 }
-                Some(index) => self.blocks.insert(index, *block),
-                None => self.blocks.push_back(*block),
+                Some(index) => self.blocks.insert(index, block),
+                None => self.blocks.push_back(block),
             }
             if self.blocks.len() > REMEMBERED {
                 went.extend(self.blocks.pop_front());
             }
         }
-        if let Some(state) = reported.state {
+        if let Some(state) = state {
             let rests = self.state.is_some_and(|(before, _)| before == state);
             self.state = Some((state, rests));
         }
-        (came, went)
+        went
     }
 
     fn at(&self, height: u64) -> Option<&Block> {
-        self.blocks.iter().find(|block| block.height == height)
+        self.blocks.iter().map(Arc::as_ref).find(|block| block.height == height)
     }
 }
 
@@ -129,17 +129,28 @@ impl Blocks {
         if reported.blocks.is_empty() && reported.state.is_none() {
             return;
         }
-        let (came, went) = match self.known.get_mut(who) {
-            Some(known) => known.take(reported),
-            None => self.known.entry(who.clone()).or_default().take(reported),
+        let blocks = reported.blocks.iter().map(|block| self.share(block)).collect();
+        let went = match self.known.get_mut(who) {
+            Some(known) => known.take(blocks, reported.state),
+            None => self.known.entry(who.clone()).or_default().take(blocks, reported.state),
         };
-        for block in came {
+        for block in &reported.blocks {
             self.hashes.add(block.height, block.hash, who);
             block.app_hash.into_iter().for_each(|hash| self.app_hashes.add(block.height, hash, who));
         }
         for block in went {
             self.discount(&block, who);
         }
+    }
+
+    fn share(&mut self, block: &Block) -> Arc<Block> {
+        if let Some(known) = self.recent.iter().find(|known| ***known == *block) {
+            return Arc::clone(known);
+        }
+        let block = Arc::new(*block);
+        self.recent.truncate(REMEMBERED);
+        self.recent.push_front(Arc::clone(&block));
+        block
     }
 
     fn discount(&mut self, block: &Block, who: &Who) {
@@ -179,14 +190,14 @@ impl Blocks {
     /// Compares the newest comparable block of `who` with the others'.
     pub fn block(&self, who: &Who) -> Option<Comparison> {
         let known = self.known.get(who)?;
-        let compare = |block: &Block| self.hashes.compare(block.height, block.hash, (who, Some(block.hash)));
+        let compare = |block: &Arc<Block>| self.hashes.compare(block.height, block.hash, (who, Some(block.hash)));
         known.blocks.iter().rev().find_map(compare)
     }
 
     /// Whether a reference has a block that another voter has too.
     pub fn shares_block(&self, who: &Who) -> bool {
         let known = self.known.get(who).filter(|_| matches!(who, Who::Reference(_)));
-        let side = |block: &Block| self.hashes.0.get(&block.height)?.get(&block.hash);
+        let side = |block: &Arc<Block>| self.hashes.0.get(&block.height)?.get(&block.hash);
         known.is_some_and(|known| known.blocks.iter().filter_map(side).any(|side| side.voters() > 1))
     }
 
@@ -250,6 +261,16 @@ mod tests {
             blocks: blocks.iter().map(|(height, hash)| block(*height, *hash)).collect(),
             ..Reported::default()
         }
+    }
+
+    #[test]
+    fn voters_share_one_copy_of_a_block_unless_it_differs() {
+        let mut blocks = Blocks::default();
+        for (name, hash) in [("a", 1), ("b", 2), ("c", 1)] {
+            blocks.take(&who(name), &reported(&[(10, hash)]));
+        }
+        let [a, b, c] = ["a", "b", "c"].map(|name| &blocks.known[&who(name)].blocks[0]);
+        assert!(Arc::ptr_eq(a, c) && a != b);
     }
 
     #[test]

@@ -40,6 +40,15 @@ use std::sync::Arc;
 
 use crate::signal::{Mono, Upgrade};
 
+/// Among this many nodes, no single vote moves the network's head, and work for all of them after each poll would be too much.
+pub const MANY_NODES: usize = 40;
+
+/// Whether a head has moved further within `elapsed` than new blocks explain: by more than those of a chain ten times as fast
+/// as `block_time`, plus 20. Both are milliseconds.
+pub fn is_jump(blocks: u64, elapsed: u64, block_time: u64) -> bool {
+    blocks > (elapsed.saturating_mul(10) / block_time.max(1)).saturating_add(20)
+}
+
 /// An own node as a voter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Voter {

@@ -40,7 +40,8 @@ pub struct Chain {
     reference_stale_after: u64,
     /// Address and vote of each reference, by name.
     references: BTreeMap<String, (String, Vote)>,
-    own: BTreeMap<Voter, OwnNode>,
+    /// Boxed, because the nodes of the tree are half empty.
+    own: BTreeMap<Voter, Box<OwnNode>>,
     /// By uid, the policy whose pods have the same heads as those of a policy.
     partners: BTreeMap<String, String>,
     blocks: Blocks,
@@ -171,7 +172,7 @@ impl Chain {
 
     /// Stores the result of polling an own node.
     pub fn own(&mut self, voter: &Voter, seen: &Seen<'_>) {
-        let new = || OwnNode { vote: Vote::none(seen.stale_after), others: None, heeds_peers: false };
+        let new = || Box::new(OwnNode { vote: Vote::none(seen.stale_after), others: None, heeds_peers: false });
         self.own.entry(voter.clone()).or_insert_with(new).vote.take(seen, self.block_time);
         if !seen.reported.blocks.is_empty() || seen.reported.state.is_some() {
             self.blocks.take(&Who::Own(voter.clone()), seen.reported);
@@ -207,7 +208,7 @@ impl Chain {
     /// Whether to count the votes now. In a small fleet that is after every result; in a large one that would take
     /// quadratic time. A rise does not count if a vote joined between the same two refreshes.
     pub fn is_due(&self, now: Mono) -> bool {
-        now.since(self.refreshed_at) >= if self.own.len() < 40 { 0 } else { REFRESH_EVERY }
+        now.since(self.refreshed_at) >= if self.own.len() < super::MANY_NODES { 0 } else { REFRESH_EVERY }
     }
 
     /// Whether a tick has to count the votes: no result has done so for a while, and votes lapse with time.
@@ -228,7 +229,8 @@ impl Chain {
             let height = quorum.map(|quorum| quorum.height);
             record.note(height, height.is_some() && highest >= height, look);
         };
-        for (voter, OwnNode { vote, others, .. }) in &mut self.own {
+        for (voter, own) in &mut self.own {
+            let OwnNode { vote, others, .. } = &mut **own;
             let partner = self.partners.get(&*voter.policy).map(String::as_str);
             let quorum = ballot.count_for(&voter.policy, vote.counted, partner);
             // Without a vote of its own so far, its history is that of all votes.

@@ -119,7 +119,7 @@ impl Tally {
         Some(if own == theirs {
             Comparison::Same { height }
         } else {
-            Comparison::Differs { height, own, theirs, agree, of }
+            Comparison::Differs { height, own: own.short(), theirs: theirs.short(), agree, of }
         })
     }
 }

@@ -84,10 +84,9 @@ impl Vote {
             Ok(head) => {
                 if let Some((before, at)) = self.head.filter(|(before, _)| *head > *before) {
                     self.rose_at = Some(*observed_at);
-                    // The blocks of a chain ten times as fast as configured, plus 20. A larger jump means that the node was
-                    // catching up.
-                    let meanwhile = observed_at.since(at).saturating_mul(10) / block_time.max(1);
-                    self.step = (*head - before <= meanwhile.saturating_add(20)).then_some(*head);
+                    // A jump means that the node was catching up.
+                    self.step =
+                        (!super::is_jump(*head - before, observed_at.since(at), block_time)).then_some(*head);
                 }
                 if self.head.is_none_or(|(before, _)| before != *head) {
                     self.reached_at = *observed_at;

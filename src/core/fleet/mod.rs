@@ -13,7 +13,7 @@ use std::{
 use mainstay_resources::{Family, policy::Role};
 
 use crate::{
-    chain::{Chain, NetworkView, Seen, Voter},
+    chain::{Chain, MANY_NODES, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
     policy::{NetworkPlan, Policy, SourceKind},
     signal::{Arrival, Mono, Poll, Signal, Unknown},
@@ -113,9 +113,8 @@ pub use watched::Watched;
 
 /// Longest time between two evaluations of a target (milliseconds): its view of the network changes with others' polls.
 const EVALUATE_EVERY: u64 = 1_000;
-/// In a policy with this many targets, no single vote moves the network's head. So those without a finding are evaluated when
-/// that head changes, after their own polls, and else only this often (milliseconds).
-const MANY_TARGETS: usize = 40;
+/// In a policy with [`MANY_NODES`], those without a finding are evaluated when the network's head changes, after their own polls,
+/// and else only this often (milliseconds).
 const EVALUATE_MANY_EVERY: u64 = 10_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -390,7 +389,7 @@ impl Fleet {
         self.note_failing_needs(now);
         for (key, PolicyEntry { policy, targets, history, head, .. }) in &mut self.policies {
             let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
-            let is_one_of_many = targets.len() >= MANY_TARGETS;
+            let is_one_of_many = targets.len() >= MANY_NODES;
             let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
             let mut any_flaps = false;
             for target in targets.values_mut().filter(|target| are_all_due || target.due <= now) {
@@ -413,7 +412,7 @@ impl Fleet {
 
     fn evaluate(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {
         let Some(entry) = self.policies.get_mut(key) else { return };
-        let is_one_of_many = entry.targets.len() >= MANY_TARGETS;
+        let is_one_of_many = entry.targets.len() >= MANY_NODES;
         let Some(target) = entry.targets.get_mut(uid) else { return };
         let view = view(&self.networks, &entry.policy, &target.voter, now);
         target.evaluate(key, &view, &mut entry.history, now, touched);

@@ -265,9 +265,20 @@ impl Fleet {
             next_fork: chain.next_fork(),
             block_time: chain.block_time(),
             settled_block_time: chain.settled_block_time(),
-            split: entry.chain.split().cloned(),
+            split: entry.chain.split().cloned().map(|split| self.name_pods(split)),
             references: entry.chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
         })
+    }
+
+    /// A chain knows its own nodes by uid, which a person cannot look up.
+    fn name_pods(&self, mut split: Split) -> Split {
+        for voter in split.sides.iter_mut().flat_map(|(_, voters)| voters) {
+            let mut policies = self.selecting.get(voter.as_str()).into_iter().flatten();
+            if let Some(target) = policies.find_map(|key| self.policies.get(key)?.targets.get(voter.as_str())) {
+                *voter = format!("{}/{}", target.pod.namespace, target.pod.name);
+            }
+        }
+        split
     }
 }
 

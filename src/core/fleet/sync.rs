@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, Liveness, MANY_TARGETS, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry,
+    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry,
     RelayLags, Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims,
     missing_work, optimism::Optimism, probes, slot_of, votes::voters,
 };
@@ -183,7 +183,7 @@ impl Fleet {
                     target.unexecuted = None;
                 }
                 target.answers.follow(&target.pod, pod);
-                if mine.len() < MANY_TARGETS || !Arc::ptr_eq(&target.pod, pod) {
+                if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
                     target.due = now;
                 }
                 (target.pod, target.slot) = (Arc::clone(pod), slot);

@@ -53,8 +53,8 @@ impl Serving {
 pub(super) struct RuleState {
     rule: Arc<Rule>,
     course: AgingSample,
-    /// For `stalled`: the position of the head.
-    mark: Option<Mark>,
+    /// For `stalled`: the position of the head. Boxed, because the other rules of each target have none.
+    mark: Option<Box<Mark>>,
     /// For `forecast`.
     pub arrival: Option<Arrival>,
     hold: Hold,
@@ -256,7 +256,7 @@ impl RuleState {
         let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
         let lasted = |since: Mono| self.evidence_at.since(since.max(counts_from));
         let since =
-            self.hold.run_since().map(|run| self.mark.as_ref().and_then(Mark::overtaken_at).unwrap_or(run));
+            self.hold.run_since().map(|run| self.mark.as_deref().and_then(Mark::overtaken_at).unwrap_or(run));
         since.is_some_and(|since| lasted(since) >= after)
             || (self.hold.bridges_gaps && lasted(breach_since) >= after.saturating_mul(INTERMITTENT))
     }
@@ -268,7 +268,7 @@ impl RuleState {
         let observed_at = self.course.observed_at;
         match &mut self.mark {
             Some(mark) => mark.follow(own, network, observed_at, now),
-            mark => *mark = Some(Mark::new(own, network, observed_at)),
+            mark => *mark = Some(Box::new(Mark::new(own, network, observed_at))),
         }
     }
 
@@ -276,7 +276,7 @@ impl RuleState {
         let shows = self.course.at(now);
         match (self.rule.condition, shows) {
             (Condition::Absent, shows) => absent::rule_match(shows.is_some()),
-            (Condition::Stalled, Some(_)) => self.mark.as_ref().map_or(RuleMatch::Unknown, Mark::rule_match),
+            (Condition::Stalled, Some(_)) => self.mark.as_deref().map_or(RuleMatch::Unknown, Mark::rule_match),
             (Condition::Diverged, Some(AgingValue::Compared(comparison))) => {
                 if comparison.differs() {
                     RuleMatch::Breach

@@ -365,7 +365,7 @@ fn preset_rule_on_an_unsupported_signal_does_not_apply() {
 #[test]
 fn node_stays_diverged_after_the_others_have_forgotten_the_block_until_its_head_rises() {
     let mut scene = Scene::new(vec![rule("corrupt", Signal::AppHash, Condition::Diverged, 0)]);
-    let [own, theirs] = [1, 2].map(|byte| Hash::of_bytes(&[byte]).unwrap());
+    let [own, theirs] = [1, 2].map(|byte| Hash::of_bytes(&[byte]).unwrap().short());
     scene.view.state = Some(Comparison::Differs { height: 100, own, theirs, agree: 2, of: 2 });
     assert_eq!(scene.head(0, 100), Unhealthy);
     scene.view.state = None;

@@ -1,10 +1,8 @@
 //! The latest values of one target: one record per signal and source. No clock, no I/O.
 
-use super::{LagTrend, Mono, Poll, Reading, Sample, Signal, Unit, Unknown, Value};
-
-/// A head may fall by this many blocks, because chains reorganise. Ethereum's deepest reorganisation under proof of stake
-/// was 7 blocks; Polygon's, the deepest of a large chain, 157. A deeper fall counts once it is seen twice.
-const REORGANISATION: u64 = 160;
+use super::{
+    LagTrend, LastKnown, Mono, Poll, Reading, Sample, Signal, Unit, Unknown, Value, past_numbers::PastNumbers,
+};
 
 /// Heads of sources that are polled at different times differ by the blocks in between. A larger difference is a
 /// contradiction.
@@ -44,27 +42,10 @@ struct Record {
     value: Result<Value, Unknown>,
     asked_at: Mono,
     observed_at: Mono,
-    stale_after: u64,
-    /// The highest whole number seen, and when it was first seen.
-    peak: Option<(u64, Mono)>,
-    /// The whole number of the previous sample, and when that was observed.
-    before: Option<(u64, Mono)>,
-    /// Whether the peak is above an earlier one. The first sample is no rise, nor is the first after a fall.
-    rose: bool,
-    /// A height far below the peak that has been seen once.
-    fallen: Option<u64>,
-    last: Option<LastKnown>,
-}
-
-/// The last number that a source reported for a signal. Kept while the signal is unknown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct LastKnown {
-    /// In millionths of the signal's unit.
-    pub micros: i128,
-    /// When the source first reported this number, after another one or none.
-    pub since: Mono,
-    /// When it last reported it.
-    pub until: Mono,
+    /// Milliseconds, up to 49 days. Narrow, because a large fleet has hundreds of thousands of records.
+    stale_after: u32,
+    /// `None` until the first number, which about half of the records never get.
+    past: Option<Box<PastNumbers>>,
 }
 
 /// The newest observation of a signal, known or not.
@@ -93,11 +74,7 @@ impl Record {
             asked_at: Mono(0),
             observed_at: Mono(0),
             stale_after: 0,
-            peak: None,
-            before: None,
-            rose: false,
-            fallen: None,
-            last: None,
+            past: None,
         }
     }
 
@@ -105,43 +82,21 @@ impl Record {
         if self.observed_at > poll.observed_at {
             return;
         }
-        let value = match value {
-            Ok(Value::Whole(height)) if self.signal.unit() == Unit::Height => self.height(*height),
-            other => other.clone(),
+        let checked = match (value, &mut self.past) {
+            (Ok(Value::Whole(height)), Some(past)) if self.signal.unit() == Unit::Height => {
+                past.check_height(*height)
+            }
+            _ => Ok(()),
         };
-        if let Ok(Value::Whole(now)) = value {
-            if let Ok(Value::Whole(last)) = self.value {
-                self.before = Some((last, self.observed_at));
-            }
-            if self.peak.is_none_or(|(most, _)| now > most) {
-                self.rose = self.peak.replace((now, poll.observed_at)).is_some();
-            }
-        }
-        if let Some(micros) = value.as_ref().ok().and_then(Value::micros) {
-            let until = poll.observed_at;
-            let since = self.last.filter(|last| last.micros == micros).map_or(until, |last| last.since);
-            self.last = Some(LastKnown { micros, since, until });
+        let value = checked.and_then(|()| value.clone());
+        if let Ok(number @ (Value::Whole(_) | Value::Micros(_))) = &value {
+            let previous = self.value.as_ref().ok().and_then(Value::whole).map(|whole| (whole, self.observed_at));
+            self.past.get_or_insert_default().note(number, poll.observed_at, previous);
         }
         self.value = value;
         self.asked_at = poll.asked_at;
         self.observed_at = poll.observed_at;
-        self.stale_after = stale_after;
-    }
-
-    /// A height that fell deeper than a reorganisation is an error, or the node has started over. The second such sample
-    /// decides, and resets the record.
-    fn height(&mut self, now: u64) -> Result<Value, Unknown> {
-        let fell_from = self.peak.map(|(most, _)| most).filter(|most| now.saturating_add(REORGANISATION) < *most);
-        let Some(most) = fell_from else {
-            self.fallen = None;
-            return Ok(Value::Whole(now));
-        };
-        if self.fallen.take().is_some_and(|fallen| now >= fallen) {
-            (self.peak, self.before) = (None, None);
-            return Ok(Value::Whole(now));
-        }
-        self.fallen = Some(now);
-        Err(Unknown::Invalid(format!("it fell from {most} to {now}; a second sample has to confirm it")))
+        self.stale_after = u32::try_from(stale_after).unwrap_or(u32::MAX);
     }
 
     fn offers(&self) -> bool {
@@ -151,7 +106,7 @@ impl Record {
     /// Whether another source of the same signal reports a value that cannot be true as well.
     fn contradicts(&self, other: &Self) -> bool {
         let apart = self.observed_at.since(other.observed_at).max(other.observed_at.since(self.observed_at));
-        if apart > self.stale_after.min(other.stale_after) {
+        if apart > self.stale_after.min(other.stale_after).into() {
             return false;
         }
         match (&self.value, &other.value) {
@@ -169,9 +124,9 @@ impl Record {
             value: &self.value,
             asked_at: self.asked_at,
             observed_at: self.observed_at,
-            stale_after: self.stale_after,
-            peak: self.peak,
-            before: self.before,
+            stale_after: self.stale_after.into(),
+            peak: self.past.as_deref().and_then(PastNumbers::peak),
+            before: self.past.as_deref().and_then(PastNumbers::before),
         }
     }
 }
@@ -184,6 +139,10 @@ impl LatestValues {
         for (signal, value) in &poll.values {
             let place = self.records.binary_search_by_key(&(*signal, rank), |record| (record.signal, record.rank));
             let place = place.unwrap_or_else(|place| {
+                // Doubling would leave a gap in the heap beside each target's records.
+                if self.records.len() == self.records.capacity() {
+                    self.records.reserve_exact(poll.values.len());
+                }
                 self.records.insert(place, Record::new(*signal, rank));
                 place
             });
@@ -238,7 +197,7 @@ impl LatestValues {
 
     /// When a signal was last seen to rise to a new peak.
     pub fn last_rise(&self, signal: Signal) -> Option<Mono> {
-        self.owner(signal).filter(|record| record.rose)?.peak.map(|(_, at)| at)
+        self.owner(signal)?.past.as_ref()?.last_rise()
     }
 
     /// The current reading of a signal.
@@ -263,13 +222,13 @@ impl LatestValues {
         let place =
             self.records.binary_search_by_key(&(signal, rank), |record| (record.signal, record.rank)).ok()?;
         let Record { value, asked_at, observed_at, stale_after, .. } = &self.records[place];
-        let value = value.as_ref().ok().filter(|_| now.since(*observed_at) <= *stale_after)?;
+        let value = value.as_ref().ok().filter(|_| now.since(*observed_at) <= (*stale_after).into())?;
         Some(Sample { value: value.clone(), asked_at: *asked_at, observed_at: *observed_at })
     }
 
     /// The last number of a signal from each source, however old and whatever the others report.
     pub fn last_known(&self, signal: Signal) -> impl Iterator<Item = LastKnown> {
-        self.of(signal).filter_map(|record| record.last)
+        self.of(signal).filter_map(|record| record.past.as_ref()?.last())
     }
 
     fn of(&self, signal: Signal) -> impl Iterator<Item = &Record> + Clone {
@@ -297,6 +256,11 @@ mod tests {
             latest_values.file(&poll(*at, Signal::Head, head.clone().map(Value::Whole)), *rank, 100);
         }
         latest_values
+    }
+
+    #[test]
+    fn record_stays_small() {
+        assert!(size_of::<Record>() <= 96 && size_of::<PastNumbers>() <= 88, "each target has about 25 of them");
     }
 
     #[test]

@@ -102,10 +102,19 @@ impl Hash {
         &self.0
     }
 
-    /// The first digits, for messages.
-    pub fn short(&self) -> String {
+    pub const fn short(&self) -> ShortHash {
         let [a, b, c, d, ..] = self.0;
-        format!("{a:02x}{b:02x}{c:02x}{d:02x}…")
+        ShortHash(u32::from_be_bytes([a, b, c, d]))
+    }
+}
+
+/// The first digits of a hash, for messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct ShortHash(u32);
+
+impl fmt::Display for ShortHash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:08x}…", self.0)
     }
 }
 
@@ -117,7 +126,7 @@ impl fmt::Display for Hash {
 
 impl fmt::Debug for Hash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.short())
+        write!(f, "{}", self.short())
     }
 }
 
@@ -129,7 +138,7 @@ mod tests {
     fn hash_is_parsed_with_or_without_prefix() {
         let hash = Hash::of_hex("0xC9AEbb").unwrap();
         assert_eq!(hash, Hash::of_bytes(&[0xc9, 0xae, 0xbb]).unwrap());
-        assert_eq!(hash.short(), "c9aebb00…");
+        assert_eq!(hash.short().to_string(), "c9aebb00…");
         for refused in ["", "0x", "abc", "zz", "é", &"a".repeat(66)] {
             assert_eq!(Hash::of_hex(refused), None, "{refused}");
         }

@@ -191,6 +191,11 @@ fn forked_node_is_not_healthy_and_its_network_is_paged_once() {
         ));
         let pages = report.pages.iter().filter(|page| page.title.starts_with("network")).count();
         assert_eq!((report.outcome, report.restarts, pages), (Outcome::AlertedWithCause, 0, 1), "{report:#?}");
+        let names_pods = |text: &str| text.matches("by chain/nodes-").count() == 2;
+        assert!(
+            report.pages.iter().any(|page| page.title.starts_with("network") && names_pods(&page.text)),
+            "{report:#?}"
+        );
     }
 }
 

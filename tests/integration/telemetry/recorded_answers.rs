@@ -293,7 +293,7 @@ async fn cosmos_validator_has_its_slashing_state() {
     let reported = &poll.reported;
     assert_eq!(reported.upgrade.clone().unwrap().unwrap().height, 1_262_300);
     assert_eq!((reported.blocks[0].height, reported.state.unwrap().height), (1_262_195, 1_262_196));
-    assert_eq!(reported.state.unwrap().hash.short(), "c871483c…");
+    assert_eq!(reported.state.unwrap().hash.short().to_string(), "c871483c…");
     assert_eq!(
         reported.blocks[0].hash,
         Hash::of_hex("112BC173FD838FB68EB43476816CD7B4C6661B6884A9E357B417EE957E1CF8F7").unwrap()

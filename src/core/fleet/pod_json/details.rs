@@ -70,8 +70,11 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     let prepared = status.init_container_statuses.iter().find(|of| of.name == PREPARE_CONTAINER);
     let refusal = status.condition("PodResizePending").filter(|of| of.status == "True");
     let pulls = spec.ephemeral_containers.iter().filter(|container| container.name.starts_with(PULL_CONTAINER));
+    // A collected list has room for four, and most pods have one or two.
+    let mut containers = Vec::with_capacity(running().count());
+    containers.extend(running().map(|container| view(container, status)));
     PodDetails {
-        containers: running().map(|container| view(container, status)).collect(),
+        containers,
         claims: spec.volumes.iter().filter_map(claim).collect(),
         shows_keys: has_key_argument
             || mounts_key
