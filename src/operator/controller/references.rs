@@ -6,7 +6,7 @@ use mainstay_core::{
     policy::{NetworkPlan, Reference},
     signal::{Signal, Unknown},
 };
-use mainstay_telemetry::{AnySource, Asks, Demand, Source, reference_every};
+use mainstay_telemetry::{AnySource, Asks, Demand, Source};
 
 use super::{context::Context, observation::wake};
 
@@ -16,7 +16,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// Runs until it is cancelled.
 pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Reference, asks: Asks) {
     let block_time = Duration::from_millis(network.block_time);
-    let every = reference_every(block_time, true);
+    let (every, without_lead) = choose_intervals(block_time);
     let source = AnySource::of_reference(
         network.family,
         &network.chain_id,
@@ -39,10 +39,17 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
         let is_refused = matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(_))));
         refusals = if is_refused { refusals + 1 } else { 0 };
         tokio::time::sleep(back_off(every, refusals)).await;
-        while !ctx.leads() && waited() + every / 2 < reference_every(block_time, false) {
+        while !ctx.leads() && waited() + every / 2 < without_lead {
             tokio::time::sleep(every).await;
         }
     }
+}
+
+/// Those of the leader and of another replica. The leader times stalls by a reference, and asks twice in a block time. Once in
+/// two keeps the reference's vote valid.
+fn choose_intervals(block_time: Duration) -> (Duration, Duration) {
+    let at_least = |seconds, every: Duration| every.clamp(Duration::from_secs(seconds), LONGEST_PAUSE);
+    (at_least(2, block_time / 2), at_least(5, block_time * 2))
 }
 
 /// The pause after so many unusable answers in a row, such as those of a rate limit. Two may be chance.
@@ -53,6 +60,15 @@ fn back_off(every: Duration, refusals: u32) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn replica_that_does_not_lead_asks_a_reference_less_often() {
+        let seconds = |block_time| {
+            let (leader, other) = choose_intervals(Duration::from_secs(block_time));
+            (leader.as_secs(), other.as_secs())
+        };
+        assert_eq!([1, 6, 12, 600].map(seconds), [(2, 5), (3, 12), (6, 24), (30, 30)]);
+    }
 
     #[test]
     fn reference_that_keeps_refusing_is_asked_less_and_less_often() {

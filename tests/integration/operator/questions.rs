@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use mainstay_test_support::fleet::NETWORK;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -53,4 +54,19 @@ async fn signal_of_an_added_rule_is_read_in_every_poll() {
     scenario.edit_policy(FULL_NODES, &json!({"rules": [rule]})).await;
     sleep(MINUTE).await;
     assert_eq!(count_requests(&scenario, 1, ["/num_unconfirmed_txs", "/net_info"]).await, [[12, 1]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_is_asked_for_its_state_in_every_poll_in_the_minute_before_an_upgrade() {
+    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    sleep(MINUTE).await;
+    let head = scenario.get("networks", NETWORK)["status"]["referenceHead"]["height"].as_u64().expect("a head");
+    // Ten blocks take a minute, and the status is up to one old.
+    let change = json!({"spec": {"declaredUpgrades": [{"name": "v2", "height": head + 40}]}});
+    scenario.patch(&format!("/apis/mainstay.dev/v1alpha1/networks/{NETWORK}"), &change).await;
+    let mut counts = Vec::new();
+    for minutes in [1, 4, 1] {
+        counts.push(count_requests(&scenario, minutes, ["/abci_info"]).await[0][0]);
+    }
+    assert!(matches!(counts[..], [..=2, 12..=20, ..=2]), "{counts:?}");
 }
