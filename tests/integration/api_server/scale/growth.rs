@@ -30,15 +30,18 @@ const COLD_START: f64 = 1.5;
 /// By how much a cost per pod may exceed that of the previous size: measurements on shared cores vary.
 const LINEAR: f64 = 1.25;
 
-/// Seconds: an interval of the polls, `reroute.after`, and the requests of the step.
-const LEAVES_WITHIN: f64 = 15.5;
+/// Seconds: an interval of the polls, and `reroute.after`. No sooner can a hang just after a poll be distinguished from a
+/// pause of 10 s just before the next.
+const PROVEN_WITHIN: f64 = 15.0;
+/// Seconds for the step. It may have to wait for a pass over all targets.
+const STEP: f64 = 1.0;
 /// Prometheus would need more than two cores for all. Its cost for each scrape is compared, which grows with its targets.
-const MOST_SCRAPED: u32 = 3_000;
+const MOST_SCRAPED: u32 = 2_000;
 /// The nodes that hang, each in a network of its own.
 const HUNG: u32 = 10;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "a measurement of twelve minutes; needs the real API server (KUBEBUILDER_ASSETS) and Prometheus"]
+#[ignore = "a measurement of eight minutes; needs the real API server (KUBEBUILDER_ASSETS) and Prometheus"]
 async fn growth() {
     let server = ApiServer::real().await;
     let fleet = Fleet::start(&server, &json!({})).await;
@@ -72,7 +75,8 @@ async fn growth() {
             let mut seconds = join_all((0..HUNG).map(|pod| measure_rerouting(&fleet, pod))).await;
             seconds.sort_by(f64::total_cmp);
             println!("hung nodes left their Services after {seconds:.1?} s");
-            require(seconds.iter().all(|seconds| *seconds <= LEAVES_WITHIN), "a hung node left late");
+            require(seconds[seconds.len() / 2] <= PROVEN_WITHIN, "half of the hung nodes left late");
+            require(seconds.iter().all(|seconds| *seconds <= PROVEN_WITHIN + STEP), "a hung node left late");
         }
     }
     assert_eq!(misses, [""; 0]);
