@@ -82,7 +82,9 @@ fn hung_signer_fails_over_without_a_restart() {
     });
     println!("both hung: {}", refused["status"]);
     assert_eq!(refused["status"]["reason"], "OrderRefused");
-    wait_for("a second page", || (paged() == 2).then_some(()));
+    // One page about both makes the step `page` needless, so there may be no remediation for it.
+    let names_signer = |page: &Value| text(&page["title"]).contains("member-b-0");
+    wait_for("a page about the signer", || sink.received("page").iter().any(names_signer).then_some(()));
     for node in nodes {
         signal(node, "CONT").expect("a signal");
     }
