@@ -12,6 +12,8 @@ use mainstay_core::signal::{Mono, Server};
 pub const APART: u64 = 5_000;
 /// A `Date` header has whole seconds, rounded down (milliseconds).
 pub const RESOLUTION: u64 = 1_000;
+/// The `Date` of a slower answer (milliseconds) may have waited to be read, and would look like that of a clock that is behind.
+pub const SLOWEST_ANSWER: u64 = 1_000;
 /// The length of an interval (milliseconds). Each counts once, so that a burst of answers from one server has no extra
 /// weight.
 const INTERVAL: u64 = 10_000;
@@ -88,12 +90,15 @@ impl Estimate {
         all.filter(move |of| of.abs_diff(to) <= within)
     }
 
-    /// Detects API servers that differ: some answers differ while others agree. If all differ at once, it is a jump.
+    /// Detects API servers that differ: some answers differ while others agree. If all differ at once, it is a jump. After one
+    /// of about [`APART`], rounding puts the answers on both sides of that limit, so those that agree have to be closer.
     fn compare(&mut self, offset: i64, at: Mono) {
         let by = offset.saturating_sub(self.offset);
         if by.unsigned_abs() > APART {
             self.astray = Some(by);
-        } else if let Some(by) = self.astray.take() {
+        } else if by.unsigned_abs() <= RESOLUTION + SLOWEST_ANSWER
+            && let Some(by) = self.astray.take()
+        {
             let before = self.strays.filter(|(.., last)| at.since(*last) <= QUIET);
             self.strays = Some((by, before.map_or(1, |(_, times, _)| times.saturating_add(1)), at));
         }
@@ -199,6 +204,16 @@ mod tests {
                 _ => {}
             });
             assert_eq!(estimate.spread(Mono(600_000)), None);
+        }
+    }
+
+    #[test]
+    fn clock_that_is_set_by_some_seconds_is_not_taken_for_a_second_server() {
+        for wrong in (-8_000..=8_000).step_by(250) {
+            for end in [150_000, 200_000, 400_000] {
+                let estimate = hear(700, end, |number| if number < 200 { 0 } else { wrong }, |_, _| ());
+                assert_eq!(estimate.spread(Mono(end)), None, "set by {wrong} ms");
+            }
         }
     }
 

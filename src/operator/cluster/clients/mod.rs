@@ -12,7 +12,7 @@ use std::{future::Future, sync::Arc, time::Duration};
 use http::header::{HeaderValue, USER_AGENT};
 use kube::{Client, Config};
 use mainstay_net::Transport;
-use tower::util::MapResponseLayer;
+use tower::util::{MapFutureLayer, MapResponseLayer};
 
 pub use cache_age::{CacheAge, Pulse};
 pub use connection::client_builder;
@@ -98,7 +98,7 @@ fn client(
     let hears = server.hears(clock);
     let builder = client_builder(config, transport)?;
     let builder = builder.with_layer(&MapResponseLayer::new(retry_after::explained));
-    Ok(builder.with_layer(&MapResponseLayer::new(hears)).build())
+    Ok(builder.with_layer(&MapFutureLayer::new(hears)).build())
 }
 
 /// Limits the duration of a call. Without it, a call that hangs would block its object for ever.

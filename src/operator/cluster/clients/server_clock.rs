@@ -2,12 +2,13 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use futures::{FutureExt, TryFutureExt, future::BoxFuture};
 use http::{Response, header::DATE};
 use mainstay_core::signal::{Mono, Now, Server};
 
 use super::{
     MonoClock,
-    estimate::{APART, Estimate},
+    estimate::{APART, Estimate, SLOWEST_ANSWER},
     skew::{Machine, Skew},
 };
 
@@ -61,14 +62,32 @@ impl ServerClock {
         }
     }
 
+    /// The same for the answer to a request that was sent at `asked_at`. A slow one counts only for lack of another.
+    fn note_answer(&self, date: Server, asked_at: Mono, at: Mono) {
+        if at.since(asked_at) <= SLOWEST_ANSWER || self.state().estimate.is_none() {
+            self.heard(date, at);
+        }
+    }
+
     /// Reads the `Date` header of every answer.
-    pub(super) fn hears<B>(&self, clock: &MonoClock) -> impl Fn(Response<B>) -> Response<B> + Clone + use<B> {
+    pub(super) fn hears<F, B, E>(
+        &self,
+        clock: &MonoClock,
+    ) -> impl Fn(F) -> BoxFuture<'static, F::Output> + Clone + use<F, B, E>
+    where
+        F: Future<Output = Result<Response<B>, E>> + Send + 'static,
+        B: 'static,
+        E: 'static,
+    {
         let (server, clock) = (self.clone(), Arc::clone(clock));
-        move |response| {
-            if let Some(date) = response.headers().get(DATE).and_then(|date| parse(date.as_bytes())) {
-                server.heard(date, clock());
-            }
-            response
+        move |answer| {
+            let (server, clock, asked_at) = (server.clone(), Arc::clone(&clock), clock());
+            let read_date = move |response: &Response<B>| {
+                if let Some(date) = response.headers().get(DATE).and_then(|date| parse(date.as_bytes())) {
+                    server.note_answer(date, asked_at, clock());
+                }
+            };
+            answer.inspect_ok(read_date).boxed()
         }
     }
 
@@ -118,6 +137,18 @@ mod tests {
         // The next second has just begun, so this is more exact.
         clock.heard(Server(12_000), Mono(1_000));
         assert_eq!(clock.now(Mono(1_000)), Some(Server(12_000)));
+    }
+
+    #[test]
+    fn answers_that_are_read_late_are_not_taken_for_another_clock() {
+        let clock = ServerClock::default();
+        for second in 0..200_u64 {
+            let late = if second % 3 == 0 { 7_000 } else { 10 };
+            let (date, at) = (Server(1_000 * second.cast_signed()), Mono(1_000 * second + late));
+            clock.note_answer(date, Mono(1_000 * second), at);
+        }
+        assert_eq!(clock.skew(Mono(200_000)), Skew::default());
+        assert_eq!(clock.now(Mono(200_000)), Some(Server(199_990)));
     }
 
     /// Regression: one such answer made every remediation expire until the process was restarted.
