@@ -75,7 +75,7 @@ fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
     let health = &facts.health;
     // A warning about a signal repeats the value that its critical rule has.
     let is_repeated = |of: &&Finding| {
-        of.severity != Severity::Critical
+        of.severity == Severity::Warning
             && of.signal.is_some()
             && health.critical().any(|other| other.signal == of.signal)
     };
