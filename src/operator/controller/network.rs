@@ -118,7 +118,10 @@ async fn reclaim(ctx: &Context, network: &str, record: &NetworkLedgerSpec) {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, end.acted, end.exhausted))
         };
         match ledgers::swap(&ctx.clients.actuator, network, release).await {
-            Ok(_) => tracing::warn!(network, slot = lock.slot, "released an orphaned lock"),
+            // No warning: this also overtakes an executor that is about to release it.
+            Ok(_) => {
+                tracing::info!(network, slot = lock.slot, "released the lock of a remediation that has ended");
+            }
             Err(error) => tracing::warn!(network, slot = lock.slot, %error, "could not release an orphaned lock"),
         }
     }
