@@ -20,6 +20,8 @@ use super::shared::SharedAnswers;
 const USUAL_INTERVAL: u64 = 5_000;
 /// A replica that does not lead asks a healthy node this many times less often.
 const RARER_WITHOUT_LEAD: u64 = 5;
+/// A reference gets a question that it has refused no sooner (milliseconds): it may be at a rate limit.
+const AFTER_REFUSAL: u64 = 15_000;
 
 /// One or a few requests, and the signals in their answers.
 #[derive(Debug, PartialEq, Eq)]
@@ -78,9 +80,8 @@ impl Flag {
 pub struct Demand {
     /// The signals that are read in every poll.
     pub urgent: Arc<[Signal]>,
-    /// The interval of its polls, and the block time of its network (milliseconds).
+    /// The interval of its polls (milliseconds).
     pub every: u64,
-    pub block_time: u64,
     /// Spreads the rare questions of a fleet over time.
     pub seed: u64,
     pub is_reference: bool,
@@ -127,7 +128,7 @@ impl Schedule {
     }
 
     pub fn note_head(&mut self, head: u64, now: Mono) {
-        let block_time = self.demand.block_time.max(1);
+        let block_time = self.demand.shared.block_time();
         let is_far = |(before, at): (u64, Mono)| is_jump(head.abs_diff(before), now.since(at), block_time);
         // A node that syncs is expected to jump.
         self.has_jumped = !self.had_trouble && self.head.is_some_and(is_far);
@@ -167,6 +168,7 @@ impl Schedule {
         let is_in_doubt = self.is_in_doubt() && question.asked_of != AskedOf::OneTarget;
         // Also once after a doubt, so that the values of a fault do not outlast it.
         let period = if last.was_in_doubt || last.has_failed() { scaled(question.in_doubt) } else { every };
+        let period = if last.has_failed() && self.is_of_reference() { period.max(AFTER_REFUSAL) } else { period };
         let round = |at: Mono| (at.0 + seed % period) / period;
         (is_in_doubt && !last.was_in_doubt) || period == 0 || round(now) != round(last.at)
     }
@@ -222,7 +224,7 @@ mod tests {
     const PACE: Question = Question::detail(&[Signal::TxThroughput]).of(AskedOf::OneTarget);
 
     fn demand() -> Demand {
-        Demand { every: 5_000, block_time: 6_000, ..Demand::default() }
+        Demand { every: 5_000, shared: SharedAnswers::new(6_000), ..Demand::default() }
     }
 
     /// One poll. Returns whether it has asked the question.
@@ -253,6 +255,24 @@ mod tests {
         let pauses = |second: u64| if (70..100).contains(&second) { 70 } else { second };
         assert_eq!(list_questions(demand(), &STATE, pauses), [0, 5, 60, 80, 85, 90, 95, 100, 120]);
         assert_eq!(list_questions(demand(), &PEERS, pauses), [0, 15, 60, 80, 90, 105, 120]);
+    }
+
+    #[test]
+    fn failed_question_is_repeated_in_every_poll_of_a_target_but_not_of_a_reference() {
+        for (is_reference, expected) in [(false, 12), (true, 4)] {
+            let mut schedule = Schedule::new(Demand { is_reference, ..demand() });
+            let mut fail = |now: Mono| {
+                let is_due = schedule.is_due(&STATE, now);
+                let refused = Err(Unknown::Invalid("HTTP 429".into()));
+                let values = vec![(Signal::Reachable, Ok(Value::Whole(1))), (Signal::Mempool, refused)];
+                schedule.note(
+                    &Poll { observed_at: now, values, ..Poll::default() },
+                    is_due.then_some(&STATE).into_iter(),
+                );
+                is_due
+            };
+            assert_eq!((0..12).filter(|poll| fail(Mono(poll * 5_000))).count(), expected);
+        }
     }
 
     #[test]

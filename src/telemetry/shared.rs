@@ -2,7 +2,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
 };
 
 use mainstay_core::signal::Mono;
@@ -21,9 +24,23 @@ pub struct SharedAnswers {
     answers: Mutex<Vec<(Answered, Mono)>>,
     /// By the URL of a reference's REST API.
     endpoints: Mutex<BTreeMap<String, Arc<Mutex<EndpointFacts>>>>,
+    /// Milliseconds.
+    block_time: AtomicU64,
 }
 
 impl SharedAnswers {
+    pub fn new(block_time: u64) -> Arc<Self> {
+        Arc::new(Self { block_time: block_time.into(), ..Self::default() })
+    }
+
+    pub fn set_block_time(&self, block_time: u64) {
+        self.block_time.store(block_time, Relaxed);
+    }
+
+    pub(crate) fn block_time(&self) -> u64 {
+        self.block_time.load(Relaxed).max(1)
+    }
+
     /// The answer, unless there is none or it is the caller's turn to renew it. It is valid for `every` milliseconds.
     pub(crate) fn find_or_claim(&self, question: &Question, every: u64, now: Mono) -> Option<Answered> {
         let mut answers = lock(&self.answers);

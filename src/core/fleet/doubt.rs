@@ -6,12 +6,14 @@ use super::{Fleet, NetworkEntry, TargetEntry};
 use crate::{
     health::HealthState,
     policy::{Condition, Policy, Rule, Trigger},
-    signal::Signal,
+    signal::{Mono, Signal},
     upgrade::{Activation, Scheduled},
 };
 
 /// A node is in doubt this long before the height of an upgrade (milliseconds), so that its halt is seen at once.
 const BEFORE_UPGRADE: u64 = 60_000;
+/// A node is in doubt this long after another replica has asked about it (milliseconds).
+const AFTER_PEER_QUESTION: u64 = 60_000;
 
 /// The signals that have to be read in every poll. The other rules of a preset wait for minutes or follow a change that the
 /// first question shows, and their first breach is a doubt.
@@ -27,13 +29,23 @@ pub(super) fn list_urgent_signals(policy: &Policy) -> impl Iterator<Item = Signa
 }
 
 impl Fleet {
-    /// Whether a pod (uid) is not healthy, has a finding or is close to an upgrade, under any policy.
-    pub fn is_in_doubt(&self, uid: &str) -> bool {
+    /// Another replica asks whether a pod (uid) answers. The pod may have failed a question that is rare here.
+    pub fn note_peer_question(&mut self, uid: &str, now: Mono) {
+        for key in self.selecting.get(uid).into_iter().flatten() {
+            if let Some(target) = self.policies.get_mut(key).and_then(|entry| entry.targets.get_mut(uid)) {
+                target.doubted_until = now.plus(AFTER_PEER_QUESTION);
+            }
+        }
+    }
+
+    /// Whether a pod (uid) is not healthy, has a finding, is close to an upgrade or fails another replica, under any policy.
+    pub fn is_in_doubt(&self, uid: &str, now: Mono) -> bool {
         let mut entries = self.selecting.get(uid).into_iter().flatten().filter_map(|key| self.policies.get(key));
         entries.any(|entry| {
             entry.targets.get(uid).is_some_and(|target| {
                 let health = target.state.health();
                 health.kind != HealthState::Healthy
+                    || now < target.doubted_until
                     || health.findings.iter().any(|finding| finding.signal.is_some())
                     || self.networks.get(&entry.policy.network).is_some_and(|of| is_close_to_upgrade(target, of))
             })

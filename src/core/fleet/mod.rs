@@ -90,7 +90,7 @@ pub use pod::{Owner, PodView};
 pub use pod_details::{ContainerView, PodDetails, PullState};
 use port_search::PolledSources;
 pub use port_search::{PortSearch, SearchedPod};
-pub use probes::Wanted;
+pub use probes::{ProbedNetwork, Wanted};
 pub use readiness::Gate;
 use relay_lag::RelayLags;
 pub(crate) use repair_facts::RepairFacts;
@@ -212,6 +212,8 @@ struct TargetEntry {
     state: TargetState,
     first_seen: Mono,
     first_head: Option<u64>,
+    /// See [`Fleet::note_peer_question`].
+    doubted_until: Mono,
     answers: Answers,
     relay_lags: RelayLags,
     /// Whether it has only been `Suspect` since it was last healthy, and too briefly for any step.

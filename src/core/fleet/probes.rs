@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
+use mainstay_resources::Family;
+
 use super::{Fleet, Key, PodView, TargetKey, doubt::list_urgent_signals};
 use crate::{
-    policy::{NetworkPlan, Policy, Source, Trigger},
+    policy::{NetworkPlan, Policy, Reference, Source, Trigger},
     signal::{Mono, Poll, Signal, Unknown},
 };
 
@@ -21,7 +23,25 @@ pub struct Wanted {
     pub ip: IpAddr,
     /// The container ports that the pod declares.
     pub ports: Vec<(Option<String>, u16)>,
-    pub network: Arc<NetworkPlan>,
+    pub network: Arc<ProbedNetwork>,
+}
+
+/// What a probe needs of its network. A change starts the probe anew: that drops its poll in progress and repeats all its
+/// questions. So the block time, which changes by measurement, is not part of it.
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub struct ProbedNetwork {
+    pub name: String,
+    pub uid: String,
+    pub family: Family,
+    pub chain_id: String,
+    pub references: Vec<Reference>,
+}
+
+impl From<&NetworkPlan> for ProbedNetwork {
+    fn from(plan: &NetworkPlan) -> Self {
+        let NetworkPlan { name, uid, family, chain_id, references, .. } = plan.clone();
+        Self { name, uid, family, chain_id, references }
+    }
 }
 
 /// Why a pod is not polled. On the host's network its address is that of the machine, where another process may answer. So
@@ -60,6 +80,7 @@ impl Fleet {
         let mut wanted = Vec::new();
         for (key, entry) in &self.policies {
             let Some(network) = self.networks.get(&entry.policy.network) else { continue };
+            let probed = Arc::new(ProbedNetwork::from(&*network.plan));
             let sources: Vec<_> = entry.policy.sources.iter().cloned().map(Arc::new).collect();
             let urgent: Arc<[Signal]> = list_urgent_signals(&entry.policy).collect();
             for target in entry.targets.values() {
@@ -85,7 +106,7 @@ impl Fleet {
                         source: Arc::clone(source),
                         ip,
                         ports: target.pod.ports.clone(),
-                        network: Arc::clone(&network.plan),
+                        network: Arc::clone(&probed),
                     });
                 }
             }

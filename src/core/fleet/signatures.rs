@@ -53,6 +53,8 @@ pub struct Votes {
 pub struct CommitRequest<'a> {
     pub height: u64,
     pub node: Observer<'a>,
+    /// Whether the node has reported that block. If not, an error is no failure of the node.
+    pub has_block: bool,
 }
 
 /// The keys of one policy.
@@ -275,7 +277,7 @@ impl Fleet {
             .into_iter()
             .filter(|(head, _)| head.abs_diff(highest) <= spread(block_time) && (is_in_doubt || highest > next));
         let height = next.max(highest.saturating_sub(1));
-        due.map(|(_, node)| CommitRequest { height, node }).take(2).collect()
+        due.map(|(head, node)| CommitRequest { height, node, has_block: head >= height }).take(2).collect()
     }
 
     /// Stores a commit, and evaluates the health of the policy's validators.

@@ -152,6 +152,7 @@ impl Fleet {
                         state: TargetState::clone(&new),
                         first_seen: now,
                         first_head: None,
+                        doubted_until: Mono(0),
                         relay_lags: RelayLags::default(),
                         answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
                         only_suspected: false,

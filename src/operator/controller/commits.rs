@@ -3,13 +3,13 @@
 use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{GroupView, Key, KeyRequest, LIVENESS_EVERY, Observer, Votes},
+    fleet::{CommitRequest, GroupView, Key, KeyRequest, LIVENESS_EVERY, Observer, Votes},
     policy::Policy,
 };
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};
 
-use super::{context::Context, observation::wake};
+use super::{context::Context, observation::wake, recent_commits::CommitQuery};
 
 /// How often the fleet state is asked whether a commit or a schedule is due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -67,11 +67,13 @@ pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
 async fn watch_commits(ctx: &Context, policy: &Key) {
     loop {
         tokio::time::sleep(EVERY).await;
-        for (base, height) in commit_requests(ctx, policy) {
-            let Some(commit) = ctx.known.commits.read(&ctx.probes, &base, height).await else { continue };
+        for query in commit_queries(ctx, policy) {
+            let Some(commit) = ctx.known.commits.read(&ctx.probes, &query, ctx.clock.mono()).await else {
+                continue;
+            };
             if commit.is_canonical {
                 let time = commit.time.as_millisecond();
-                let votes = Votes { height, time, voted: commit.voted, absent: commit.absent };
+                let votes = Votes { height: query.height, time, voted: commit.voted, absent: commit.absent };
                 let touched = ctx.fleet().file_commit(policy, &votes, ctx.clock.mono());
                 wake(ctx, touched);
             }
@@ -143,10 +145,13 @@ async fn watch_proposals(ctx: &Context, policy: &Key) {
     }
 }
 
-fn commit_requests(ctx: &Context, policy: &Key) -> Vec<(String, u64)> {
+fn commit_queries(ctx: &Context, policy: &Key) -> Vec<CommitQuery> {
     let fleet = ctx.fleet();
     let requests = fleet.commit_requests(policy, ctx.clock.mono());
-    requests.into_iter().filter_map(|request| Some((base_url(ctx, &request.node)?, request.height))).collect()
+    let with_url = |CommitRequest { height, node, has_block }| {
+        Some(CommitQuery { base: base_url(ctx, &node)?, height, has_block })
+    };
+    requests.into_iter().filter_map(with_url).collect()
 }
 
 /// The keys, and the base URLs of the nodes.

@@ -2,6 +2,7 @@
 //! them.
 
 mod alert_handover;
+mod back_off;
 mod caches;
 mod clocks;
 mod commits;

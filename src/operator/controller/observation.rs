@@ -177,7 +177,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         commits::note_group(ctx, policy);
     }
     probes.follows.set(!ctx.leads());
-    probes.follow(wanted, stop);
+    probes.follow(wanted, &networks, stop);
     let searches = ctx.fleet().list_port_searches();
     ports::forget_outdated(ctx, &stored, &searches);
     probes.port_searches.follow(searches, stop, |search, running| {
@@ -239,7 +239,10 @@ fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
 }
 
 impl Probes {
-    fn follow(&mut self, wanted: Vec<Wanted>, stop: &CancellationToken) {
+    fn follow(&mut self, wanted: Vec<Wanted>, networks: &[NetworkPlan], stop: &CancellationToken) {
+        for NetworkPlan { name, chain_id, block_time, .. } in networks {
+            self.shared.entry((name.clone(), chain_id.clone())).or_default().set_block_time(*block_time);
+        }
         let (runner, client) = (&self.runner, &self.client);
         self.running.follow(wanted, stop, |probe, running| {
             let key = ProbeKey::new(probe.target.clone(), &probe.source);
@@ -259,7 +262,6 @@ impl Probes {
                 let source = source.schedule(Demand {
                     urgent: probe.urgent,
                     every: probe.source.every,
-                    block_time: network.block_time,
                     seed: key.seed(),
                     is_reference: false,
                     doubt: key.doubt.clone(),
@@ -294,7 +296,7 @@ async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(Arc<ProbeKey>, Poll)
         let touched = {
             let mut fleet = ctx.fleet();
             let touched = fleet.file(&key.target, &key.source, &poll, now);
-            key.doubt.set(fleet.is_in_doubt(&key.target.uid));
+            key.doubt.set(fleet.is_in_doubt(&key.target.uid, now));
             touched
         };
         wake(&ctx, touched);

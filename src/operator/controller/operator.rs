@@ -368,7 +368,11 @@ fn look_at_everything(ctx: &Context) {
 fn show(ctx: &Arc<Context>, vitals: &ServedState) {
     let weak = Arc::downgrade(ctx);
     vitals.peer_api.opens(move |policy, pod| match weak.upgrade() {
-        Some(ctx) => ctx.fleet().peer_observation(policy, pod, ctx.clock.mono()),
+        Some(ctx) => {
+            let (mut fleet, now) = (ctx.fleet(), ctx.clock.mono());
+            fleet.note_peer_question(pod, now);
+            fleet.peer_observation(policy, pod, now)
+        }
         None => PeerObservation::Unknown { why: "the replica is shutting down".into() },
     });
 }

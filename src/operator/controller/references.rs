@@ -6,12 +6,12 @@ use mainstay_core::{
     policy::{NetworkPlan, Reference},
     signal::{Signal, Unknown},
 };
-use mainstay_telemetry::{AnySource, Asks, Demand, Source};
+use mainstay_telemetry::{AnySource, Asks, Demand, SharedAnswers, Source};
 
-use super::{context::Context, observation::wake};
+use super::{back_off::choose_pause, context::Context, observation::wake};
 
 const LONGEST_POLL: Duration = Duration::from_secs(5);
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const LONGEST_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Runs until it is cancelled.
 pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Reference, asks: Asks) {
@@ -25,8 +25,8 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
         every.min(LONGEST_POLL),
     );
     let Some(source) = source else { return };
-    let mut source =
-        source.schedule(Demand { block_time: network.block_time, is_reference: true, ..Demand::default() });
+    let shared = SharedAnswers::new(network.block_time);
+    let mut source = source.schedule(Demand { shared, is_reference: true, ..Demand::default() });
     let mut refusals = 0;
     loop {
         let heights = Arc::clone(&asks.borrow());
@@ -38,7 +38,7 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
         let waited = || Duration::from_millis(ctx.clock.mono().since(polled_at));
         let is_refused = matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(_))));
         refusals = if is_refused { refusals + 1 } else { 0 };
-        tokio::time::sleep(back_off(every, refusals)).await;
+        tokio::time::sleep(choose_pause(every, refusals)).await;
         while !ctx.leads() && waited() + every / 2 < without_lead {
             tokio::time::sleep(every).await;
         }
@@ -48,13 +48,8 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
 /// Those of the leader and of another replica. The leader times stalls by a reference, and asks twice in a block time. Once in
 /// two keeps the reference's vote valid.
 fn choose_intervals(block_time: Duration) -> (Duration, Duration) {
-    let at_least = |seconds, every: Duration| every.clamp(Duration::from_secs(seconds), LONGEST_PAUSE);
+    let at_least = |seconds, every: Duration| every.clamp(Duration::from_secs(seconds), LONGEST_INTERVAL);
     (at_least(2, block_time / 2), at_least(5, block_time * 2))
-}
-
-/// The pause after so many unusable answers in a row, such as those of a rate limit. Two may be chance.
-fn back_off(every: Duration, refusals: u32) -> Duration {
-    every.saturating_mul(2_u32.saturating_pow(refusals.saturating_sub(2))).min(LONGEST_PAUSE)
 }
 
 #[cfg(test)]
@@ -68,11 +63,5 @@ mod tests {
             (leader.as_secs(), other.as_secs())
         };
         assert_eq!([1, 6, 12, 600].map(seconds), [(2, 5), (3, 12), (6, 24), (30, 30)]);
-    }
-
-    #[test]
-    fn reference_that_keeps_refusing_is_asked_less_and_less_often() {
-        let pause = |refusals| back_off(Duration::from_secs(3), refusals).as_secs();
-        assert_eq!([0, 2, 3, 4, 5, 6, u32::MAX].map(pause), [3, 3, 6, 12, 24, 30, 30]);
     }
 }

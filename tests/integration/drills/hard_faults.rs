@@ -4,6 +4,29 @@ use mainstay_demo::drill::{Outcome, Promise};
 
 use super::{run, run_keeping_the_promises};
 
+/// Where blocks report no time, the measured block time changes several times in the first minutes.
+#[test]
+fn hung_node_leaves_its_service_within_15_seconds_while_the_block_time_is_learned() {
+    for (pod, second) in [(0, 0), (0, 5), (1, 4), (1, 5)] {
+        run_keeping_the_promises(&format!(
+            "network: {{family: Substrate}}, workloads: [{{name: n, pods: 3}}], expect: repair, within: {{reroute: 15s}},
+             events: [{{fault: hung, at: {second}s, targets: [n-{pod}], endedBy: [restart]}}], for: 5m"
+        ));
+    }
+}
+
+#[test]
+fn lone_node_that_stalls_at_the_end_of_a_rate_limit_of_its_reference_is_restarted_within_200_seconds() {
+    for second in [60, 81] {
+        run_keeping_the_promises(&format!(
+            "network: {{references: 1}}, workloads: [{{name: n}}], expect: repair, within: {{restart: {}s}}, for: 8m,
+             events: [{{fault: {{errors: {{http: 429}}}}, targets: [references], lasts: {second}s}},
+                      {{fault: stalled, at: {second}s, endedBy: [restart]}}]",
+            second + 200
+        ));
+    }
+}
+
 #[test]
 fn stalled_majority_without_block_times_or_references_is_restarted() {
     let report = run_keeping_the_promises(
@@ -246,6 +269,16 @@ fn node_that_falls_behind_is_out_of_its_service_once_it_is_far_behind() {
     );
     let last_move = report.timeline.iter().rfind(|entry| entry.text.ends_with("its Service"));
     assert!(last_move.is_some_and(|entry| entry.text.contains(" out of ")), "{report:#?}");
+}
+
+#[test]
+fn status_of_a_quarantined_node_has_the_evidence() {
+    let report = run_keeping_the_promises(
+        "network: {references: 2}, workloads: [{name: nodes, pods: 2}], events: [{fault: forked, targets: [nodes-1]}],
+         expect: alert, causes: [WrongState], for: 3m",
+    );
+    let status = report.timeline.iter().rfind(|entry| entry.text.starts_with("status of nodes-1: Unhealthy"));
+    assert!(status.is_some_and(|entry| entry.text.contains("its block hash at height")), "{report:#?}");
 }
 
 #[test]

@@ -1,5 +1,10 @@
 //! Nodes that one replica of Mainstay cannot reach, but the other one can.
 
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
 use mainstay_demo::virtual_time::Interference;
 use serde_json::json;
 use tokio::time::sleep;
@@ -73,4 +78,22 @@ async fn ready_replica_that_does_not_report_blocks_a_restart_until_it_is_replace
     scenario.wait_until_restarted(POD).await;
     scenario.assert_removed(&[POD]);
     scenario.finish();
+}
+
+/// A node may fail only a question that a replica without the lead asks once in minutes, and that one has to confirm it.
+#[tokio::test(start_paused = true)]
+async fn replica_that_is_asked_about_a_node_asks_it_the_rare_questions_in_every_poll() {
+    let scenario = start_two_replicas(POD).await;
+    scenario.wait_until_blocked(FULL_NODES, POD, "Unconfirmed").await;
+    let (api, asked) = (scenario.fleet.cluster.api.clone(), Arc::new(Mutex::new(Vec::new())));
+    let noted = Arc::clone(&asked);
+    scenario.operators[1].intercept(move |request| {
+        if request.uri().path() == "/abci_info" {
+            noted.lock().expect("no panic").push(goes_to(&api, request.uri(), POD));
+        }
+        None
+    });
+    sleep(Duration::from_secs(60)).await;
+    let (of_pod, of_others): (Vec<bool>, Vec<bool>) = asked.lock().expect("no panic").iter().partition(|is| **is);
+    assert!(of_pod.len() >= 10 && of_others.len() <= 4, "{} and {}", of_pod.len(), of_others.len());
 }

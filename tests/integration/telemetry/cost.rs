@@ -14,7 +14,7 @@ use mainstay_core::{
 };
 use mainstay_net::{Client, VirtualClock};
 use mainstay_resources::{Family, policy::PortName};
-use mainstay_telemetry::{AnySource, Demand, Expected, Scheduled, Source};
+use mainstay_telemetry::{AnySource, Demand, Expected, Scheduled, SharedAnswers, Source};
 
 use crate::telemetry::{
     STATUS, WALL, client, clock,
@@ -63,7 +63,7 @@ fn source(kind: &SourceKind, family: Family, references: &[Reference], client: &
 
 /// A recorded head does not rise, so no block may be overdue.
 fn demand() -> Demand {
-    Demand { every: 5_000, block_time: 3_600_000, ..Demand::default() }
+    Demand { every: 5_000, shared: SharedAnswers::new(3_600_000), ..Demand::default() }
 }
 
 /// With a reference, no node is asked for the heads of its peers.
