@@ -56,7 +56,23 @@ impl Estimate {
 
     /// Adds a `Date` that arrived at `at`.
     pub fn hear(&mut self, date: Server, at: Mono) {
-        let (offset, number) = (offset(date, at), at.0 / INTERVAL);
+        let offset = offset(date, at);
+        self.add(offset, at);
+        self.compare(offset, at);
+    }
+
+    /// Adds a `Date` that was written at some time between `asked_at` and `at`. The time that fits the estimate best counts.
+    /// So the answer can show that a clock differs by more than its delay explains, but not that a clock agrees.
+    pub fn hear_slow(&mut self, date: Server, asked_at: Mono, at: Mono) {
+        let offset = self.offset.min(offset(date, asked_at)).max(offset(date, at));
+        self.add(offset, at);
+        if offset.abs_diff(self.offset) > APART {
+            self.compare(offset, at);
+        }
+    }
+
+    fn add(&mut self, offset: i64, at: Mono) {
+        let number = at.0 / INTERVAL;
         match self.intervals.back_mut().filter(|last| last.number >= number) {
             Some(last) if last.offsets.len() < ANSWERS => last.offsets.push(offset),
             // The interval has enough answers for its median.
@@ -69,7 +85,6 @@ impl Estimate {
             }
         }
         self.estimate();
-        self.compare(offset, at);
     }
 
     fn estimate(&mut self) {

@@ -54,18 +54,12 @@ impl ServerClock {
         Skew { servers, machine: state.machine.apart() }
     }
 
-    /// Adds a `Date` that arrived at `at`.
-    fn heard(&self, date: Server, at: Mono) {
-        match &mut self.state().estimate {
-            Some(estimate) => estimate.hear(date, at),
-            first @ None => *first = Some(Estimate::new(date, at)),
-        }
-    }
-
-    /// The same for the answer to a request that was sent at `asked_at`. A slow one counts only for lack of another.
+    /// Adds a `Date` that arrived at `at`, in the answer to a request that was sent at `asked_at`.
     fn note_answer(&self, date: Server, asked_at: Mono, at: Mono) {
-        if at.since(asked_at) <= SLOWEST_ANSWER || self.state().estimate.is_none() {
-            self.heard(date, at);
+        match &mut self.state().estimate {
+            Some(estimate) if at.since(asked_at) <= SLOWEST_ANSWER => estimate.hear(date, at),
+            Some(estimate) => estimate.hear_slow(date, asked_at, at),
+            first @ None => *first = Some(Estimate::new(date, at)),
         }
     }
 
@@ -111,6 +105,56 @@ mod tests {
         signal::Wall,
     };
     use mainstay_resources::Phase;
+
+    impl ServerClock {
+        /// An answer that took no time.
+        fn heard(&self, date: Server, at: Mono) {
+            self.note_answer(date, at, at);
+        }
+    }
+
+    /// Five minutes with a request each second. `answer` gives the error of its `Date` and its delay, by the second.
+    /// Returns the error of the estimate at the end, and the reported difference between the API servers.
+    fn hear_for_five_minutes(answer: impl Fn(u64) -> (i64, u64)) -> (i64, Option<i64>) {
+        let clock = ServerClock::default();
+        for second in 10..310_u64 {
+            let ((error, delay), at) = (answer(second), 1_000 * second);
+            clock.note_answer(Server((at - delay).cast_signed() + error), Mono(at - delay), Mono(at));
+        }
+        (clock.now(Mono(310_000)).unwrap().0 - 310_000, clock.skew(Mono(310_000)).servers)
+    }
+
+    #[test]
+    fn slow_answers_correct_a_wrong_first_date_and_follow_a_clock_that_was_set() {
+        for wrong in [600_000, -600_000] {
+            for wrong_until in [11, 100] {
+                let (error, spread) =
+                    hear_for_five_minutes(|second| (if second < wrong_until { wrong } else { 0 }, 2_000));
+                assert!(
+                    error.abs() <= 2_000 && spread.is_none(),
+                    "{wrong} until {wrong_until}: {error}, {spread:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn wrong_api_server_that_is_always_slow_is_reported() {
+        let answer = |second| if second % 3 == 0 { (-180_000, 2_000) } else { (0, 0) };
+        assert_eq!(hear_for_five_minutes(answer), (0, Some(-180_000)));
+    }
+
+    #[test]
+    fn one_wrong_api_server_does_not_change_the_time_when_all_are_slow() {
+        let (error, _) = hear_for_five_minutes(|second| (if second % 3 == 0 { 180_000 } else { 0 }, 2_000));
+        assert!(error.abs() <= 2_000, "{error}");
+    }
+
+    #[test]
+    fn slow_answers_after_a_step_of_the_clocks_are_not_taken_for_another_clock() {
+        let answer = |second| (if second < 100 { 0 } else { 6_000 }, if second % 3 == 0 { 7_000 } else { 0 });
+        assert_eq!(hear_for_five_minutes(answer), (6_000, None));
+    }
 
     #[test]
     fn date_header_is_parsed_or_ignored() {
