@@ -43,10 +43,7 @@ struct State {
 impl RecentCommits {
     /// As [`commit_at`]; `None` also while the node is not asked.
     pub async fn read(&self, client: &Client, query: &CommitQuery, now: Mono) -> Option<Commit> {
-        if self.lock().is_paused(&query.base, now) {
-            return None;
-        }
-        let reading = self.lock().find_or_add(&query.base, query.height);
+        let reading = self.lock().find_or_add(query, now)?;
         let ask = || async {
             let commit = commit_at(client, &query.base, query.height).await;
             self.lock().note_answer(query, commit.is_some(), now);
@@ -82,15 +79,20 @@ impl State {
         }
     }
 
-    fn find_or_add(&mut self, base: &str, height: u64) -> Reading {
-        let recent = &mut self.readings;
-        if let Some((.., reading)) = recent.iter().find(|(node, at, _)| (node.as_str(), *at) == (base, height)) {
-            return Arc::clone(reading);
+    /// `None` if the commit would need a request during the node's pause.
+    fn find_or_add(&mut self, query: &CommitQuery, now: Mono) -> Option<Reading> {
+        let CommitQuery { base, height, .. } = query;
+        let is_paused = self.is_paused(base, now);
+        if let Some((.., reading)) = self.readings.iter().find(|(node, at, _)| (node, at) == (base, height)) {
+            return (reading.initialized() || !is_paused).then(|| Arc::clone(reading));
+        }
+        if is_paused {
+            return None;
         }
         let reading = Reading::default();
-        recent.truncate(KEPT - 1);
-        recent.push_front((base.to_owned(), height, Arc::clone(&reading)));
-        reading
+        self.readings.truncate(KEPT - 1);
+        self.readings.push_front((base.clone(), *height, Arc::clone(&reading)));
+        Some(reading)
     }
 }
 
@@ -145,6 +147,20 @@ mod tests {
         let recovers = |second| if second < 10 { refusal() } else { commit(false) };
         let (requests, _) = read_for_a_minute(true, recovers).await;
         assert_eq!(requests[..8], [0, 1, 2, 4, 7, 13, 14, 15]);
+    }
+
+    #[tokio::test]
+    async fn commit_that_was_read_is_returned_during_a_pause() {
+        let requests = AtomicU64::new(0);
+        let canned =
+            move |_: &str, _: &[u8]| if requests.fetch_add(1, SeqCst) == 1 { refusal() } else { commit(true) };
+        let (client, recent) = (Client::canned(Arc::new(canned)).unwrap(), RecentCommits::default());
+        let mut results = Vec::new();
+        for height in [9, 10, 9, 11] {
+            let query = CommitQuery { base: "http://10.0.0.1:26657".into(), height, has_block: true };
+            results.push(recent.read(&client, &query, Mono(0)).await.is_some());
+        }
+        assert_eq!(results, [true, false, true, false]);
     }
 
     #[tokio::test]
