@@ -49,6 +49,17 @@ macro_rules! catalogue {
                 }
             }
 
+            /// Its place in [`SIGNALS`]; `None` for a custom one.
+            pub(super) const fn place(&self) -> Option<u16> {
+                enum Place {
+                    $($variant,)+
+                }
+                match self {
+                    $(Self::$variant => Some(Place::$variant as u16),)+
+                    Self::Custom(_) => None,
+                }
+            }
+
             pub const fn unit(self) -> Unit {
                 match self {
                     $(Self::$variant => Unit::$unit,)+

@@ -1,7 +1,8 @@
 //! The latest values of one target: one record per signal and source. No clock, no I/O.
 
 use super::{
-    LagTrend, LastKnown, Mono, Poll, Reading, Sample, Signal, Unit, Unknown, Value, past_numbers::PastNumbers,
+    LagTrend, LastKnown, Mono, Poll, Reading, SIGNALS, Sample, Signal, Unit, Unknown, Value,
+    past_numbers::PastNumbers,
 };
 
 /// Heads of sources that are polled at different times differ by the blocks in between. A larger difference is a
@@ -16,6 +17,8 @@ const HEADS_APART: u64 = 100;
 pub struct LatestValues {
     /// Sorted by signal, then by rank.
     records: Vec<Record>,
+    /// The custom signals that have had a record.
+    custom: Box<[Signal]>,
     /// See [`super::Reported::subjects`]. Not in the records, because few targets have any.
     subjects: Vec<(Signal, String)>,
     /// See [`super::Reported::balances`].
@@ -34,10 +37,15 @@ pub enum Fault {
     Errors,
 }
 
+/// The place of a signal in [`SIGNALS`], followed by the custom ones of the target. A [`Signal`] has room for a name, and would
+/// be a third of a record.
+type SignalNumber = u16;
+
 /// The latest observation of one signal by one source.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Record {
-    signal: Signal,
+    signal: SignalNumber,
+    unit: Unit,
     rank: u8,
     value: Result<Value, Unknown>,
     asked_at: Mono,
@@ -66,9 +74,10 @@ pub struct Latest<'a> {
 }
 
 impl Record {
-    fn new(signal: Signal, rank: u8) -> Self {
+    fn new(signal: SignalNumber, unit: Unit, rank: u8) -> Self {
         Self {
             signal,
+            unit,
             rank,
             value: Err(Unknown::NotYet),
             asked_at: Mono(0),
@@ -83,9 +92,7 @@ impl Record {
             return;
         }
         let checked = match (value, &mut self.past) {
-            (Ok(Value::Whole(height)), Some(past)) if self.signal.unit() == Unit::Height => {
-                past.check_height(*height)
-            }
+            (Ok(Value::Whole(height)), Some(past)) if self.unit == Unit::Height => past.check_height(*height),
             _ => Ok(()),
         };
         let value = checked.and_then(|()| value.clone());
@@ -110,7 +117,7 @@ impl Record {
             return false;
         }
         match (&self.value, &other.value) {
-            (Ok(Value::Whole(one)), Ok(Value::Whole(two))) => match self.signal.unit() {
+            (Ok(Value::Whole(one)), Ok(Value::Whole(two))) => match self.unit {
                 Unit::Flag => one != two,
                 Unit::Height => one.abs_diff(*two) > HEADS_APART,
                 _ => false,
@@ -137,13 +144,16 @@ impl LatestValues {
     pub fn file(&mut self, poll: &Poll, rank: u8, stale_after: u64) {
         let known = self.records.len();
         for (signal, value) in &poll.values {
-            let place = self.records.binary_search_by_key(&(*signal, rank), |record| (record.signal, record.rank));
-            let place = place.unwrap_or_else(|place| {
+            if self.find_number(signal).is_none() {
+                self.custom = self.custom.iter().chain([signal]).copied().collect();
+            }
+            let Some(number) = self.find_number(signal) else { continue };
+            let place = self.find_place(number, rank).unwrap_or_else(|place| {
                 // Doubling would leave a gap in the heap beside each target's records.
                 if self.records.len() == self.records.capacity() {
                     self.records.reserve_exact(poll.values.len());
                 }
-                self.records.insert(place, Record::new(*signal, rank));
+                self.records.insert(place, Record::new(number, signal.unit(), rank));
                 place
             });
             self.records[place].take(value, poll, stale_after);
@@ -219,8 +229,7 @@ impl LatestValues {
 
     /// The newest value of a signal from the source with this rank, whatever the others report.
     pub fn reported_by(&self, signal: Signal, rank: u8, now: Mono) -> Option<Sample> {
-        let place =
-            self.records.binary_search_by_key(&(signal, rank), |record| (record.signal, record.rank)).ok()?;
+        let place = self.find_place(self.find_number(&signal)?, rank).ok()?;
         let Record { value, asked_at, observed_at, stale_after, .. } = &self.records[place];
         let value = value.as_ref().ok().filter(|_| now.since(*observed_at) <= (*stale_after).into())?;
         Some(Sample { value: value.clone(), asked_at: *asked_at, observed_at: *observed_at })
@@ -232,8 +241,19 @@ impl LatestValues {
     }
 
     fn of(&self, signal: Signal) -> impl Iterator<Item = &Record> + Clone {
-        let start = self.records.partition_point(|record| record.signal < signal);
-        self.records[start..].iter().take_while(move |record| record.signal == signal)
+        let number = self.find_number(&signal);
+        let start = self.records.partition_point(|record| Some(record.signal) < number);
+        self.records[start..].iter().take_while(move |record| Some(record.signal) == number)
+    }
+
+    fn find_number(&self, signal: &Signal) -> Option<SignalNumber> {
+        let among_custom = || self.custom.iter().position(|known| known == signal);
+        signal.place().or_else(|| (SIGNALS.len() + among_custom()?).try_into().ok())
+    }
+
+    /// Where the record is, or else where it belongs.
+    fn find_place(&self, signal: SignalNumber, rank: u8) -> Result<usize, usize> {
+        self.records.binary_search_by_key(&(signal, rank), |record| (record.signal, record.rank))
     }
 
     /// The highest value of the signal, and when it was first reached. Kept while the signal is unknown.
@@ -260,7 +280,24 @@ mod tests {
 
     #[test]
     fn record_stays_small() {
-        assert!(size_of::<Record>() <= 96 && size_of::<PastNumbers>() <= 88, "each target has about 25 of them");
+        assert!(size_of::<Record>() <= 64 && size_of::<PastNumbers>() <= 88, "each target has about 25 of them");
+    }
+
+    #[test]
+    fn standard_and_custom_signals_keep_their_own_values() {
+        let [first, second, absent] =
+            ["custom/z", "custom/a", "custom/m"].map(|name| Signal::named(name).unwrap());
+        let signals = || [first].into_iter().chain(SIGNALS.iter().copied()).chain([second]).zip(0..);
+        let mut latest_values = LatestValues::default();
+        for at in [0, 10] {
+            for (signal, number) in signals() {
+                latest_values.file(&poll(at, signal, Ok(Value::Whole(number + at))), 1, 100);
+            }
+        }
+        for (signal, number) in signals() {
+            assert_eq!(latest_values.read(signal, Mono(20)).whole(), Some(number + 10), "{signal:?}");
+        }
+        assert_eq!(latest_values.read(absent, Mono(20)), Reading::Unknown(Unknown::NotYet));
     }
 
     #[test]
