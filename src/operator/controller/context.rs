@@ -25,7 +25,10 @@ use mainstay_resources::{
     policy::PortName,
 };
 
-use super::{installation::Installation, ports::FoundPorts, queue::Queue, witnesses_and_governance::External};
+use super::{
+    installation::Installation, poll_threads::PollThreads, ports::FoundPorts, queue::Queue,
+    witnesses_and_governance::External,
+};
 use crate::{
     cluster::{
         clients::Clients,
@@ -93,6 +96,7 @@ pub struct Context {
     pub foresight: Mutex<Foresight>,
     /// The HTTP client of the probes and of requests to the other replicas.
     pub probes: mainstay_net::Client,
+    pub(super) poll_threads: PollThreads,
     pub lead: Leadership,
     pub notifier: Notifier,
     pub events: Events,

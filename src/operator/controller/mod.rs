@@ -25,6 +25,7 @@ mod options;
 mod own_health;
 mod peers;
 mod policy;
+mod poll_threads;
 mod ports;
 mod process;
 mod queries;

@@ -38,6 +38,8 @@ const TICK: Duration = Duration::from_millis(250);
 const PAUSE: Duration = Duration::from_millis(200);
 /// Capacity of the channel of poll results.
 const WAITING_POLLS: usize = 4096;
+/// How many are taken from it at once.
+const POLLS_AT_ONCE: usize = 64;
 
 /// The running probes, reference polls and queries.
 struct Probes {
@@ -80,7 +82,8 @@ pub(super) fn start(
         out: polls,
     };
     tasks.spawn(named("sync", follow(Arc::clone(ctx), probes, pulses.0, stop.clone())));
-    tasks.spawn(named("store", file(Arc::clone(ctx), waiting)));
+    // Beside the polls, so that a result need not wake another thread.
+    ctx.poll_threads.enter(|| tasks.spawn(named("store", file(Arc::clone(ctx), waiting))));
     tasks.spawn(named("tick", tick(Arc::clone(ctx), heights, pulses.1, stop.clone())));
 }
 
@@ -177,7 +180,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         commits::note_group(ctx, policy);
     }
     probes.follows.set(!ctx.leads());
-    probes.follow(wanted, &networks, stop);
+    ctx.poll_threads.enter(|| probes.follow(wanted, &networks, stop));
     let searches = ctx.fleet().list_port_searches();
     ports::forget_outdated(ctx, &stored, &searches);
     probes.port_searches.follow(searches, stop, |search, running| {
@@ -290,16 +293,20 @@ impl Probes {
 
 /// Records poll results until all senders are gone.
 async fn file(ctx: Arc<Context>, mut polls: mpsc::Receiver<(Arc<ProbeKey>, Poll)>) {
-    while let Some((key, poll)) = polls.recv().await {
-        ctx.metrics.polls.get_or_create(&server::Poll { source: key.kind, result: result(&poll) }).inc();
-        let now = ctx.clock.mono();
-        let touched = {
-            let mut fleet = ctx.fleet();
-            let touched = fleet.file(&key.target, &key.source, &poll, now);
-            key.doubt.set(fleet.is_in_doubt(&key.target.uid, now));
-            touched
-        };
-        wake(&ctx, touched);
+    // Many at once: the runtime would interrupt this task after 128 single ones, and let more than that arrive meanwhile.
+    let mut arrived = Vec::new();
+    while polls.recv_many(&mut arrived, POLLS_AT_ONCE).await > 0 {
+        for (key, poll) in arrived.drain(..) {
+            ctx.metrics.polls.get_or_create(&server::Poll { source: key.kind, result: result(&poll) }).inc();
+            let now = ctx.clock.mono();
+            let touched = {
+                let mut fleet = ctx.fleet();
+                let touched = fleet.file(&key.target, &key.source, &poll, now);
+                key.doubt.set(fleet.is_in_doubt(&key.target.uid, now));
+                touched
+            };
+            wake(&ctx, touched);
+        }
     }
 }
 

@@ -19,6 +19,7 @@ use super::{
     dashboard, failover, fleet_metrics, gauges,
     installation::Installation,
     network, observation, own_health, policy,
+    poll_threads::PollThreads,
     queries::Queries,
     queue, readiness, remediation, schema, witnesses_and_governance,
 };
@@ -54,6 +55,8 @@ pub enum RunError {
     Authorities(String),
     #[error("failed to create the client for probes: {0}")]
     Probes(#[from] mainstay_net::BuildError),
+    #[error("failed to start the threads for polls: {0}")]
+    PollThreads(std::io::Error),
     #[error("failed to read --installation {0}: write namespace/name")]
     Installation(String),
     #[error("an essential task ended unexpectedly ({0}): the process exits to be restarted")]
@@ -141,6 +144,7 @@ impl Operator {
                 &denied,
                 &[],
             )?,
+            poll_threads: PollThreads::start(transport).map_err(RunError::PollThreads)?,
             lead,
             foresight: std::sync::Mutex::default(),
             metrics,
