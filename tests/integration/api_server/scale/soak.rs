@@ -28,7 +28,8 @@ const TOO_MANY: [u32; BUDGET + 2] = [9_849, 9_649, 9_449, 9_249, 9_049, 8_849];
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes an hour; needs the real API server (KUBEBUILDER_ASSETS)"]
 async fn soak() {
-    let rounds: u32 = std::env::var("ROUNDS").map_or(18, |rounds| rounds.parse().unwrap());
+    let read = |name, default: u32| std::env::var(name).map_or(default, |number| number.parse().unwrap());
+    let (first, rounds) = (read("FIRST_ROUND", 0), read("ROUNDS", 18));
     let mut server = ApiServer::real().await;
     // The polls are those of the preset. Shorter waits make room for more faults.
     let fields = json!({
@@ -43,7 +44,7 @@ async fn soak() {
     seconds_until("all healthy", 2_000, async || fleet.healthy().await == u64::from(SIZE)).await;
     let mut hung: BTreeMap<_, _> = TOO_MANY.map(|pod| (pod, tokio::spawn(hang(fleet.clone(), pod)))).into();
     let mut memory = 0;
-    for round in 0..rounds {
+    for round in first..first + rounds {
         let begun = Instant::now();
         // In each of ten networks, one pod more than may be restarted at once.
         let networks = (0..10).map(|of| (round * 10 + of) % (NETWORKS - 1));
@@ -147,9 +148,13 @@ async fn spent_budget(fleet: &Fleet) -> usize {
     ledgers.iter().map(|ledger| ledger.spec.actions.len()).sum()
 }
 
-/// Prints what is still waiting shortly before the time is up.
+/// Prints every 10 s what the targets wait for, and shortly before the time is up all that is still waiting.
 async fn explain_backlog(fleet: Fleet) {
-    sleep(Duration::from_secs(100)).await;
+    let begun = Instant::now();
+    for seconds in (10..=100).step_by(10) {
+        sleep_until(begun + Duration::from_secs(seconds)).await;
+        println!("  after {seconds} s: {:?}", count_waiting(&fleet).await);
+    }
     for (plural, field) in [("nodehealthpolicies", "targets"), ("noderemediations", "timeline")] {
         let list = fleet.send("GET", &format!("/apis/mainstay.dev/v1alpha1/{plural}"), Value::Null).await;
         for object in list["items"].as_array().into_iter().flatten() {
@@ -159,6 +164,19 @@ async fn explain_backlog(fleet: Fleet) {
             }
         }
     }
+}
+
+/// The targets that the policies list as not healthy, by the guard that blocks them or else by their verdict.
+async fn count_waiting(fleet: &Fleet) -> BTreeMap<String, u32> {
+    let policies = fleet.send("GET", "/apis/mainstay.dev/v1alpha1/nodehealthpolicies", Value::Null).await;
+    let mut counts = BTreeMap::new();
+    for policy in policies["items"].as_array().into_iter().flatten() {
+        for target in policy["status"]["targets"].as_array().into_iter().flatten() {
+            let reason = target["guard"].as_str().or_else(|| target["verdict"].as_str()).unwrap_or_default();
+            *counts.entry(reason.to_owned()).or_default() += 1;
+        }
+    }
+    counts
 }
 
 /// Lets a pod hang until it is evicted, and replaces it as its workload would. Returns when it went and came back.
