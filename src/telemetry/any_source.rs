@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use mainstay_core::{
     policy::{self, Reference, SourceKind},
-    signal::{Poll, Signal, Unknown},
+    signal::{Mono, Poll, Signal, Unknown},
 };
 use mainstay_net::{
     Client, Clock,
@@ -208,6 +208,10 @@ impl Source for AnySource {
 impl Source for Scheduled {
     fn signals(&self) -> &[Signal] {
         self.source.signals()
+    }
+
+    fn note_delay(&mut self, delay: u64, now: Mono) {
+        self.schedule.note_delay(delay, now);
     }
 
     async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {

@@ -153,7 +153,8 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                             permit = common.acquire() => permit,
                             permit = own.acquire() => permit,
                         };
-                        let begun = Instant::now();
+                        let (begun, begun_at) = (Instant::now(), clock.mono());
+                        probe.source.note_delay(begun_at.since(now.plus(wait)), begun_at);
                         let asks = Arc::clone(&probe.asks.borrow());
                         let poll = guarded(&mut probe.source, clock.as_ref(), &asks).await;
                         drop(permit);

@@ -3,6 +3,9 @@
 //! A healthy node gets the others rarely, and the polls between repeat their last answers. A node is *in doubt* while it is
 //! not healthy, has a finding, has failed its last poll, syncs, or while its next block is overdue. Then they are asked at
 //! once, and often. A signal that a rule needs is read in every poll.
+//!
+//! A poll that begins late postpones the details. After a start or a change of the leader, those of a whole fleet are due at
+//! once, and would take the time in which the heads of the other nodes have to be read.
 
 use std::sync::{
     Arc,
@@ -22,6 +25,10 @@ const USUAL_INTERVAL: u64 = 5_000;
 const RARER_WITHOUT_LEAD: u64 = 5;
 /// A reference gets a question that it has refused no sooner (milliseconds): it may be at a rate limit.
 const AFTER_REFUSAL: u64 = 15_000;
+/// A poll that has waited this long for its turn is late (milliseconds).
+const LATE: u64 = 1_000;
+/// After late polls for this long, the details are asked anyway (milliseconds): their last answers still count as current.
+const LONGEST_POSTPONEMENT: u64 = 240_000;
 
 /// One or a few requests, and the signals in their answers.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,6 +57,11 @@ impl Question {
     /// For what a diagnosis or a step needs as soon as the node has a fault.
     pub const fn evidence(signals: &'static [Signal]) -> Self {
         Self { in_doubt: 0, ..Self::detail(signals) }
+    }
+
+    /// A question about the chain is one for a whole network, so postponing it would save nothing.
+    fn can_wait(&self) -> bool {
+        self.in_doubt > 0 && self.asked_of != AskedOf::OneTarget
     }
 
     pub const fn every(self, every: u64) -> Self {
@@ -120,11 +132,19 @@ pub(crate) struct Schedule {
     has_jumped: bool,
     /// Whether the last poll failed, had no head or one that jumped, or found the node syncing.
     had_trouble: bool,
+    /// Since when all its polls have been late.
+    late_since: Option<Mono>,
 }
 
 impl Schedule {
     pub fn new(demand: Demand) -> Self {
-        Self { demand, answers: Vec::new(), head: None, is_overdue: false, has_jumped: false, had_trouble: false }
+        let (is_overdue, has_jumped, had_trouble) = (false, false, false);
+        Self { demand, answers: Vec::new(), head: None, is_overdue, has_jumped, had_trouble, late_since: None }
+    }
+
+    /// See [`super::Source::note_delay`].
+    pub fn note_delay(&mut self, delay: u64, now: Mono) {
+        self.late_since = (delay >= LATE).then(|| self.late_since.unwrap_or(now));
     }
 
     pub fn note_head(&mut self, head: u64, now: Mono) {
@@ -146,6 +166,12 @@ impl Schedule {
         self.is_overdue || self.had_trouble || self.demand.doubt.holds()
     }
 
+    /// The operator's doubt does not count here: it has one about every node whose polls are too late.
+    fn postpones_details(&self, now: Mono) -> bool {
+        let is_late = self.late_since.is_some_and(|since| now.since(since) < LONGEST_POSTPONEMENT);
+        is_late && !self.is_overdue && !self.had_trouble
+    }
+
     pub fn is_of_reference(&self) -> bool {
         self.demand.is_reference
     }
@@ -154,6 +180,9 @@ impl Schedule {
         let Demand { urgent, every: interval, seed, follows, shared, .. } = &self.demand;
         if question.signals.iter().any(|signal| urgent.contains(signal)) {
             return true;
+        }
+        if question.can_wait() && self.postpones_details(now) {
+            return false;
         }
         let interval = if self.is_of_reference() { USUAL_INTERVAL } else { USUAL_INTERVAL.min(*interval) };
         let scaled = |every: u64| every * interval / USUAL_INTERVAL;
@@ -173,10 +202,10 @@ impl Schedule {
         (is_in_doubt && !last.was_in_doubt) || period == 0 || round(now) != round(last.at)
     }
 
-    /// The values of the last answer.
+    /// The values of the last answer. There is none if the question has been postponed from the start.
     pub fn repeat(&self, question: &'static Question) -> impl Iterator<Item = (Signal, Result<Value, Unknown>)> {
         let values = self.find(question).into_iter().flat_map(|last| last.values.iter().cloned());
-        question.signals.iter().copied().zip(values)
+        question.signals.iter().copied().zip(values.chain(std::iter::repeat(Err(Unknown::NotYet))))
     }
 
     /// Notes a poll, and its answers to the questions that it has asked.
@@ -292,6 +321,53 @@ mod tests {
             demand.doubt.set(ends_by_doubt);
             demand.follows.set(ends_by_doubt);
             assert!(poll(&mut schedule, &PEERS, 200, 200));
+        }
+    }
+
+    /// A node's head at each second.
+    type Head = fn(u64) -> u64;
+
+    /// The seconds of a question in five minutes of polls, of which some are late.
+    fn list_questions_with_delays(
+        demand: Demand,
+        question: &'static Question,
+        head: Head,
+        late: std::ops::Range<u64>,
+    ) -> Vec<u64> {
+        let mut schedule = Schedule::new(demand);
+        let is_asked = |second: &u64| {
+            schedule.note_delay(if late.contains(second) { 1_000 } else { 999 }, Mono(second * 1000));
+            poll(&mut schedule, question, head(*second), *second)
+        };
+        (0..300).step_by(5).filter(is_asked).collect()
+    }
+
+    #[test]
+    fn late_polls_postpone_details_until_one_is_on_time_and_for_four_minutes_at_most() {
+        let list = |late| list_questions_with_delays(demand(), &PEERS, |second| second / 6, late);
+        assert_eq!(list(50..140), [0, 15, 140, 180, 240]);
+        assert_eq!(list(0..100), [100, 105, 120, 180, 240]);
+        assert_eq!(list(20..300), [0, 15, 260]);
+    }
+
+    #[test]
+    fn late_polls_postpone_details_also_while_the_operator_has_a_doubt() {
+        let demand = demand();
+        demand.doubt.set(true);
+        assert_eq!(
+            list_questions_with_delays(demand, &PEERS, |second| second / 6, 5..280),
+            [0, 245, 255, 270, 285]
+        );
+    }
+
+    #[test]
+    fn late_polls_ask_what_a_rule_or_a_step_needs_and_all_of_a_node_whose_head_stands() {
+        let [rises, stands]: [Head; 2] = [|second| second / 6, |second| second.min(5)];
+        let cases = [(&STATE, None, rises), (&PACE, None, rises), (&PEERS, Some(Signal::Peers), rises)];
+        for (question, urgent, head) in cases.into_iter().chain([(&PEERS, None, stands)]) {
+            let demand = || Demand { urgent: urgent.into_iter().collect(), ..demand() };
+            let list = |late| list_questions_with_delays(demand(), question, head, late);
+            assert_eq!(list(5..300), list(0..0), "{question:?}");
         }
     }
 

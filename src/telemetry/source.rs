@@ -4,7 +4,7 @@ use std::{future::Future, net::IpAddr};
 
 use mainstay_core::{
     policy::Reference,
-    signal::{Poll, Signal, Unknown},
+    signal::{Mono, Poll, Signal, Unknown},
 };
 use mainstay_net::Clock;
 use mainstay_resources::Family;
@@ -19,6 +19,9 @@ use super::{
 pub trait Source: Send {
     /// The signals of this source: every poll has a value or a reason for each.
     fn signals(&self) -> &[Signal];
+
+    /// The poll that begins now has waited this long for its turn (milliseconds). It may then ask less.
+    fn note_delay(&mut self, _delay: u64, _now: Mono) {}
 
     /// Polls once. Never fails, and ends within the source's own timeout. `asks` are heights at which the nodes of a
     /// network are compared; a source that follows a chain reports its block at each of them once.

@@ -234,12 +234,12 @@ impl Node for CometBft {
         self.blocks(session, asks, head, report).await;
         let key = Key { address, public: key, signs };
         // A validator that is jailed or tombstoned loses its voting power.
-        let has_changed = self.key.as_ref() != Some(&key);
+        let (is_first, has_changed) = (self.key.is_none(), self.key.as_ref() != Some(&key));
         let key = self.key.insert(key);
         if let Some(rest) = &mut self.rest {
             rest.poll(key, has_changed, report).await;
         }
-        if report.asks_or(has_changed, if signing { &SIGNER } else { &ROUND }) {
+        if report.asks_or(has_changed && !is_first, if signing { &SIGNER } else { &ROUND }) {
             self.consensus(session, signing, report).await;
         }
         if !signing && self.peer_heads.is_due(head, clock.mono()) {

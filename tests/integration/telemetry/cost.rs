@@ -12,7 +12,7 @@ use mainstay_core::{
     policy::{Reference, Source as Asked, SourceKind},
     signal::{Poll, Signal, Unknown, Value},
 };
-use mainstay_net::{Client, VirtualClock};
+use mainstay_net::{Client, Clock, VirtualClock};
 use mainstay_resources::{Family, policy::PortName};
 use mainstay_telemetry::{AnySource, Demand, Expected, Scheduled, SharedAnswers, Source};
 
@@ -101,6 +101,30 @@ async fn every_poll_has_the_signals_of_one_that_asks_everything() {
             assert_eq!(list_values(scheduled.poll(&clock, &[]).await), expected, "{kind:?}");
             tokio::time::sleep(EVERY).await;
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_first_poll_asks_less_and_the_next_one_on_time_has_every_signal() {
+    // A Solana node gets no question that can wait.
+    for (kind, family, ..) in list_kinds().into_iter().filter(|(_, family, ..)| *family != Family::Solana) {
+        let ((client, questions), clock) = (record(&kind, family), VirtualClock::start(WALL));
+        let mut thorough = source(&kind, family, &[reference()], &client);
+        let mut scheduled = thorough.clone().schedule(demand());
+        let count_requests = || std::mem::take(&mut *questions.lock().unwrap()).len();
+        let (whole, all) = (list_values(thorough.poll(&clock, &[]).await), count_requests());
+        scheduled.note_delay(2_000, clock.mono());
+        let late = scheduled.poll(&clock, &[]).await;
+        assert!(count_requests() < all, "{kind:?}");
+        assert_eq!(late.value(Signal::Peers).is_some_and(Result::is_ok), family == Family::Substrate, "{kind:?}");
+        assert!(late.whole(Signal::Head).is_some(), "{kind:?}");
+        for (late, whole) in list_values(late).into_iter().zip(whole) {
+            assert!(late == whole || late.1 == Err(Unknown::NotYet), "{kind:?}: {late:?}");
+        }
+        tokio::time::sleep(EVERY).await;
+        scheduled.note_delay(0, clock.mono());
+        let expected = list_values(thorough.poll(&clock, &[]).await);
+        assert_eq!(list_values(scheduled.poll(&clock, &[]).await), expected, "{kind:?}");
     }
 }
 

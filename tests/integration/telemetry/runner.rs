@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering::SeqCst},
+        atomic::{AtomicU64, AtomicUsize, Ordering::SeqCst},
     },
     time::Duration,
 };
@@ -49,6 +49,7 @@ struct FakeSource {
     share: &'static str,
     now: Arc<AtomicUsize>,
     most: Arc<AtomicUsize>,
+    longest_delay: Arc<AtomicU64>,
 }
 
 /// Counts a running poll, however it ends.
@@ -70,6 +71,10 @@ impl Drop for RunningPoll<'_> {
 impl Source for FakeSource {
     fn signals(&self) -> &[Signal] {
         &[Signal::Head]
+    }
+
+    fn note_delay(&mut self, delay: u64, _now: Mono) {
+        self.longest_delay.fetch_max(delay, SeqCst);
     }
 
     async fn poll(&mut self, clock: &dyn Clock, _asks: &[u64]) -> Poll {
@@ -160,6 +165,17 @@ async fn waiting_for_a_permit_does_not_count_as_latency() {
     // Permits are granted in order, so no target is starved.
     let (least, most) = (reported.values().map(Vec::len).min(), reported.values().map(Vec::len).max());
     assert!(most.unwrap() - least.unwrap() <= 2, "{least:?} {most:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn poll_is_delayed_by_waiting_for_a_permit_and_not_by_its_slow_target() {
+    // Ten polls at once, so each of 40 waits for three others.
+    for (targets, millis, delays) in [(40, 900, 1_700..=2_700), (10, 2_500, 0..=1)] {
+        let source = FakeSource { takes: Duration::from_millis(millis), ..FakeSource::default() };
+        run(vec![source.clone(); targets], 2, 30).await;
+        let longest = source.longest_delay.load(SeqCst);
+        assert!(delays.contains(&longest), "{targets} targets: {longest} ms");
+    }
 }
 
 #[tokio::test(start_paused = true)]
