@@ -191,6 +191,16 @@ impl UnprotectedPair {
         (places, owners)
     }
 
+    /// Waits for this number of new blocks, or until double signatures have halted the chain. The example application of
+    /// `CometBFT` 0.38 removes the validator for the first piece of evidence, and fails at the second.
+    fn wait_for_blocks_or_halt(&self, more: u64) {
+        let last = self.group.wait_for_blocks(0) + more;
+        let is_halted = || self.group.kind.rest().is_none() && self.group.evidence() > 1;
+        wait_for(&format!("{more} blocks, or a second piece of evidence"), || {
+            (self.group.wait_for_blocks(0) >= last || is_halted()).then_some(())
+        });
+    }
+
     /// Waits until a chain that punishes has tombstoned the key.
     fn tombstoned(&self) {
         let punished = wait_for("a tombstoned validator", || {
@@ -257,7 +267,7 @@ pub fn by_hand(name: &str) -> Outcome {
         owners.len()
     );
     // Include evidence in progress, because the chain detects only few double signatures.
-    pair.group.wait_for_blocks(10);
+    pair.wait_for_blocks_or_halt(10);
     let evidence = pair.group.evidence();
     println!("by hand: the chain itself has {evidence} pieces of evidence");
     Outcome {
@@ -294,7 +304,7 @@ fn oracle_finds_heights_signed_twice_without_a_floor() {
     pair.second.allow(0);
     standby.thaw();
     let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
-    pair.group.wait_for_blocks(6);
+    pair.wait_for_blocks_or_halt(6);
     let violations = conflicts(&pair.group.signatures());
     println!(
         "no floor: the former signer had signed up to {head:?}; violations such as {:?}, {} in total",
@@ -311,7 +321,7 @@ fn oracle_finds_heights_signed_twice_without_a_fence() {
     let floor = pair.group.wait_for_blocks(4);
     pair.second.allow(floor);
     let (_, owners) = wait_for("violations", || Some(pair.violations()).filter(|(_, owners)| !owners.is_empty()));
-    pair.group.wait_for_blocks(6);
+    pair.wait_for_blocks_or_halt(6);
     let (blocks, lines) = (pair.violations().0, pair.group.signatures());
     let lowest = lines.iter().filter(|line| line.member == "b").map(|line| line.height).min();
     println!("no fence: floor {floor}, violations such as {:?}; {} double signatures", owners[0], blocks.len());
