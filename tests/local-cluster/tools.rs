@@ -137,6 +137,11 @@ impl GoModule {
         if self.is_linked() { "-s -w -extldflags -Wl,-rpath,$ORIGIN" } else { "-s -w" }
     }
 
+    /// The compiler's flags for all but the standard library. containerd mostly waits, so it is not worth optimising.
+    fn optimisation(self) -> &'static str {
+        if self.name == CONTAINERD.name { "-N -l" } else { "" }
+    }
+
     /// Where its programs are, or will be once built.
     pub fn dir(self) -> Result<PathBuf> {
         let version = self.version()?;
@@ -148,6 +153,7 @@ impl GoModule {
             hash.update(fs::read(self.sources().join(self.package).join("upgrade.go")).unwrap_or_default());
         }
         hash.update(self.ldflags());
+        hash.update(self.optimisation());
         let hash = format!("{:x}", hash.finalize());
         Ok(state_dir::cache()?.join("bin").join(format!("{}-{version}-{hash:.12}", self.name)))
     }
@@ -200,6 +206,9 @@ impl GoModule {
         let out = File::create(&log).context(format_args!("making {}", log.display()))?;
         let mut child = command("go", ["build", "-mod=readonly", "-trimpath", "-buildvcs=false", "-ldflags"])
             .arg(self.ldflags())
+            // The linker would drop the debug information. All modules share one build of the standard library.
+            .arg(format!("-gcflags=all=-dwarf=false {}", self.optimisation()))
+            .arg("-gcflags=std=-dwarf=false")
             .arg("-o")
             .arg(format!("{}/{}", work.display(), if self.extends.is_some() { name } else { "" }))
             .args(self.write_overlay(bin)?.map(|path| format!("-overlay={}", path.display())))
@@ -207,6 +216,8 @@ impl GoModule {
             .current_dir(self.sources())
             .env("CGO_ENABLED", if self.is_linked() { "1" } else { "0" })
             .env("GOWORK", "off")
+            // The compiler collects its garbage less often.
+            .env("GOGC", "400")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(out)
