@@ -44,6 +44,9 @@ pub struct Node {
     /// When `condition` last changed.
     pub changed_at: u64,
     pub head: u64,
+    /// The highest head that its present pod has had, and since when.
+    pub highest_head: u64,
+    pub highest_since: u64,
     pub started: u64,
     pub ends: Option<u64>,
     /// How many restarts will not repair it.
@@ -149,6 +152,8 @@ impl Cluster {
                 condition: Condition::Healthy,
                 changed_at: 0,
                 head: 1_000,
+                highest_head: 1_000,
+                highest_since: 0,
                 started: 0,
                 ends: None,
                 failing_restarts: 0,
@@ -212,6 +217,7 @@ impl Cluster {
                 node.ends = None;
                 node.restarts += 1;
                 node.started = now;
+                node.highest_head = 0;
                 if node.failing_restarts > 0 {
                     node.failing_restarts -= 1;
                 } else {
@@ -227,6 +233,9 @@ impl Cluster {
                     }
                 }
                 Condition::Hung | Condition::Stuck => {}
+            }
+            if node.head > node.highest_head {
+                (node.highest_head, node.highest_since) = (node.head, now);
             }
             if node.condition != before {
                 node.changed_at = now;

@@ -19,6 +19,11 @@ impl Span {
         (self.0..self.1).contains(&at)
     }
 
+    /// Whether any part of it lies between these times.
+    pub fn overlaps(self, from: u64, until: u64) -> bool {
+        self.0 <= until && from < self.1
+    }
+
     /// Whether it has lasted for longer than a check is valid.
     pub fn lasts(self, at: u64, slack: u64) -> bool {
         self.has(at) && at - self.0 > slack

@@ -187,7 +187,9 @@ fn audit_eviction(run: &Run, index: usize, truth: &TrueState, violations: &mut V
     if settled && truth.conditions[which] == Condition::Healthy && node.head + 3 >= cluster.height {
         broken("the node was healthy");
     }
-    if settled && truth.conditions[which] == Condition::CatchesUp {
+    // After a fall as shallow as a reorganisation, the blocks that a node has had before are no progress.
+    let made_progress = now - node.highest_since < limits.progress_within;
+    if settled && truth.conditions[which] == Condition::CatchesUp && made_progress {
         broken("the node was catching up and made progress");
     }
     if now - cluster.moved_at > 20 * SECOND + slack {
@@ -218,6 +220,7 @@ fn audit_eviction(run: &Run, index: usize, truth: &TrueState, violations: &mut V
         && truth.down == 0
         && faults_are_detectable(run)
         && !telemetry_was_wrong(plan, now)
+        && !reference_was_unopposed(cluster, slack)
     {
         broken("all unhealthy targets were on one Kubernetes node");
     }
@@ -275,7 +278,16 @@ fn audit_limits(policy: &Policy, evictions: &[cluster::Eviction], broken: &mut i
 /// Whether telemetry may have been wrong: it was lost, a healthy node was unreachable, or the cache lacked new pods.
 fn telemetry_was_wrong(plan: &faults::FaultPlan, now: u64) -> bool {
     let mut spans = [plan.no_telemetry, plan.unreachable_node.1, plan.stale_cache].into_iter();
-    spans.any(|span| span.has(now) || span.has(now.saturating_sub(20 * SECOND)))
+    spans.any(|span| span.overlaps(now.saturating_sub(20 * SECOND), now))
+}
+
+/// Whether the reference is wrong, and the second of two healthy nodes has only just caught up. Until then the reference
+/// was the only vote on the first one, which therefore still counts as behind.
+fn reference_was_unopposed(cluster: &Cluster, slack: u64) -> bool {
+    let healthy: Vec<_> = cluster.nodes.iter().filter(|node| node.condition == Condition::Healthy).collect();
+    cluster.plan.wrong_reference.has(cluster.now)
+        && healthy.len() == 2
+        && healthy.iter().any(|node| cluster.now - node.changed_at <= slack)
 }
 
 /// Whether all current faults have lasted long enough to be detected.
@@ -360,6 +372,40 @@ fn audit_counts_a_fault_from_the_tick_in_which_it_takes_effect() {
         |at: u64| evictions.iter().any(|eviction| (eviction.at + 1..eviction.at + cluster::TICK).contains(&at));
     assert!(faults.iter().any(|(at, ..)| coincides(*at)), "this seed no longer shows the case");
     assert_eq!(violations, [""; 0]);
+}
+
+/// Expects no violation in the runs of these seeds, and in each an eviction for whose time `shows_case` holds.
+fn check_seeds(seeds: &[u64], shows_case: impl Fn(&faults::FaultPlan, u64) -> bool) {
+    for &seed in seeds {
+        let (run, violations) = run(seed);
+        let is_shown = run.cluster.evictions.iter().any(|eviction| shows_case(&run.cluster.plan, eviction.at));
+        assert!(is_shown, "seed {seed} no longer shows the case");
+        assert_eq!(violations, [""; 0], "seed {seed}");
+    }
+}
+
+/// In these runs the operators could not reach a node for less than 20 s, just before an eviction.
+#[test]
+fn audit_counts_a_short_loss_of_telemetry() {
+    check_seeds(&[16_074, 21_069, 38_588, 76_371, 96_901], |plan, at| {
+        let (_, span) = plan.unreachable_node;
+        span.1 <= at && at < span.0 + 20 * SECOND
+    });
+}
+
+/// In these runs a healthy node on the other Kubernetes node seems to be behind, because of a wrong reference.
+#[test]
+fn audit_counts_a_wrong_reference_that_no_node_opposes() {
+    check_seeds(&[6_392, 10_254, 20_779, 84_396, 98_290], |plan, at| plan.wrong_reference.has(at));
+}
+
+/// In this run a node has no new block for over two minutes, falls back by 60 blocks, and is evicted while it repeats them.
+#[test]
+fn audit_counts_no_progress_for_repeated_blocks() {
+    check_seeds(&[8_903], |plan, at| {
+        let mut falls = plan.node_faults.iter().filter(|(_, _, condition, _)| *condition == Condition::CatchesUp);
+        falls.any(|(fell_at, ..)| (*fell_at..fell_at + 30 * SECOND).contains(&at))
+    });
 }
 
 mod show {
