@@ -5,6 +5,7 @@
 #![allow(clippy::disallowed_methods)]
 
 use std::{
+    env,
     io::{Read, Write},
     net::TcpStream,
     process::ExitCode,
@@ -20,7 +21,8 @@ use serde_json::Value;
 
 const NAMESPACE: &str = "bench";
 const SYSTEM: &str = "bench-system";
-const RUNS: usize = 20;
+/// Restarts, unless `ROUNDS` is set.
+const ROUNDS: usize = 20;
 /// Seconds within which 95 % of the removals must be accepted: a poll, `for: 10s`, a timeout, and the action.
 const BUDGET: f64 = 14.0;
 /// Allowed difference between the two means (seconds): the breach begins with the first request that fails, which is sent
@@ -56,7 +58,8 @@ fn bench() -> Result<(), String> {
     apply(MANIFESTS)?;
     let begun = now();
     let mut runs = Vec::new();
-    for index in 0..RUNS {
+    let rounds = env::var("ROUNDS").ok().and_then(|rounds| rounds.parse().ok()).unwrap_or(ROUNDS).max(1);
+    for index in 0..rounds {
         let victim = format!("full-{}", index % 3);
         let run = run(victim, begun)?;
         println!(
@@ -200,5 +203,11 @@ spec:
   telemetry: [{name: rpc, cometbft: {port: rpc}, every: 2s, timeout: 1s}]
   rules: [{name: preset/silent, signal: reachable, below: 1, for: 10s, clear: {for: 5s}}]
   remediation: {restart: {within: 2m, attempts: 2, cooldown: 1s}, page: {}}
-  guard: {minHealthy: 1, warmUp: 1s, newIncidentAfter: 5s, budget: [{actions: 100, per: 1h}]}
+  guard:
+    minHealthy: 1
+    warmUp: 1s
+    newIncidentAfter: 5s
+    # The preset's limits would end the benchmark after three restarts.
+    budget: [{actions: 100, per: 1h}]
+    storm: {targets: 100, per: 10m, cooldown: 1m}
 ";
