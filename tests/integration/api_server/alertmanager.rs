@@ -21,9 +21,15 @@ use crate::api_server::fixtures::{
     webhook::Webhook,
 };
 
-/// Longer than both intervals of the configuration below: a duplicate would be sent within it. Alertmanager has no virtual
-/// time.
-const DUPLICATE_WINDOW: Duration = Duration::from_secs(12);
+/// How long the second replica waits for the first one's notification, each time that it has read its alerts. Both notify
+/// if the wait ends just as the first one reads; the operator sends whole seconds apart, so the half second avoids that.
+const PEER_TIMEOUT: &str = "6500ms";
+/// Longer than [`PEER_TIMEOUT`]: a duplicate would be sent within it. Alertmanager has no virtual time.
+const DUPLICATE_WINDOW: Duration = Duration::from_secs(9);
+/// How often a replica reads its alerts. It leaves 11 s after [`DUPLICATE_WINDOW`] in which the alert can end. If an alert
+/// ends while the second replica waits, that replica compares what it has read with the first one's "resolved", and sends
+/// "firing" again (Alertmanager 0.25, `DedupStage` in `notify/notify.go`). No sender can prevent that.
+const GROUP_INTERVAL: &str = "20s";
 
 /// One of two replicas.
 struct Alertmanager<'a> {
@@ -47,9 +53,8 @@ impl Alertmanager<'_> {
             format!("--cluster.advertise-address=127.0.0.1:{}", self.gossip),
             format!("--cluster.peer=127.0.0.1:{}", self.peer),
             "--cluster.settle-timeout=5s".to_owned(),
-            // How long the second replica waits for the first one's notification: less than the group interval, as by
-            // default.
-            "--cluster.peer-timeout=3s".to_owned(),
+            format!("--cluster.peer-timeout={PEER_TIMEOUT}"),
+            "--log.level=debug".to_owned(),
         ];
         Process::start_program("prometheus-alertmanager", &arguments, self.directory)
     }
@@ -85,6 +90,14 @@ impl Alertmanager<'_> {
     }
 }
 
+/// Which replica sent each notification, and what both logged about alerts.
+fn describe_notifications(webhook: &Webhook, directory: &Path) -> String {
+    let sent = webhook.bodies().into_iter().map(|body| format!("{} from {}", body["status"], body["externalURL"]));
+    let log = std::fs::read_to_string(directory.join("prometheus-alertmanager.log")).unwrap();
+    let logged = log.lines().filter(|line| !line.contains("level=debug component=cluster"));
+    sent.chain(logged.map(str::to_owned)).collect::<Vec<_>>().join("\n")
+}
+
 #[tokio::test]
 #[ignore = "needs prometheus-alertmanager"]
 async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
@@ -93,7 +106,7 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     let webhook = Webhook::start(&server).await;
     let directory = TempDir::new().unwrap();
     let config = json!({
-        "route": {"receiver": "people", "group_wait": "1s", "group_interval": "5s", "repeat_interval": "4h"},
+        "route": {"receiver": "people", "group_wait": "1s", "group_interval": GROUP_INTERVAL, "repeat_interval": "4h"},
         "receivers": [{"name": "people", "webhook_configs": [{"url": webhook.url, "send_resolved": true}]}],
     });
     std::fs::write(directory.path().join("config.yml"), config.to_string()).unwrap();
@@ -104,6 +117,10 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     a.wait_until_clustered().await;
     b.wait_until_clustered().await;
     let statuses = || webhook.bodies().iter().map(|body| body["status"].clone()).collect::<Vec<_>>();
+    let assert_no_duplicate_follows = async |wanted: &[&str]| {
+        sleep(DUPLICATE_WINDOW).await;
+        assert_eq!(statuses(), wanted, "{}", describe_notifications(&webhook, directory.path()));
+    };
 
     create(&server.client, &manifests::network()).await;
     let pods = run_pods_with_alerts(&server.client, "hub", &["oncall", "typo"]).await;
@@ -119,18 +136,18 @@ async fn restarted_alertmanager_gets_the_alert_again_without_duplicates() {
     b.wait_for_alerts(1).await;
     until("the alert is sent", || !statuses().is_empty()).await;
     // Alertmanager 0.25 notifies twice if a replica is killed between its notification and the gossip about it.
-    sleep(DUPLICATE_WINDOW).await;
-    assert_eq!(statuses(), ["firing"]);
+    assert_no_duplicate_follows(&["firing"]).await;
 
     drop(running);
     let _b = b.start();
+    b.wait_until_clustered().await;
+    // It reads the alert as soon as it gets it, and next after `GROUP_INTERVAL`.
     b.wait_for_alerts(1).await;
-    sleep(DUPLICATE_WINDOW).await;
+    assert_no_duplicate_follows(&["firing"]).await;
 
     set_ready(&server.client, &pods[1], true).await;
     a.wait_for_alerts(0).await;
     b.wait_for_alerts(0).await;
     until("the end of the alert is sent", || statuses().len() > 1).await;
-    sleep(DUPLICATE_WINDOW).await;
-    assert_eq!(statuses(), ["firing", "resolved"]);
+    assert_no_duplicate_follows(&["firing", "resolved"]).await;
 }
