@@ -24,6 +24,7 @@ use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder,
     policy::PortName,
 };
+use tokio::sync::SetOnce;
 
 use super::{
     installation::Installation, poll_threads::PollThreads, ports::FoundPorts, queue::Queue,
@@ -124,6 +125,14 @@ impl Stores {
         }
     }
 
+    /// Waits for the first list of every cache that the fleet state is made from.
+    pub async fn wait_until_listed(&self) {
+        tokio::join!(self.networks.ready(), self.policies.ready(), self.remediations.ready(), self.pods.ready());
+        if let Some(failover) = &self.failover {
+            failover.groups.ready().await;
+        }
+    }
+
     /// What the first cache that is not live waits for; `None` when all are live.
     pub fn waiting(&self) -> Option<String> {
         let states = [self.networks.state(), self.policies.state(), self.remediations.state(), self.pods.state()];
@@ -140,6 +149,8 @@ impl Stores {
 /// What this process has learned about the cluster since it started.
 #[derive(Debug, Default)]
 pub struct Known {
+    /// Set after the first sync of the fleet state with the caches.
+    pub(super) first_sync: SetOnce<()>,
     /// Whether the cluster's CRDs are at least as new as this build.
     pub schema_current: AtomicBool,
     /// Whether they are newer: a later version may have written objects that this build cannot read.

@@ -31,6 +31,8 @@ use crate::server;
 
 /// Longest interval between syncs of the fleet state with the caches.
 const SYNC: Duration = Duration::from_secs(5);
+/// How long the first sync waits for the first lists. A kind or a namespace that cannot be listed must not stop all work.
+const LISTED_WITHIN: Duration = Duration::from_secs(30);
 /// Interval between checks for expired hold durations.
 const TICK: Duration = Duration::from_millis(250);
 /// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state:
@@ -92,10 +94,19 @@ async fn follow(ctx: Arc<Context>, mut probes: Probes, pulse: server::Pulse, sto
     let stores = &ctx.stores;
     let (mut pods, mut policies) = (stores.pods.subscribe(), stores.policies.subscribe());
     let mut networks = stores.networks.subscribe();
+    if stop
+        .run_until_cancelled(tokio::time::timeout(LISTED_WITHIN, stores.wait_until_listed()))
+        .await
+        .is_some_and(|listed| listed.is_err())
+    {
+        tracing::warn!(waiting_for = stores.waiting(), "starting with incomplete caches: see /readyz");
+    }
     while !stop.is_cancelled() {
         pulse.beat();
         let synced = generations(&ctx);
         sync(&ctx, &mut probes, &stop);
+        // Fails only if it is set already.
+        let _ = ctx.known.first_sync.set(());
         pause(&ctx, &stop).await;
         let (now, due) = (|| ctx.clock.mono(), tokio::time::Instant::now() + SYNC);
         // Most changes of policies and networks are writes of their status, which need no sync.

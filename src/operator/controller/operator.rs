@@ -268,18 +268,21 @@ fn start_tasks(
     let (policies, remediations, networks) =
         (Arc::clone(&queues.policies), Arc::clone(&queues.remediations), Arc::clone(&queues.networks));
     // Tracked, because their actions must end before the lease is released.
-    acted.spawn(queue::run("policy", policies, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+    let reconciler = queue::run("policy", policies, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);
         move |key| policy::reconcile(Arc::clone(&ctx), key)
-    }));
-    acted.spawn(queue::run("remediation", remediations, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+    });
+    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
+    let reconciler = queue::run("remediation", remediations, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);
         move |key| remediation::reconcile(Arc::clone(&ctx), key)
-    }));
-    acted.spawn(queue::run("network", networks, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+    });
+    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
+    let reconciler = queue::run("network", networks, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);
         move |key| network::reconcile(Arc::clone(&ctx), key)
-    }));
+    });
+    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
     let gates = Arc::clone(&queues.gates);
     acted.spawn(queue::run("gate", gates, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);
@@ -313,6 +316,13 @@ fn start_tasks(
         own_health::started(&ctx).await;
         heartbeat(notifier, config, sender, || std::future::ready(own_health::works(&ctx))).await;
     }));
+}
+
+/// A process may lead before it has read the cluster. A reconciler would then take what is not listed yet for missing.
+async fn run_after_first_sync(ctx: Arc<Context>, stop: CancellationToken, reconciler: impl Future<Output = ()>) {
+    if stop.run_until_cancelled(ctx.known.first_sync.wait()).await.is_some() {
+        reconciler.await;
+    }
 }
 
 /// The address of the API server, if its URL has an IP address: probes must not reach it.

@@ -22,15 +22,9 @@ fn answer(scenario: &Scenario, remediation: &Value, approver: &str, reject: bool
             "remediation": {"name": name(remediation), "uid": remediation["metadata"]["uid"]}}}));
 }
 
-/// Requests the preset's restart of `POD`, as `mainstay request` does, and waits for its end.
+/// Requests a restart of `POD`, and waits for its end.
 async fn request_restart(scenario: &Scenario, request: &str, network: &str) -> mainstay_apiserver::Object {
-    let policy = scenario.get("nodehealthpolicies", FULL_NODES)["metadata"].clone();
-    scenario.fleet.create(json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeRemediation",
-        "metadata": {"name": request, "namespace": NAMESPACE},
-        "spec": {"network": network, "attempt": 1, "requestedBy": "dora",
-            "policy": {"name": FULL_NODES, "uid": policy["uid"], "generation": policy["generation"]},
-            "target": {"slot": POD, "pod": POD, "uid": scenario.pod(POD)["metadata"]["uid"]},
-            "action": {"restart": {"method": "Eviction", "within": "10m", "clear": "10s"}}}}));
+    scenario.request_restart(POD, request, network);
     let ended = || Some(scenario.get("noderemediations", request)).filter(|found| has_ended(found));
     scenario.wait_for("the end of a request", ended).await
 }

@@ -13,6 +13,7 @@ mod interrupted_failover;
 mod interrupted_restart;
 mod invalid_answers;
 mod jobs;
+mod late_lists;
 mod leaders;
 mod learned_settings;
 mod learned_state;

@@ -10,7 +10,7 @@ use mainstay_demo::{
     virtual_time::{ApiRequest, Interference, Replica},
 };
 use mainstay_test_support::{
-    fleet::{Fleet, policy, stateful_set},
+    fleet::{Fleet, NAMESPACE, policy, stateful_set},
     repository,
 };
 use serde_json::{Value, json};
@@ -212,6 +212,17 @@ impl Scenario {
 
     pub async fn edit_policy(&self, policy: &str, fields: &Value) {
         self.patch(&format!("{POLICIES}/{policy}"), &json!({"spec": fields})).await;
+    }
+
+    /// Requests the preset's restart of a full node, as `mainstay request` does.
+    pub fn request_restart(&self, pod: &str, request: &str, network: &str) {
+        let policy = self.get("nodehealthpolicies", FULL_NODES)["metadata"].clone();
+        self.fleet.create(json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeRemediation",
+            "metadata": {"name": request, "namespace": NAMESPACE},
+            "spec": {"network": network, "attempt": 1, "requestedBy": "dora",
+                "policy": {"name": FULL_NODES, "uid": policy["uid"], "generation": policy["generation"]},
+                "target": {"slot": pod, "pod": pod, "uid": self.pod(pod)["metadata"]["uid"]},
+                "action": {"restart": {"method": "Eviction", "within": "10m", "clear": "10s"}}}}));
     }
 
     pub async fn delete(&self, path: &str) {

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
     health::{Finding, HealthState},
     plan::{self, Blocked, Decision, Guard, Outlook, Step},
-    policy::Policy,
+    policy::{Policy, validate, validate_network},
     signal::Now,
 };
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
@@ -21,7 +22,10 @@ use super::{
     conditions::{NewCondition, condition, listed, time},
     forecasts, limitations, outages, refresh, repairs, rollouts, show, try_to_show, unnoticed,
 };
-use crate::controller::{context::Context, ports};
+use crate::controller::{
+    context::{Context, Stores},
+    ports,
+};
 
 /// Maximum number of listed targets; the counts include the others.
 const MOST_TARGETS: usize = 32;
@@ -195,7 +199,8 @@ pub async fn policy(
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
-    let (firing, over) = subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &known.conditions, now);
+    let (firing, over) =
+        subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &list_alerted_conditions(object), now);
     let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
     alerts::of_policy(ctx, snapshot, journal, standing, &reviewed.accounts, now).await;
     let written_at = ctx.known.written_at().get(&Key::of(policy)).copied();
@@ -368,10 +373,7 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
 pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let meta = &object.metadata;
     let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
-    let (networks, excluded) = {
-        let fleet = ctx.fleet();
-        (fleet.networks(), fleet.excluded(&Key { namespace: namespace.clone(), name }).cloned())
-    };
+    let excluded = ctx.fleet().excluded(&Key { namespace: namespace.clone(), name }).cloned();
     let known = object.status.clone().unwrap_or_default();
     let shown = |reported: NewCondition| condition(&known.conditions, reported, meta.generation, now.wall);
     let mut conditions = Vec::new();
@@ -399,8 +401,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
             });
         }
     } else {
-        let network = networks.into_iter().find(|network| network.name == object.spec.network);
-        let Some(why) = problem(object, network.map(|network| network.family)) else { return };
+        let Some(why) = find_problem(&ctx.stores, object) else { return };
         conditions.push(NewCondition {
             kind: ConditionType::Ready,
             holds: Some(false),
@@ -427,7 +428,12 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
             super::timestamp(now.wall),
         );
     } else if excluded.is_some() || is_allowed {
-        let alerts = Subject::of_policy(object).alerts(&alert_texts::POLICY, &conditions, &known.conditions, now);
+        let alerts = Subject::of_policy(object).alerts(
+            &alert_texts::POLICY,
+            &conditions,
+            &list_alerted_conditions(object),
+            now,
+        );
         // Without memory or valid rules, it is unknown whether an alert about a target is over.
         let unknown = matches!(excluded, None | Some(Excluded::NoMemory { .. }));
         let owner = alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default());
@@ -442,13 +448,25 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;
 }
 
-/// Why a stored policy is invalid, if it is.
-fn problem(object: &NodeHealthPolicy, network: Option<mainstay_resources::Family>) -> Option<String> {
-    let Some(family) = network else {
-        return Some(format!(
-            "network {} does not exist or is invalid: create it, or write the name of one that does",
-            object.spec.network
-        ));
-    };
-    mainstay_core::policy::validate(object, family).err().map(|problem| problem.to_string())
+/// Why a stored policy is invalid, if it is known to be. By the caches: the fleet state takes over a new network later.
+fn find_problem(stores: &Stores, object: &NodeHealthPolicy) -> Option<String> {
+    let name = &object.spec.network;
+    if stores.lacks_network(name) {
+        return Some(describe_missing_network(name));
+    }
+    match stores.networks.get("", name).and_then(|network| validate_network(&network).ok()) {
+        Some(network) => validate(object, network.family).err().map(|problem| problem.to_string()),
+        None => stores.networks.is_ready().then(|| format!("network {name} is invalid: its status says why")),
+    }
+}
+
+fn describe_missing_network(name: &str) -> String {
+    format!("network {name} does not exist: create it, or write the name of one that does")
+}
+
+/// The conditions of a stored policy that may have had an alert. One without a network has none, and so no alert to end.
+fn list_alerted_conditions(object: &NodeHealthPolicy) -> Vec<Condition> {
+    let without_alert = describe_missing_network(&object.spec.network);
+    let conditions = object.status.iter().flat_map(|status| &status.conditions);
+    conditions.filter(|condition| condition.message != without_alert).cloned().collect()
 }
