@@ -7,6 +7,7 @@ use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
 use super::{
     Fleet, GroupView, Inspection, Key, NetworkEntry, Peers, PodView, PolicyEntry, Rollout, TargetEntry,
     UpgradeFacts, attesting::awaits_first_attestation, seen::sync, slot_of,
+    validators::has_stopped_answering_and_signing,
 };
 use crate::{
     cause::LoggedCause,
@@ -382,7 +383,7 @@ fn target_facts(
         Some(pace)
     } else if fleet.fails_only_to_answer(entry, target, now) {
         Some(Pace::Signs)
-    } else if policy.serves_clients()
+    } else if (policy.serves_clients() || has_stopped_answering_and_signing(policy, target, now))
         && target.state.health().kind == HealthState::Unhealthy
         && !syncing
         && !target.state.health().findings.iter().any(lags)

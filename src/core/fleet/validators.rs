@@ -3,8 +3,8 @@
 use super::{Fleet, Key, PolicyEntry, TargetEntry, TargetKey, Touched, missing_work, slot_of};
 use crate::{
     health::Finding,
-    policy::{Source, SourceKind},
-    signal::{Mono, Poll, Signal, Unknown, Value},
+    policy::{Policy, Source, SourceKind, Trigger},
+    signal::{Fault, Mono, Poll, Signal, Unknown, Value},
 };
 
 #[cfg(test)]
@@ -14,6 +14,16 @@ mod tests;
 const AFTER_SOURCES: u8 = u8::MAX - 1;
 /// Vote accounts and liveness rank before them, because those have only the validator's own view.
 const BEFORE_SOURCES: u8 = 0;
+
+/// Whether a validator misses blocks, and has given no answer for as long as its rule allows misses. Its breaches may be
+/// much older, from a time in which it answered or signed now and then.
+pub(super) fn has_stopped_answering_and_signing(policy: &Policy, target: &TargetEntry, now: Mono) -> bool {
+    let Some(answered_at) = target.answers.last else { return false };
+    let misses = target.state.health().firing().filter(|finding| finding.signal == Some(Signal::LastSignedAge));
+    let mut rules = misses.filter_map(|finding| policy.rules.iter().find(|rule| rule.name == finding.rule));
+    target.state.latest_values.fault == Some(Fault::Hung)
+        && rules.any(|rule| matches!(rule.trigger, Trigger::For(hold) if now.since(answered_at) >= hold))
+}
 
 impl PolicyEntry {
     /// Gives a target its `last_signed_age`. Without duties or answers it has none, and is judged by its own sources.

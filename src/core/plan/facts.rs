@@ -478,7 +478,8 @@ pub enum Pace {
     FallsBehind(Mono),
     /// It answers, and is stuck at a block that was slow for the whole network.
     HeavyBlock,
-    /// It serves clients and keeps up with the chain, so a rising head is no sync that a restart would discard.
+    /// It keeps up with the chain and serves clients, or did keep up until it hung as a validator. So a rise of its head is
+    /// no sync that a restart would discard.
     InStep,
     /// Its answers are late or missing, and other nodes see that it signs.
     Signs,

@@ -185,6 +185,21 @@ fn validator_that_signs_is_paged_and_not_restarted_for_a_slow_rpc() {
     }
 }
 
+/// Those answers show a rising head, which is no sync.
+#[test]
+fn validator_that_hangs_again_after_a_few_answers_is_restarted_as_soon_as_any_other() {
+    let slow = "{fault: {slow: {latency: 5s}}, at: 1s, lasts: 5m}";
+    let misses = "{fault: missesDuties, at: 255s, endedBy: [restart]}, {fault: hung, at: 255s, lasts: 40s}";
+    for (family, before, within) in [("CometBFT", slow, 75), ("Solana", slow, 120), ("CometBFT", misses, 80)] {
+        run_keeping_the_promises(&format!(
+            "network: {{family: {family}, references: 3}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{before}, {{fault: hung, at: 305s, endedBy: [restart]}}],
+             expect: repair, causes: [Hung], within: {{restart: {}s}}, for: 30m",
+            305 + within
+        ));
+    }
+}
+
 const DECLARES_A_KEY: &str =
     "telemetry: [{name: rpc, scrape: {port: 5064, reads: EthereumValidator}, validators: ['0']}]";
 
