@@ -12,6 +12,9 @@ use super::{back_off::choose_pause, context::Context, observation::wake};
 
 const LONGEST_POLL: Duration = Duration::from_secs(5);
 const LONGEST_INTERVAL: Duration = Duration::from_secs(30);
+/// A rule keeps its breach for this long while the network's head is unknown: three polls of the presets. An earlier pause
+/// would turn a few refusals into a gap after which the wait for a restart begins again.
+const BRIDGED_GAP: Duration = Duration::from_secs(15);
 
 /// Runs until it is cancelled.
 pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Reference, asks: Asks) {
@@ -27,7 +30,8 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
     let Some(source) = source else { return };
     let shared = SharedAnswers::new(network.block_time);
     let mut source = source.schedule(Demand { shared, is_reference: true, ..Demand::default() });
-    let mut refusals = 0;
+    let mut refusals: u32 = 0;
+    let bridged_refusals = u32::try_from(BRIDGED_GAP.as_millis() / every.as_millis()).unwrap_or(0);
     loop {
         let heights = Arc::clone(&asks.borrow());
         let poll = source.poll(ctx.clock.as_ref(), &heights).await;
@@ -38,7 +42,7 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
         let waited = || Duration::from_millis(ctx.clock.mono().since(polled_at));
         let is_refused = matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(_))));
         refusals = if is_refused { refusals + 1 } else { 0 };
-        tokio::time::sleep(choose_pause(every, refusals)).await;
+        tokio::time::sleep(choose_pause(every, refusals.saturating_sub(bridged_refusals))).await;
         while !ctx.leads() && waited() + every / 2 < without_lead {
             tokio::time::sleep(every).await;
         }

@@ -28,6 +28,18 @@ fn lone_node_that_stalls_at_the_end_of_a_rate_limit_of_its_reference_is_restarte
 }
 
 #[test]
+fn lone_node_that_stalls_is_restarted_within_220_seconds_while_its_references_refuse_half_of_the_requests() {
+    for second in [60, 67, 75, 84] {
+        run_keeping_the_promises(&format!(
+            "network: {{references: 3}}, workloads: [{{name: n}}], expect: repair, within: {{restart: {}s}}, for: 12m,
+             events: [{{fault: {{errors: {{http: 429}}}}, requests: 50, targets: [references]}},
+                      {{fault: stalled, at: {second}s, endedBy: [restart]}}]",
+            second + 220
+        ));
+    }
+}
+
+#[test]
 fn stalled_majority_without_block_times_or_references_is_restarted() {
     let report = run_keeping_the_promises(
         "network: {family: Substrate}, workloads: [{name: nodes, pods: 3}],
