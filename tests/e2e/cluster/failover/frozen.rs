@@ -1,8 +1,8 @@
 //! Freezes processes like a machine that is paused: they notice nothing, and continue later.
 
-use std::{fs, thread, time::Duration};
+use std::{cmp::Reverse, fs, process::Command, thread, time::Duration};
 
-use mainstay_test_support::cluster::control::{component_pid, now, signal};
+use mainstay_test_support::cluster::control::{component_pid, now, signal, wait_for};
 
 use super::group::Group;
 
@@ -35,13 +35,29 @@ impl Frozen {
     pub fn container(group: &Group, member: &str, container: &str) -> Self {
         let cgroup = |pid: u32| fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
         let own = cgroup(group.pid(member, container));
-        let mut pids: Vec<_> = processes().filter(|pid| cgroup(*pid) == own).collect();
-        assert!(pids.len() > 1, "{pids:?} in {own}");
-        pids.sort_unstable_by(|one, other| other.cmp(one));
-        for pid in &pids {
-            signal(*pid, "STOP").expect("a signal");
+        let frozen = Self::all_listed(|| processes().filter(|pid| cgroup(*pid) == own).collect());
+        assert!(frozen.0.len() > 1, "{:?} in {own}", frozen.0);
+        frozen
+    }
+
+    /// Lists again until no process is new, because a script starts and ends children until it is frozen itself.
+    fn all_listed(mut list_processes: impl FnMut() -> Vec<u32>) -> Self {
+        let mut frozen = Self(Vec::new());
+        loop {
+            let mut running = list_processes();
+            running.retain(|pid| !frozen.0.contains(pid));
+            if running.is_empty() {
+                frozen.0.sort_unstable_by_key(|pid| Reverse(*pid));
+                return frozen;
+            }
+            running.sort_unstable_by_key(|pid| Reverse(*pid));
+            for pid in running {
+                match signal(pid, "STOP") {
+                    Ok(()) => frozen.0.push(pid),
+                    Err(error) => assert!(processes().all(|other| other != pid), "{error}"),
+                }
+            }
         }
-        Self(pids)
     }
 
     /// Resumes them, and returns the time (Unix milliseconds).
@@ -77,4 +93,24 @@ pub fn processes() -> impl Iterator<Item = u32> {
 /// Lets a fault last for this time, because the scenario is about its length. No result may be awaited like this.
 pub fn keep_fault(seconds: u64) {
     thread::sleep(Duration::from_secs(seconds));
+}
+
+#[test]
+#[ignore = "needs Linux and the program kill"]
+fn processes_may_end_and_start_while_a_container_is_being_frozen() {
+    let [mut script, mut ended, mut started] =
+        ["60", "0", "60"].map(|seconds| Command::new("sleep").arg(seconds).spawn().expect("a process"));
+    ended.wait().expect("its end");
+    let mut first_list = Some(vec![script.id(), ended.id()]);
+
+    let frozen = Frozen::all_listed(|| first_list.take().unwrap_or_else(|| vec![script.id(), started.id()]));
+
+    for pid in [script.id(), started.id()] {
+        let read_status = || fs::read_to_string(format!("/proc/{pid}/status")).expect("a status");
+        wait_for("the process to stop", || read_status().contains("T (stopped)").then_some(()));
+    }
+    frozen.kill();
+    for process in [&mut script, &mut started] {
+        process.wait().expect("its end");
+    }
 }
