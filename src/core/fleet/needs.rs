@@ -8,7 +8,9 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, missing_work, optimism, seen::sync, slot_of};
+use super::{
+    Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, missing_work, optimism, seen::sync, slot_of,
+};
 use crate::{
     health::{Finding, HealthState},
     plan::Dependency,
@@ -229,6 +231,29 @@ impl<'a> Partners<'a> {
             (true, _) if self.entry.policy.role == Role::Signer => self.find_idle_validator(target, link),
             _ => None,
         })
+    }
+
+    /// By network, when its head last rose without the vote of an upstream that fails and no longer serves. Among few votes a
+    /// stalled one holds the head, so that the chain would seem halted to the clients that have to leave that node.
+    pub fn list_rises_without_failing_upstream(
+        &self,
+        networks: &BTreeMap<String, NetworkEntry>,
+    ) -> BTreeMap<&'a str, Mono> {
+        let mut rises = BTreeMap::<&str, Mono>::new();
+        for link in self.links.iter().filter(|link| !link.is_reverse && link.matching == Matching::Serving) {
+            let name = &link.other.policy.network;
+            let Some(network) = networks.get(name) else { continue };
+            let upstreams = link.other.targets.values().map(|target| Member { entry: link.other, target });
+            for failing in upstreams.filter(|of| !of.target.pod.is_serving() && of.is_failing()) {
+                if let Some(head) =
+                    network.chain.view_without_blocks(&failing.target.voter, self.now.mono).reference
+                {
+                    let latest = rises.entry(name).or_default();
+                    *latest = head.risen_at.max(*latest);
+                }
+            }
+        }
+        rises
     }
 
     /// Some unless one of the partners works, and has for long enough.

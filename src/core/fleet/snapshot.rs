@@ -206,6 +206,7 @@ impl Fleet {
         sorted.sort_by_key(|(name, _)| *name);
         let any_cut_off = sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let partners = self.partners(entry, journal, at);
+        let rises = partners.list_rises_without_failing_upstream(&self.networks);
         let targets = sorted
             .into_iter()
             .map(|(_, target)| (target, self.upgrade_facts((entry, target), network, journal, at)))
@@ -224,9 +225,9 @@ impl Fleet {
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 live: cached(&target.pod, server),
-                chain: chain_facts(self, network, entry, target, &upgrade, now),
+                chain: chain_facts(self, network, entry, target, &upgrade, &rises, now),
                 upgrade,
-                joined: joined(&self.networks, &entry.policy, target, now),
+                joined: joined(&self.networks, &entry.policy, target, &rises, now),
                 node: target.pod.node.clone().unwrap_or_default(),
                 claimed_by: target.rivals.acting.clone(),
                 zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
@@ -303,6 +304,7 @@ fn chain_facts(
     entry: &PolicyEntry,
     target: &TargetEntry,
     upgrade: &UpgradeFacts,
+    rises: &BTreeMap<&str, Mono>,
     now: Mono,
 ) -> ChainFacts {
     let policy = &entry.policy;
@@ -314,7 +316,7 @@ fn chain_facts(
     let near = view.upgrade.filter(|upgrade| is_near(upgrade, head, network));
     ChainFacts {
         known: view.reference.is_some() && !stops_the_other_voter,
-        risen_at: view.reference.map_or(Mono(0), |head| head.risen_at),
+        risen_at: find_last_rise(view.reference, &policy.network, rises).unwrap_or_default(),
         patience: (5 * network.plan.block_time).max(3 * every).max(5_000),
         missed_upgrade: upgrade.stop.as_ref().filter(|_| near.is_none()).map(|stop| stop.evidence.clone()),
         upgrade: near.map(|upgrade| (upgrade.name, upgrade.height)),
@@ -325,11 +327,17 @@ fn chain_facts(
     }
 }
 
-/// The other networks that a policy depends on, as seen with all votes.
+/// `None` without a head. `rises`: by network, when the head rose without the vote of a failing upstream.
+fn find_last_rise(head: Option<ReferenceHead>, network: &str, rises: &BTreeMap<&str, Mono>) -> Option<Mono> {
+    Some(head?.risen_at.max(rises.get(network).copied().unwrap_or_default()))
+}
+
+/// The other networks that a policy depends on.
 fn joined(
     networks: &BTreeMap<String, NetworkEntry>,
     policy: &Policy,
     target: &TargetEntry,
+    rises: &BTreeMap<&str, Mono>,
     now: Mono,
 ) -> Vec<JoinedFacts> {
     // A rule may fire sooner than a halt is certain, so a block since its breach is required as well.
@@ -340,7 +348,8 @@ fn joined(
         JoinedFacts {
             network: name.clone(),
             known: head.is_some(),
-            moves: head.is_some_and(|head| now.since(head.risen_at) <= patience && Some(head.risen_at) > breach),
+            moves: find_last_rise(head, name, rises)
+                .is_some_and(|at| now.since(at) <= patience && Some(at) > breach),
             healing: false,
         }
     });

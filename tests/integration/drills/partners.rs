@@ -9,8 +9,12 @@ const FIRST: &str = "{statefulset.kubernetes.io/pod-name: nodes-0}";
 
 /// A relayer that uses the first of two nodes.
 fn with_upstream(settings: &str) -> String {
+    with_upstream_on(CHAIN, settings)
+}
+
+fn with_upstream_on(network: &str, settings: &str) -> String {
     format!(
-        "{CHAIN}, workloads: [
+        "{network}, workloads: [
          {{name: nodes, pods: 2, policy: {{remediation: {{switchUpstream: {{prefer: [{FIRST}]{settings}}}, restart: {{}}, page: {{}}}}}}}},
          {{name: relayer, role: Relayer, owner: Deployment, uses: nodes, policy: {{needs: [{{policy: nodes, match: Serving}}]}}}}]"
     )
@@ -33,6 +37,31 @@ fn relayer_works_through_another_node_within_a_minute() {
         assert!(times_of(&report, "relayer-0 works").iter().all(|at| *at <= 60), "{fault}: {report:#?}");
         assert_eq!(times_of(&report, "relayer-0 works").len(), 1, "{fault}: {report:#?}");
     }
+}
+
+/// Among so few votes the stalled node holds the network's head. Each second of a poll's interval is tried, because only a
+/// late switch finds that head old.
+#[test]
+fn relayer_leaves_a_stalled_node_within_a_minute_with_few_references() {
+    for (references, at) in (0..2).flat_map(|references| (10..15).map(move |at| (references, at))) {
+        let network = format!("network: {{family: CometBFT, blockTime: 2s, references: {references}}}");
+        let events =
+            format!("events: [{{fault: stalled, targets: [nodes-0], at: {at}s}}], expect: wait, for: 80s");
+        let report = run(&format!("{}, {events}", with_upstream_on(&network, "")));
+        let [switched] = times_of(&report, "switches from nodes-0")[..] else { panic!("{report:#?}") };
+        let [restarted] = times_of(&report, "restarts relayer-0")[..] else { panic!("{report:#?}") };
+        assert!(restarted <= switched + 5, "{report:#?}");
+        assert!(matches!(times_of(&report, "relayer-0 works")[..], [..=60]), "{report:#?}");
+    }
+}
+
+#[test]
+fn relayer_that_has_to_leave_its_node_waits_for_the_end_of_a_halt() {
+    let network = "network: {family: CometBFT, blockTime: 2s, references: 1}";
+    let events = "events: [{fault: chainHalt, lasts: 60s}, {fault: hung, targets: [nodes-0], at: 10s}]";
+    let report = run(&format!("{}, {events}, expect: wait, for: 90s", with_upstream_on(network, "")));
+    assert!(matches!(times_of(&report, "switches from nodes-0")[..], [..40]), "{report:#?}");
+    assert!(matches!(times_of(&report, "restarts relayer-0")[..], [60..=75]), "{report:#?}");
 }
 
 #[test]

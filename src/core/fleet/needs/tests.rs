@@ -139,3 +139,33 @@ fn policy_cannot_need_itself() {
     let problem = crate::policy::validate(&serde_json::from_value(object).unwrap(), Family::CometBFT).unwrap_err();
     assert_eq!(problem.place, "spec.needs[p]");
 }
+
+#[test]
+fn stalled_upstream_does_not_hide_the_blocks_of_either_chain_from_its_relayer() {
+    for (own, joined) in [("net", "other"), ("other", "net")] {
+        for (next_upstream, moves) in [(State::Works, true), (State::Stands, false)] {
+            let relayer = json!({"role": "Relayer", "network": own, "joins": [joined],
+                "selector": {"matchLabels": {"app": "relayer"}}, "needs": [{"policy": "nodes", "match": "Serving"}]});
+            let nodes = json!({"remediation": {"switchUpstream": {}}});
+            let mut fleet = Fleet::default();
+            fleet.sync(
+                vec![network("net", "CometBFT", &["n"]), network("other", "CometBFT", &["n"])],
+                vec![policy("relayer", Family::CometBFT, &relayer), policy("nodes", Family::CometBFT, &nodes)],
+                &[pod("n", "relayer", "relayer"), pod("n", "former", "x"), pod("n", "next", "x")],
+                at(0).mono,
+                at(0).mono,
+            );
+            for second in (0..=END).step_by(5) {
+                for (uid, state) in [("former", State::Stands), ("next", next_upstream)] {
+                    let target = TargetKey { policy: key("nodes"), uid: uid.into() };
+                    fleet.file(&target, "rpc", &poll(state, second), at(second).mono);
+                }
+                fleet.tick(at(second).mono);
+            }
+            let snapshot = fleet.snapshot_with_journal(&key("relayer"), &[], at(END)).unwrap();
+            let (chain, other_chain) = (&snapshot.targets[0].chain, &snapshot.targets[0].joined[0]);
+            let own_chain_moves = at(END).mono.since(chain.risen_at) <= chain.patience;
+            assert_eq!((own_chain_moves, other_chain.moves), (moves && own == "net", moves && joined == "net"));
+        }
+    }
+}
