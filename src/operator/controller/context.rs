@@ -133,6 +133,17 @@ impl Stores {
         }
     }
 
+    /// The plural of a kind that every repair needs, and whose first list has not arrived.
+    pub fn find_unlisted_kind(&self) -> Option<&str> {
+        let caches = [
+            (self.networks.kind(), self.networks.is_ready()),
+            (self.policies.kind(), self.policies.is_ready()),
+            (self.remediations.kind(), self.remediations.is_ready()),
+            (self.pods.kind(), self.pods.is_ready()),
+        ];
+        caches.into_iter().find_map(|(kind, is_listed)| (!is_listed).then_some(kind))
+    }
+
     /// What the first cache that is not live waits for; `None` when all are live.
     pub fn waiting(&self) -> Option<String> {
         let states = [self.networks.state(), self.policies.state(), self.remediations.state(), self.pods.state()];

@@ -15,6 +15,9 @@ pub fn works(ctx: &Context) -> Result<(), String> {
     if !ctx.own_facts().schema_current {
         return Err("the CRDs are not read yet (see /readyz), or older than this operator (upgrade them)".into());
     }
+    if let Some(kind) = ctx.stores.find_unlisted_kind() {
+        return Err(format!("the {kind} are not listed yet: /readyz says why"));
+    }
     let age = ctx.own_facts().cache_age;
     if age > 120_000 {
         return Err(format!("the pod cache was not updated for {} s", age / 1000));

@@ -1,11 +1,11 @@
 //! An object that an operator has not read yet is not missing: it may lead before its first lists have arrived.
 
 use axum::body::Bytes;
-use http::{Method, Request};
+use http::{Method, Request, StatusCode};
 use mainstay_demo::virtual_time::Interference;
 use mainstay_test_support::fleet::{NAMESPACE, NETWORK, stateful_set};
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::scenario::{
     FULL_NODES, MINUTE, SECOND, SEVERAL_EVALUATIONS, Scenario, WARM_UP, condition, has_ended, outcome, policy_with,
@@ -102,6 +102,22 @@ async fn policy_is_not_invalid_while_networks_cannot_be_listed() {
     scenario.start_operator().intercept(|request| is_list_of("networks", request).then_some(Interference::Refuse));
     sleep(SEVERAL_EVALUATIONS).await;
     assert_eq!(find_written(&scenario, "Invalid", "True"), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heartbeat_stops_until_every_kind_that_repairs_need_is_listed() {
+    for kind in ["networks", "nodehealthpolicies", "noderemediations", "pods"] {
+        let mut scenario = Scenario::empty();
+        let refused_until = Instant::now() + MINUTE;
+        let operator = scenario.start_operator();
+        operator.intercept(move |request| {
+            (is_list_of(kind, request) && Instant::now() < refused_until).then_some(Interference::Refuse)
+        });
+        for expected in [StatusCode::SERVICE_UNAVAILABLE, StatusCode::OK] {
+            sleep(MINUTE).await;
+            assert_eq!(operator.get("/heartbeat").await.expect("an answer").0, expected, "{kind}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
