@@ -190,12 +190,15 @@ fn validator_that_signs_is_paged_and_not_restarted_for_a_slow_rpc() {
 fn validator_that_hangs_again_after_a_few_answers_is_restarted_as_soon_as_any_other() {
     let slow = "{fault: {slow: {latency: 5s}}, at: 1s, lasts: 5m}";
     let misses = "{fault: missesDuties, at: 255s, endedBy: [restart]}, {fault: hung, at: 255s, lasts: 40s}";
-    for (family, before, within) in [("CometBFT", slow, 75), ("Solana", slow, 120), ("CometBFT", misses, 80)] {
+    // A drill counts from its first fault.
+    for (family, before, hangs_after, within) in
+        [("CometBFT", slow, 304, 75), ("Solana", slow, 304, 120), ("CometBFT", misses, 50, 80)]
+    {
         run_keeping_the_promises(&format!(
             "network: {{family: {family}, references: 3}}, workloads: [{{name: signer, role: Validator}}],
              events: [{before}, {{fault: hung, at: 305s, endedBy: [restart]}}],
              expect: repair, causes: [Hung], within: {{restart: {}s}}, for: 30m",
-            305 + within
+            hangs_after + within
         ));
     }
 }
