@@ -36,8 +36,8 @@ fn read(beacon: &str, path: &str) -> Value {
     get_json((beacon, API), &format!("/eth/v1/{path}"))["data"].clone()
 }
 
-/// Starts `first-0` and `second-0` as peers, and returns the address of the second.
-fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> String {
+/// Starts `first-0` and `second-0` as peers, and returns their addresses.
+fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> [String; 2] {
     let args = format!(
         "dev --genesisTime {genesis} --discv5=false --rest.address 0.0.0.0 --rest.port {API} --rest.namespace * \
          --subscribeAllSubnets"
@@ -59,7 +59,13 @@ fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> String {
     let answer =
         tokio::runtime::Runtime::new().expect("a runtime").block_on(async { http().post(url).send().await });
     answer.and_then(reqwest::Response::error_for_status).expect("a connection between the two");
-    second
+    [first, second]
+}
+
+fn follows_chain(beacon: &str) -> bool {
+    let status = read(beacon, "node/syncing");
+    let slots = |field: &str| status[field].as_str()?.parse::<u64>().ok();
+    status["is_syncing"] == false && slots("head_slot") > Some(2) && slots("sync_distance") == Some(0)
 }
 
 /// Waits until a block has an attestation of the client for a slot that has not begun yet. Returns the time.
@@ -84,12 +90,11 @@ fn wait_for_attestation(beacon: &str, genesis: i64) -> i64 {
 fn validator_client_whose_beacon_node_dies_attests_through_another() {
     let scenario = Scenario::without_chain("lodestar", &[]);
     let (namespace, genesis) = (&scenario.namespace, now() / 1000 + 70);
-    let second = start_beacon_nodes(&scenario, genesis);
+    let [first, second] = start_beacon_nodes(&scenario, genesis);
     let root = &read(&second, "beacon/genesis")["genesis_validators_root"];
     let steps = json!({"remediation": {"switchUpstream": {"prefer": [{"name": "first"}]}, "restart": {}}});
-    wait_for("the first blocks", || {
-        read(&second, "node/syncing")["head_slot"].as_str()?.parse().ok().filter(|slot: &u64| *slot > 2)
-    });
+    // While the preferred node still syncs, the other becomes the upstream, and stays it for an hour.
+    wait_for("both beacon nodes at the head", || (follows_chain(&first) && follows_chain(&second)).then_some(()));
     scenario.apply(vec![
         json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": namespace},
             "spec": {"family": "EthereumConsensus", "chainId": root, "blockTime": format!("{SLOT_SECONDS}s"),
