@@ -1,4 +1,4 @@
-//! Requests to one endpoint under a common deadline, and the errors of unusable answers.
+//! Requests to one endpoint within a time limit, and the errors of unusable answers.
 
 use std::time::Duration;
 
@@ -10,10 +10,12 @@ use serde::{
 };
 use serde_json::{Value as Json, json};
 
+use super::time_limit::{TimeLimit, TimeoutOf};
+
 /// The largest answer with a long list (bytes).
 const LIST_CAP: usize = 16 * BODY_CAP;
 
-/// A base URL, and how long one poll may take.
+/// A base URL, and the timeout of its requests.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
     client: Client,
@@ -25,7 +27,7 @@ pub struct Endpoint {
 pub(super) struct Session<'a> {
     client: Client,
     base: &'a str,
-    deadline: Deadline,
+    pub limit: TimeLimit,
 }
 
 /// Why there is no usable answer.
@@ -37,7 +39,7 @@ pub(super) enum AskError {
 }
 
 impl Endpoint {
-    /// `base` has no trailing slash. All requests of a poll together take at most `timeout`.
+    /// `base` has no trailing slash.
     ///
     /// An endpoint with a forbidden address is never contacted, but reports the reason at every poll; otherwise its readings
     /// would stay at "not observed yet".
@@ -50,15 +52,18 @@ impl Endpoint {
     }
 
     pub(super) fn session(&self) -> Result<Session<'_>, Unknown> {
+        self.session_with(TimeoutOf::AllRequests)
+    }
+
+    pub(super) fn session_with(&self, timeout_of: TimeoutOf) -> Result<Session<'_>, Unknown> {
         let base = self.base.as_ref().map_err(Clone::clone)?;
-        Ok(Session { client: self.client.for_one_poll(), base, deadline: Deadline::within(self.timeout) })
+        Ok(Session { client: self.client.for_one_poll(), base, limit: TimeLimit::new(self.timeout, timeout_of) })
     }
 }
 
 impl Session<'_> {
-    /// Whether at least half of the time is left.
-    pub fn has_half(&self) -> bool {
-        self.deadline.has_half()
+    fn begin_request(&self) -> Result<Deadline, AskError> {
+        self.limit.begin_request().map_err(AskError::Failed)
     }
 
     /// The answer to a GET, whatever its status.
@@ -69,7 +74,7 @@ impl Session<'_> {
     /// The same for an answer of up to `cap` bytes.
     pub async fn fetch_up_to(&self, path: &str, cap: usize) -> Result<Answer, AskError> {
         let url = format!("{}{path}", self.base);
-        self.client.get(&url, self.deadline, cap).await.map_err(AskError::Failed)
+        self.client.get(&url, self.begin_request()?, cap).await.map_err(AskError::Failed)
     }
 
     /// The same with a header that is no secret.
@@ -82,7 +87,7 @@ impl Session<'_> {
         let mut headers = http::HeaderMap::new();
         headers.insert(name, http::HeaderValue::from_static(value));
         let url = format!("{}{path}", self.base);
-        self.client.get_as(&url, &headers, self.deadline, BODY_CAP).await.map_err(AskError::Failed)
+        self.client.get_as(&url, &headers, self.begin_request()?, BODY_CAP).await.map_err(AskError::Failed)
     }
 
     /// The answer to a GET of nested JSON objects, for the sake of `field`. A large one ends before the later field `list`.
@@ -92,7 +97,7 @@ impl Session<'_> {
         let is_enough = |body: &[u8]| find(body, &key).is_some_and(|at| find(&body[..at], &field).is_some());
         let mut answer = self
             .client
-            .get_beginning(&url, self.deadline, LIST_CAP, &is_enough)
+            .get_beginning(&url, self.begin_request()?, LIST_CAP, &is_enough)
             .await
             .map_err(AskError::Failed)?;
         let body = &mut answer.body;
@@ -119,7 +124,9 @@ impl Session<'_> {
     /// The same for a POST.
     pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &Json) -> Result<T, AskError> {
         let url = format!("{}{path}", self.base);
-        document_of(&self.client.post(&url, body, self.deadline, BODY_CAP).await.map_err(AskError::Failed)?)
+        document_of(
+            &self.client.post(&url, body, self.begin_request()?, BODY_CAP).await.map_err(AskError::Failed)?,
+        )
     }
 
     /// The result of a JSON-RPC 2.0 call, and its latency.
@@ -139,7 +146,7 @@ impl Session<'_> {
         cap: usize,
     ) -> Result<(T, Duration), AskError> {
         let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let answer = self.client.post(self.base, &question, self.deadline, cap).await;
+        let answer = self.client.post(self.base, &question, self.begin_request()?, cap).await;
         let Answer { status, body, latency } = answer.map_err(AskError::Failed)?;
         // Some servers send RPC errors with an HTTP error status; the RPC error says more.
         match outcome(&body) {

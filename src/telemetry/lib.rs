@@ -38,6 +38,7 @@ mod source;
 mod substrate;
 mod support;
 mod syncing;
+mod time_limit;
 mod validators;
 mod vote_accounts;
 pub mod witness;

@@ -8,6 +8,7 @@ use mainstay_net::{Clock, Failure};
 use super::{
     ask::AskError,
     schedule::{AskedOf, Question, Schedule},
+    time_limit::TimeLimit,
 };
 
 /// The result of one poll while it is built.
@@ -20,6 +21,7 @@ pub(super) struct Report<'a> {
     pub reported: Reported,
     /// Without one, every question is asked.
     schedule: Option<&'a mut Schedule>,
+    limit: Option<&'a TimeLimit>,
     /// The questions that came up, and whether each was asked.
     questions: Vec<(&'static Question, bool)>,
 }
@@ -36,12 +38,13 @@ impl<'a> Report<'a> {
             values: Vec::with_capacity(signals.len()),
             reported: Reported::default(),
             schedule: None,
+            limit: None,
             questions: Vec::new(),
         }
     }
 
-    pub fn following(self, schedule: Option<&'a mut Schedule>) -> Self {
-        Self { schedule, ..self }
+    pub fn following(self, schedule: Option<&'a mut Schedule>, limit: &'a TimeLimit) -> Self {
+        Self { schedule, limit: Some(limit), ..self }
     }
 
     /// Whether this poll asks the question. If not, it repeats the last answer.
@@ -92,6 +95,9 @@ impl<'a> Report<'a> {
         self.observed_at = self.clock.mono();
         self.set(Signal::Reachable, Value::Whole(1));
         self.set(Signal::RpcLatency, micros(latency));
+        if let Some(limit) = self.limit {
+            limit.note_answer();
+        }
     }
 
     /// Dates all values by now.
@@ -167,6 +173,7 @@ impl<'a> Report<'a> {
                 &poll,
                 questions.into_iter().filter_map(|(question, is_asked)| is_asked.then_some(question)),
             );
+            schedule.note_time(&poll, self.limit.is_some_and(TimeLimit::has_run_out));
         }
         poll
     }

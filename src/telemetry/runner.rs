@@ -80,7 +80,8 @@ pub struct Probe<K, S> {
     /// Its namespace.
     pub share: String,
     pub every: Duration,
-    /// Whether a failed poll is repeated at once, for a few intervals after the last answer.
+    /// Whether a failed poll is repeated at once, for a few intervals after the last answer. Such a probe also makes up for a
+    /// tick that a long poll has skipped.
     pub repeats_failures: bool,
     /// Heights at which the source reports its block.
     pub asks: Asks,
@@ -159,7 +160,7 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                         let poll = guarded(&mut probe.source, clock.as_ref(), &asks).await;
                         drop(permit);
                         slow = begun.elapsed() > SLOW;
-                        repetition.note(&poll, every);
+                        repetition.note(&poll, every, clock.mono());
                         out.send((probe.key.clone(), poll)).await.is_ok()
                     });
                     if !polled.await {
@@ -188,9 +189,11 @@ struct Repetition {
 }
 
 impl Repetition {
-    fn note(&mut self, poll: &Poll, every: u64) {
+    fn note(&mut self, poll: &Poll, every: u64, now: Mono) {
         if poll.whole(Signal::Reachable) == Some(1) {
-            *self = Self { answered_at: Some(poll.asked_at), repeat_at: None };
+            // A long poll may have passed the next tick, and a hang of its node would be noticed an interval later.
+            let repeat_at = (now.since(poll.asked_at) > every / 2).then(|| poll.asked_at.plus(every));
+            *self = Self { answered_at: Some(poll.asked_at), repeat_at };
         } else {
             let is_recent = |at: &Mono| poll.asked_at.since(*at) < every.saturating_mul(REPEAT_FOR);
             self.repeat_at = self.answered_at.filter(is_recent).map(|_| poll.asked_at.plus(REPEAT_EVERY));

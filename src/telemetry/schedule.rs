@@ -134,17 +134,33 @@ pub(crate) struct Schedule {
     had_trouble: bool,
     /// Since when all its polls have been late.
     late_since: Option<Mono>,
+    /// The time of the last poll, if the node was too slow for all its questions.
+    unfinished_at: Option<Mono>,
 }
 
 impl Schedule {
     pub fn new(demand: Demand) -> Self {
         let (is_overdue, has_jumped, had_trouble) = (false, false, false);
-        Self { demand, answers: Vec::new(), head: None, is_overdue, has_jumped, had_trouble, late_since: None }
+        Self {
+            demand,
+            answers: Vec::new(),
+            head: None,
+            is_overdue,
+            has_jumped,
+            had_trouble,
+            late_since: None,
+            unfinished_at: None,
+        }
     }
 
     /// See [`super::Source::note_delay`].
     pub fn note_delay(&mut self, delay: u64, now: Mono) {
         self.late_since = (delay >= LATE).then(|| self.late_since.unwrap_or(now));
+    }
+
+    /// Notes whether a poll has run out of time.
+    pub fn note_time(&mut self, poll: &Poll, has_run_out: bool) {
+        self.unfinished_at = has_run_out.then_some(poll.observed_at);
     }
 
     pub fn note_head(&mut self, head: u64, now: Mono) {
@@ -194,6 +210,10 @@ impl Schedule {
             return false;
         }
         let Some(last) = self.find(question) else { return true };
+        // The questions that were left out get their turn. After trouble, the chain has to be verified in any case.
+        if self.unfinished_at == Some(last.at) && !last.has_failed() && !self.had_trouble {
+            return false;
+        }
         let is_in_doubt = self.is_in_doubt() && question.asked_of != AskedOf::OneTarget;
         // Also once after a doubt, so that the values of a fault do not outlast it.
         let period = if last.was_in_doubt || last.has_failed() { scaled(question.in_doubt) } else { every };
@@ -301,6 +321,20 @@ mod tests {
                 is_due
             };
             assert_eq!((0..12).filter(|poll| fail(Mono(poll * 5_000))).count(), expected);
+        }
+    }
+
+    #[test]
+    fn answered_question_skips_one_poll_after_one_that_ran_out_of_time_unless_the_head_has_jumped() {
+        for (head, has_jumped) in [(2, false), (9_000, true)] {
+            let mut schedule = Schedule::new(demand());
+            schedule.demand.doubt.set(true);
+            assert!(poll(&mut schedule, &STATE, 1, 0) && poll(&mut schedule, &STATE, head, 5));
+            let poll_at = |second: u64| Poll { observed_at: Mono(second * 1000), ..Poll::default() };
+            schedule.note_time(&poll_at(5), true);
+            assert_eq!(poll(&mut schedule, &STATE, head, 10), has_jumped);
+            schedule.note_time(&poll_at(10), !has_jumped);
+            assert!(poll(&mut schedule, &STATE, head, 15));
         }
     }
 

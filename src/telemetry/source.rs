@@ -13,6 +13,7 @@ use super::{
     ask::{AskError, Endpoint, Session},
     report::Report,
     schedule::Schedule,
+    time_limit::TimeoutOf,
 };
 
 /// One data source of one target.
@@ -23,7 +24,7 @@ pub trait Source: Send {
     /// The poll that begins now has waited this long for its turn (milliseconds). It may then ask less.
     fn note_delay(&mut self, _delay: u64, _now: Mono) {}
 
-    /// Polls once. Never fails, and ends within the source's own timeout. `asks` are heights at which the nodes of a
+    /// Polls once. Never fails, and no request outlasts the source's timeout. `asks` are heights at which the nodes of a
     /// network are compared; a source that follows a chain reports its block at each of them once.
     fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> impl Future<Output = Poll> + Send;
 }
@@ -66,12 +67,12 @@ pub(super) async fn poll_node(
 ) -> Poll {
     let (signals, endpoint) = node.about();
     let endpoint = endpoint.clone();
-    let session = match endpoint.session() {
-        Ok(session) => session,
-        Err(why) => return Report::begin(signals, clock).unasked(&why),
-    };
     loop {
-        let mut report = Report::begin(signals, clock).following(schedule.as_deref_mut());
+        let session = match endpoint.session_with(TimeoutOf::EachRequest) {
+            Ok(session) => session,
+            Err(why) => return Report::begin(signals, clock).unasked(&why),
+        };
+        let mut report = Report::begin(signals, clock).following(schedule.as_deref_mut(), &session.limit);
         let poll = match node.ask(&session, &mut report, asks).await {
             Ok(()) => report.end(),
             Err(error) => {

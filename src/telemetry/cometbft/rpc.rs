@@ -156,7 +156,7 @@ impl CometBft {
     }
 
     async fn consensus(&mut self, session: &Session<'_>, signs: bool, report: &mut Report<'_>) {
-        let in_time = session.has_half();
+        let in_time = session.limit.has_half();
         let reported = self.reported(session, "/consensus_state", decode::round).await;
         // The RPC answers, but `/consensus_state` does not although there was time: consensus is blocked, most likely by a
         // signer that does not answer.

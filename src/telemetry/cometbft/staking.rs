@@ -97,7 +97,7 @@ impl Staking {
                 return Err(AskError::unsupported());
             };
             self.next = following;
-            if !session.has_half() {
+            if !session.limit.has_half() {
                 return Err(AskError::Unusable(Unknown::NotYet));
             }
         }

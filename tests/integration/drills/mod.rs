@@ -21,6 +21,7 @@ mod relayers;
 mod repairs;
 mod rollups;
 mod scenarios;
+mod slow_nodes;
 mod upgrades;
 
 use mainstay_demo::drill;
