@@ -91,7 +91,8 @@ impl AnySource {
         let timeout = Duration::from_millis(source.timeout);
         let url = |port: &PortName, path: &str| base(port).map(|base| base + path);
         let at = |port: &PortName, path: &str| Endpoint::new(client.clone(), url(port, path), timeout);
-        let endpoint = |port: &PortName| at(port, &source.options.path);
+        let stale_after = Duration::from_millis(source.stale_after());
+        let endpoint = |port: &PortName| at(port, &source.options.path).with_stale_after(stale_after);
         let on_chain = |matter| {
             Self::OnChain(Box::new(OnChain::new(client, family, references, chain.clone(), matter, timeout)))
         };

@@ -21,6 +21,7 @@ pub struct Endpoint {
     client: Client,
     base: Result<String, Unknown>,
     timeout: Duration,
+    stale_after: Duration,
 }
 
 /// The requests of one poll.
@@ -44,7 +45,12 @@ impl Endpoint {
     /// An endpoint with a forbidden address is never contacted, but reports the reason at every poll; otherwise its readings
     /// would stay at "not observed yet".
     pub fn new(client: Client, base: Result<String, Unknown>, timeout: Duration) -> Self {
-        Self { client, base, timeout }
+        Self { client, base, timeout, stale_after: Duration::MAX }
+    }
+
+    /// For polls whose values are valid only this long. They ask a slow node less, so that no gap remains between them.
+    pub(super) fn with_stale_after(self, stale_after: Duration) -> Self {
+        Self { stale_after, ..self }
     }
 
     pub(super) fn base(&self) -> Option<&str> {
@@ -57,7 +63,8 @@ impl Endpoint {
 
     pub(super) fn session_with(&self, timeout_of: TimeoutOf) -> Result<Session<'_>, Unknown> {
         let base = self.base.as_ref().map_err(Clone::clone)?;
-        Ok(Session { client: self.client.for_one_poll(), base, limit: TimeLimit::new(self.timeout, timeout_of) })
+        let limit = TimeLimit::new(self.timeout, self.stale_after, timeout_of);
+        Ok(Session { client: self.client.for_one_poll(), base, limit })
     }
 }
 

@@ -96,7 +96,7 @@ impl<'a> Report<'a> {
         self.set(Signal::Reachable, Value::Whole(1));
         self.set(Signal::RpcLatency, micros(latency));
         if let Some(limit) = self.limit {
-            limit.note_answer();
+            limit.note_answer(latency);
         }
     }
 

@@ -127,7 +127,8 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
 
     /// Polls until `stop`, or until the receiver is dropped. The caller spawns one task per probe.
     ///
-    /// At most one poll is running; ticks that pass meanwhile are skipped. A poll that panics is one failed poll.
+    /// At most one poll is running; ticks that pass meanwhile are skipped, except as [`Probe::repeats_failures`] says. A poll that
+    /// panics is one failed poll.
     pub fn run<S: Source + 'static>(
         &self,
         mut probe: Probe<K, S>,

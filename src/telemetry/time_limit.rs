@@ -16,27 +16,41 @@ use tokio::time::Instant;
 pub(super) enum TimeoutOf {
     AllRequests,
     /// For a node. Up to three requests precede that for its head, and under one deadline a node that answers each in time
-    /// would count as silent. No request begins later than one timeout after the head, so that it is reported while fresh.
+    /// would count as silent. The requests after the head are limited, because it is reported only at the end of the poll.
     EachRequest,
 }
 
 pub(super) struct TimeLimit {
     timeout: Duration,
+    /// How long the values of a poll are valid.
+    stale_after: Duration,
     of: TimeoutOf,
+    begun_at: Instant,
     from_start: Deadline,
-    answered_at: OnceLock<Instant>,
+    no_request_after: OnceLock<Instant>,
     has_run_out: AtomicBool,
 }
 
 impl TimeLimit {
-    pub fn new(timeout: Duration, of: TimeoutOf) -> Self {
-        let from_start = Deadline::within(timeout);
-        Self { timeout, of, from_start, answered_at: OnceLock::new(), has_run_out: AtomicBool::new(false) }
+    pub fn new(timeout: Duration, stale_after: Duration, of: TimeoutOf) -> Self {
+        let (from_start, has_run_out) = (Deadline::within(timeout), AtomicBool::new(false));
+        Self {
+            timeout,
+            stale_after,
+            of,
+            begun_at: Instant::now(),
+            from_start,
+            no_request_after: OnceLock::new(),
+            has_run_out,
+        }
     }
 
-    /// Notes the answer with the head.
-    pub fn note_answer(&self) {
-        self.answered_at.get_or_init(Instant::now);
+    /// Notes the answer with the head. Further requests are expected to take as long as that one.
+    pub fn note_answer(&self, latency: Duration) {
+        // Before this head is stale, the rest of this poll, the next head and the rest of that poll have to pass.
+        let rest_of_poll = self.stale_after.saturating_sub(self.begun_at.elapsed()) / 2;
+        let time_to_begin = self.timeout.min(rest_of_poll.saturating_sub(latency));
+        self.no_request_after.get_or_init(|| Instant::now() + time_to_begin);
     }
 
     /// Returns the deadline of a request, or fails if it is too late for one.
@@ -44,7 +58,7 @@ impl TimeLimit {
         if self.of == TimeoutOf::AllRequests {
             return Ok(self.from_start);
         }
-        if self.answered_at.get().is_some_and(|at| at.elapsed() >= self.timeout) {
+        if self.no_request_after.get().is_some_and(|at| Instant::now() >= *at) {
             self.has_run_out.store(true, Relaxed);
             return Err(Failure::Silent { connected: true });
         }

@@ -170,7 +170,7 @@ impl CometBft {
                     self.busy_polls -= 1;
                     Err(error.unknown())
                 }
-                Err(error) if error.is_silence() && in_time => Ok(flag(false)),
+                Err(error) if error.is_silence() && in_time && !session.limit.has_run_out() => Ok(flag(false)),
                 Err(error) => Err(error.unknown()),
             };
             report.put(Signal::SignerAnswers, answers);

@@ -68,6 +68,25 @@ fn slow_node_that_hangs_leaves_its_service_within_15_seconds() {
     }
 }
 
+/// Values are valid for three intervals. Here that is less than all questions to a stalled node take.
+#[test]
+fn slow_node_that_stalls_is_restarted_although_the_timeout_is_as_long_as_the_interval_or_longer() {
+    for (family, source, latency) in [
+        ("CometBFT", "cometbft: {port: 26657}, every: 1s", "900ms"),
+        ("CometBFT", "cometbft: {port: 26657}, every: 1s", "1900ms"),
+        ("EthereumExecution", "execution: {port: 8545}, every: 2s", "1900ms"),
+    ] {
+        let report = run(&format!(
+            "network: {{family: {family}, references: 2}},
+             workloads: [{{name: nodes, pods: 2, policy: {{telemetry: [{{name: rpc, {source}}}]}}}}],
+             events: [{{fault: {{slow: {{latency: {latency}}}}}, targets: [nodes-0]}},
+                      {{fault: stalled, at: 1m, targets: [nodes-0], endedBy: [restart]}}],
+             expect: repair, for: 5m"
+        ));
+        assert_eq!((report.reroutings, report.restarts), (1, 1), "{source}, {latency}: {report:#?}");
+    }
+}
+
 /// The questions to a node in doubt must leave time for its blocks, or its fork is forgotten after eight minutes.
 #[test]
 fn slow_node_on_a_fork_leaves_its_service_and_stays_out() {

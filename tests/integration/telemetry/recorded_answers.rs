@@ -320,6 +320,27 @@ async fn silent_signer_is_distinguished_from_a_silent_node() {
     .await;
 }
 
+/// The head takes so much of the time for which it is valid that no other request is sent.
+#[tokio::test]
+async fn signer_that_was_not_asked_for_lack_of_time_is_unknown() {
+    crate::telemetry::with_growing_timeout(async |timeout| {
+        let signing = STATUS.replace("\"voting_power\":\"0\"", "\"voting_power\":\"12\"");
+        let server = Server::start(move |_| {
+            std::thread::sleep(timeout * 7 / 20);
+            Reaction::Send(ok(&signing))
+        })
+        .await;
+        let kind = SourceKind::CometBft { port: PORT, rest: None };
+        let asked = Asked::new("x", kind, 1, u64::try_from(timeout.as_millis()).unwrap());
+        let base = |_: &PortName| Ok(format!("http://{}", server.address));
+        let mut source = AnySource::with(&asked, &client(), Family::Other, &[], Expected::any(), &base).unwrap();
+        let poll = source.poll(&crate::telemetry::clock(), &[]).await;
+        assert_eq!(poll.whole(Signal::SignerAnswers), None, "{poll:?}");
+        if poll.whole(Signal::Signing) == Some(1) { Ok(()) } else { Err(format!("{poll:?}")) }
+    })
+    .await;
+}
+
 /// The network's references are tried in their order.
 #[tokio::test]
 async fn feed_and_wallet_are_read_through_references() {
