@@ -63,17 +63,17 @@ test-unit-%:
 test-integration:
 	cargo test --workspace --test '*' $(TEST_ARGUMENTS)
 
-suites: ## Lists the suites of .ci/suites, which need other programs or more time, and which of them are outdated.
+suites: ## Lists the suites of .ci/suites, which need other programs or more time.
 	@scripts/suites list
 
 suite: ## Runs one suite: NAME=chart. FILTER=word: only the tests with this word in their names.
 	@scripts/suites run "$(NAME)" $(FILTER)
 
-test-slow: ## Runs the slow suites whose code has changed since they last passed.
-	@scripts/suites run-outdated slow
+test-slow: ## Runs the slow suites: an hour and a half.
+	@scripts/suites run-all slow
 
-test-long: ## The same for the long suites: hours.
-	@scripts/suites run-outdated long
+test-long: ## Runs the long suites: hours.
+	@scripts/suites run-all long
 
 release-check: lint test ## Runs every test that exists.
 	@scripts/suites check
