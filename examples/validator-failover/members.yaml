@@ -34,7 +34,7 @@ items:
             - {weight: 100, podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: *members}}
         initContainers:
         - name: key   # the signer refuses a key that its group can read, as in a mounted Secret
-          image: &mainstay registry.example.org/mainstay:0.2.0
+          image: &mainstay registry.example.org/mainstay:0.3.0
           args: [copy-key, /secret/priv_validator_key.json, /key/priv_validator_key.json]
           volumeMounts: [{name: secret, mountPath: /secret, readOnly: true}, {name: key, mountPath: /key}]
           resources: &small {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
