@@ -106,7 +106,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
     }
     let Some(order) = order else { return Ok(ExitCode::SUCCESS) };
-    let report = ResyncReport { id: order.id.clone(), failure: carry_out(args, &order)? };
+    let report =
+        ResyncReport { id: order.id.clone(), failure: carry_out(args, &order)?, ..ResyncReport::default() };
     if let Err(error) = fs::write(&args.report, serde_json::to_string(&report)?) {
         warn(&format!("failed to write {}: {error}", args.report.display()));
     }

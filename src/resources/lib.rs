@@ -56,7 +56,10 @@ pub use other_fields::OtherFields;
 pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};
 pub use remediation::*;
 pub use repair_actions::{ClaimRef, GrowAction, MemoryAction, MoveAction, ResyncAction, VolumeSwap};
-pub use resync_order::{PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder, ResyncReport, TrustedBlock};
+pub use resync_order::{
+    Confirmation, MethodReport, OldData, PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder, ResyncReport,
+    TrustedBlock,
+};
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
     SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,

@@ -1,6 +1,10 @@
-//! What the operator and the init container `mainstay prepare` say to each other.
+//! What the operator and the init container `mainstay prepare` say to each other. Either may be the older one, so both
+//! ignore fields that they do not know.
 
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
+
+use crate::Size;
 
 /// The `ConfigMap` of a namespace that has an order under the name of each pod whose data are to be replaced.
 pub const RESYNC_ORDERS: &str = "mainstay-resync";
@@ -10,6 +14,7 @@ pub const PREPARE_CONTAINER: &str = "mainstay-prepare";
 pub const RESET: &str = "reset";
 
 /// What to do at the next start of a pod.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ResyncOrder {
@@ -19,28 +24,136 @@ pub struct ResyncOrder {
     pub method: String,
     /// It is not begun after this time (Unix seconds).
     pub expires: i64,
+    /// Only for the init container of 0.2.0, which deletes the old data after this time even if the resync has failed.
     pub keep_old_seconds: i64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trusted_block: Option<TrustedBlock>,
+    /// The id of the old data that a user wants back. The method does not count then.
+    pub put_back: Option<String>,
 }
 
-/// A recent block of a `CometBFT` chain, from which state sync verifies a snapshot.
+impl ResyncOrder {
+    pub fn new(id: String, method: String, expires: i64) -> Self {
+        const CENTURY: i64 = 100 * 365 * 24 * 3_600;
+        Self { id, method, expires, keep_old_seconds: CENTURY, trusted_block: None, put_back: None }
+    }
+
+    /// No policy can name its method, so the init container of 0.2.0 refuses it.
+    pub fn to_put_back(id: String, old_data: String, expires: i64) -> Self {
+        Self { put_back: Some(old_data), ..Self::new(id, "putBack".into(), expires) }
+    }
+
+    /// An id becomes the name of a folder.
+    pub fn is_id(text: &str) -> bool {
+        (1..=64).contains(&text.len())
+            && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-')
+    }
+}
+
+/// Allows the deletion of the old data of one order. Without it they stay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Confirmation {
+    /// Unix seconds.
+    pub delete_after: i64,
+    /// Whether a user asks for it. Else the operator has seen the node work with its new data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_user: bool,
+}
+
+impl Confirmation {
+    /// Its key in [`RESYNC_ORDERS`]. The name of a pod has no underscore.
+    pub fn key(id: &str) -> String {
+        format!("confirmed_{id}")
+    }
+}
+
+/// A block of a `CometBFT` chain, from which state sync verifies a later snapshot.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TrustedBlock {
     pub height: u64,
     pub hash: String,
-    /// The RPC addresses of healthy pods.
+    /// The RPC addresses of healthy pods that have it.
     pub servers: Vec<String>,
+    /// Unix seconds.
+    pub time: Option<i64>,
+    /// For a node whose trust period is too short for this block; the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub newer: Vec<TrustedBlock>,
 }
 
-/// The termination message of the init container.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The termination message of the init container: the result of its order, and what the volume showed at that start.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ResyncReport {
-    /// That of the order.
+    /// That of the order; empty without one.
     pub id: String,
     /// Why the data were not replaced.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// The file or setting which shows that the node signs.
+    pub signs: Option<String>,
+    /// The setting which shows that it is an archive.
+    pub archive: Option<String>,
+    /// What could not be read, so that it may sign or be an archive.
+    pub doubt: Option<String>,
+    /// All that it offers. `None` from the init container of 0.2.0, which reports only the first two fields.
+    pub methods: Option<Vec<MethodReport>>,
+    /// The oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub old_data: Vec<OldData>,
+}
+
+/// Whether an order with one method would work, if the node does not sign.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MethodReport {
+    pub name: String,
+    pub refusal: Option<String>,
+    /// The free space that is missing. It changes while the pod runs, so an order is still worth a try.
+    pub lacks: Option<Size>,
+    /// Whether it needs as much free space as the data take.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub doubles: bool,
+}
+
+/// What one order has set aside.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OldData {
+    /// That of the order.
+    pub id: String,
+    /// Unix seconds. 0.2.0 recorded neither this nor the size.
+    pub since: Option<i64>,
+    pub size: Option<Size>,
+    /// Unix seconds; `None` without a [`Confirmation`].
+    pub delete_after: Option<i64>,
+}
+
+impl ResyncReport {
+    pub fn find_method(&self, name: &str) -> Option<&MethodReport> {
+        self.methods.iter().flatten().find(|method| method.name == name)
+    }
+
+    /// Why an order with this method would be refused, whatever room the volume has.
+    pub fn find_refusal(&self, method: &str) -> Option<String> {
+        if let Some(evidence) = &self.signs {
+            return Some(format!("{evidence} shows that this node signs: repair it yourself"));
+        }
+        if let Some(doubt) = &self.doubt {
+            return Some(format!("it is unknown whether this node signs or is an archive: {doubt}"));
+        }
+        if let Some(setting) = self.archive.as_ref().filter(|_| method == RESET) {
+            return Some(format!("an archive node would lose its history: {setting}"));
+        }
+        match self.find_method(method) {
+            Some(found) => found.refusal.clone(),
+            None if self.methods.is_none() => None,
+            None if method == RESET => Some("it knows no folder to empty: add --reset".into()),
+            None => Some(format!("it has no command {method}: add --run {method}=COMMAND")),
+        }
+    }
 }

@@ -121,7 +121,8 @@ impl Repairs {
         let maps = cluster.api.list("", "v1", "configmaps");
         let orders = maps.iter().find(|map| map["metadata"]["name"] == RESYNC_ORDERS);
         let order = orders.and_then(|map| serde_json::from_str::<ResyncOrder>(text(&map["data"][&name])).ok());
-        let report = order.as_ref().map(|order| json!(ResyncReport { id: order.id.clone(), failure: None }));
+        let report =
+            order.as_ref().map(|order| json!(ResyncReport { id: order.id.clone(), ..ResyncReport::default() }));
         fleet.nodes[index].init_message = report.map(|report| report.to_string()).unwrap_or_default();
         if let Some(order) = order.filter(|order| self.orders_done.insert(order.id.clone())) {
             let repair = if order.method == "rollback" { Repair::Rewind } else { Repair::Restore };

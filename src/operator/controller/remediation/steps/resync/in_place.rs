@@ -21,6 +21,7 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
         expires: running.ctx.now().server.0 / 1000 + seconds(action.within.as_millis()),
         keep_old_seconds: seconds(action.keep_old.as_millis()),
         trusted_block: find_trusted_block(running).await,
+        put_back: None,
     };
     let (actuator, pod) = (&running.ctx.clients.actuator, &running.object.spec.target.pod);
     cluster::write_order(actuator, &running.key.namespace, pod, Some(&order)).await
@@ -40,7 +41,7 @@ async fn find_trusted_block(running: &RunningRemediation<'_>) -> Option<TrustedB
     let references = snapshot.network.references.iter().map(|of| of.url.trim_end_matches('/').to_owned());
     let asked = if servers.is_empty() { references.take(WITNESSES).collect() } else { servers.clone() };
     let (height, hash) = common_block(&ctx.probes, &asked).await?;
-    Some(TrustedBlock { height, hash, servers })
+    Some(TrustedBlock { height, hash, servers, time: None, newer: Vec::new() })
 }
 
 pub(super) async fn evict_pod(running: &RunningRemediation<'_>) -> Result<Progress, Failed> {
