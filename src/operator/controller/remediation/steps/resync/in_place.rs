@@ -24,7 +24,7 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
         put_back: None,
     };
     let (actuator, pod) = (&running.ctx.clients.actuator, &running.object.spec.target.pod);
-    cluster::write_order(actuator, &running.key.namespace, pod, Some(&order)).await
+    cluster::resync_orders::write_order(actuator, &running.key.namespace, pod, Some(&order)).await
 }
 
 /// From healthy pods, and else from the references. Their addresses may have a secret, so they are not passed on.
@@ -46,7 +46,7 @@ async fn find_trusted_block(running: &RunningRemediation<'_>) -> Option<TrustedB
 
 pub(super) async fn evict_pod(running: &RunningRemediation<'_>) -> Result<Progress, Failed> {
     let (actuator, name) = (&running.ctx.clients.actuator, &running.object.spec.target.pod);
-    if !cluster::has_order(actuator, &running.key.namespace, name, &running.uid).await? {
+    if !cluster::resync_orders::has_order(actuator, &running.key.namespace, name, &running.uid).await? {
         return Ok(running.await_first_change(format!("ConfigMap {RESYNC_ORDERS} lacks the order")));
     }
     let Some(pod) = running.read_target().await?.filter(|pod| !pod.terminating) else {
@@ -77,6 +77,10 @@ pub(super) fn check(running: &RunningRemediation<'_>, pod: &PodView) -> Option<O
 pub(super) async fn remove_order(running: &RunningRemediation<'_>) -> Result<Outcome, Failed> {
     let (actuator, namespace) = (&running.ctx.clients.actuator, &running.key.namespace);
     let pod = &running.object.spec.target.pod;
-    let is_there = cluster::has_order(actuator, namespace, pod, &running.uid).await?;
-    Ok(if is_there { cluster::write_order(actuator, namespace, pod, None).await } else { Outcome::Done })
+    let is_there = cluster::resync_orders::has_order(actuator, namespace, pod, &running.uid).await?;
+    Ok(if is_there {
+        cluster::resync_orders::write_order(actuator, namespace, pod, None).await
+    } else {
+        Outcome::Done
+    })
 }
