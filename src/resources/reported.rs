@@ -57,6 +57,7 @@ words! {
         Upgrading,
         ClockSkew,
         BlockTimeMismatch,
+        Unbounded,
         // Witnesses and governance of a network.
         Witnessed,
         WitnessedOutage,
@@ -94,6 +95,8 @@ words! {
         RunningOut,
         Forecast,
         Anomalous,
+        // Policies and failover groups.
+        DoubleSigned,
         // Failover groups.
         Signing,
         Blocked,
@@ -111,6 +114,7 @@ words! {
         Invalid,
         Unreadable,
         None,
+        EvidenceOnChain,
         // Networks.
         Quorum,
         NoQuorum,
@@ -126,6 +130,7 @@ words! {
         AllDiffer,
         ChainFaster,
         ChainSlower,
+        BoundsMissing,
         // Witnesses and governance of a network.
         StatementsRead,
         TwoStatements,
@@ -209,6 +214,10 @@ words! {
         LastEpoch,
         Changing,
         Left,
+        CheckingKey,
+        KeyUnchecked,
+        Uninstalling,
+        Uninstalled,
         // Other conditions of a failover group.
         Mismatch,
         Nothing,
@@ -350,6 +359,8 @@ words! {
         KeyMissing,
         NotRestarted,
         NoStandby,
+        DoubleSigned,
+        Uninstalled,
     }
 
     /// The name of a label of alerts and messages.
