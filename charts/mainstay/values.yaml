@@ -99,13 +99,27 @@ jobs:
   # Whether policies (remediation.job) and FailoverGroups (handover.job) may run a suspended CronJob. Grants Mainstay the
   # permission to create Jobs, and thereby pods, in its namespaces.
   enabled: false
+  # The bounds of these Jobs. Without them, a Job can have any image, service account and volume, and every Network has the
+  # condition Unbounded. Write objects as NAMESPACE/NAME; a * at the end of an entry stands for any text.
+  serviceAccounts: []
+  images: []
+  # What the Jobs may mount or read, once the two lists above are set.
+  secrets: []
+  claims: []
 
 standby:
   # Whether policies (remediation.standby) may fail a relayer over to another workload. Grants Mainstay the permission to
   # scale Deployments and StatefulSets of its namespaces between zero and one replica.
   enabled: false
+  # The only workloads that it can scale, as NAMESPACE/NAME. Empty: any, and every Network has the condition Unbounded.
+  workloads: []
 
-# The next five are for repairs that a restart cannot make (docs/repairs.md). With admission.enabled, the API server keeps
+containerRestart:
+  # Whether Mainstay may restart a container without its pod, which keeps the data of an emptyDir. Allows it to set the image
+  # of a container to the digest that the container runs.
+  enabled: false
+
+# The next six are for repairs that a restart cannot make (docs/repairs.md). With admission.enabled, the API server keeps
 # Mainstay within their bounds.
 logs:
   # Whether Mainstay reads the last lines of unhealthy pods, to find the cause. Grants it the permission to read all logs in
@@ -130,6 +144,11 @@ upgrade:
   enabled: false
   # The only images that the API server lets Mainstay set. A * at the end stands for any text: registry.example.org/gaia:*
   images: []
+  # Whether an image can replace only one of its own repository. Otherwise any pod can get a listed image, and every Network
+  # has the condition Unbounded.
+  sameRepository: false
+  # Exceptions, for a chain whose images have moved: [registry.example.org/old-gaia]
+  formerRepositories: []
 
 move:
   # Whether policies (remediation.move) may remove pods from lost machines. Grants Mainstay the permission to read claims and

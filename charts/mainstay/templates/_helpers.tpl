@@ -138,7 +138,7 @@ env:
 {{/* The permissions for repairs that the values grant, separated by commas. */}}
 {{- define "mainstay.granted" -}}
 {{- $granted := list -}}
-{{- range list "logs" "grow" "memory" "move" "resync" "upgrade" -}}
+{{- range list "logs" "grow" "memory" "move" "resync" "upgrade" "containerRestart" -}}
 {{- if (get $.Values . | default dict).enabled }}{{ $granted = append $granted . }}{{ end -}}
 {{- end -}}
 {{- range list "grow" "memory" -}}

@@ -41,7 +41,7 @@
   verbs: [list]
 {{- if .Values.jobs.enabled }}
 # For remediation.job of policies and handover.job of FailoverGroups. This permission allows to run any pod; the admission
-# policy in admission.yaml limits it.
+# policy in bounds-workloads.yaml limits it.
 - apiGroups: [batch]
   resources: [cronjobs]
   verbs: [get]
@@ -50,7 +50,7 @@
   verbs: [get, list, create]
 {{- end }}
 {{- if (.Values.standby).enabled }}
-# For remediation.standby of policies. The admission policy in admission.yaml limits it to one replica.
+# For remediation.standby of policies. The admission policy in bounds-workloads.yaml limits it to one replica.
 - apiGroups: [apps]
   resources: [deployments/scale, statefulsets/scale]
   verbs: [get, update]
@@ -61,7 +61,7 @@
   resources: [pods/log]
   verbs: [get]
 {{- end }}
-# The admission policies in admission-repairs.yaml limit the writes of repairs.
+# The admission policies in admission-repairs.yaml and bounds-pods.yaml limit the writes of repairs.
 {{- if has "memory" $granted }}
 - apiGroups: [""]
   resources: [pods/resize]

@@ -1,50 +1,3 @@
-{{/*
-A policy and its binding. Parameters: `root`, `name`, `resources`, `operations`; `match`, a condition, by default that the
-request is Mainstay's. Its variables and validations are the template mainstay.repairBound.NAME.
-*/}}
-{{- define "mainstay.repairBound" -}}
-{{- $name := printf "%s-%s" (include "mainstay.globalName" .root) .name }}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" .root | nindent 4 }}
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    resourceRules:
-    - apiGroups: [{{ .group | default "" | quote }}]
-      apiVersions: ["*"]
-      operations: [{{ .operations }}]
-      resources: [{{ .resources }}]
-  matchConditions:
-  - name: applies
-    expression: {{ .match | default (printf "request.userInfo.username == 'system:serviceaccount:%s:%s'" .root.Release.Namespace (include "mainstay.fullname" .root)) | quote }}
-  {{- include (printf "mainstay.repairBound.%s" .name) .root | nindent 2 }}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" .root | nindent 4 }}
-spec:
-  policyName: {{ $name }}
-  validationActions: [Deny]
-  {{- if and .match .root.Values.namespaces }}
-  matchResources:
-    namespaceSelector:
-      matchExpressions:
-      - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson .root.Values.namespaces }}}
-  {{- end }}
-{{- end }}
-
-{{/* CEL: two objects `a` and `b` are equal, but for the keys `except`. */}}
-{{- define "mainstay.equalExcept" -}}
-[[dyn({{ .a }}), dyn({{ .b }})], [dyn({{ .b }}), dyn({{ .a }})]].all(pair,
-  pair[0].all(key, key in {{ toJson .except }} || key in pair[1] && pair[0][key] == pair[1][key]))
-{{- end }}
-
 {{/* A validation: of the metadata, only these annotations change. An owner could get an object deleted. */}}
 {{- define "mainstay.metadataStays" -}}
 - expression: >-
@@ -54,7 +7,7 @@ spec:
   message: of the metadata, Mainstay can change only its own annotations
 {{- end }}
 
-{{- define "mainstay.repairBound.grow" -}}
+{{- define "mainstay.bound.grow" -}}
 variables:
 - {name: size, expression: "quantity(dyn(object.spec).resources.requests.storage)"}
 validations:
@@ -68,7 +21,7 @@ validations:
 {{- end }}
 
 {{/* The API server itself limits this subresource to the resources and the resize policy of containers. */}}
-{{- define "mainstay.repairBound.memory" -}}
+{{- define "mainstay.bound.memory" -}}
 variables:
 - {name: after, expression: "dyn(object.spec).containers + dyn(object.spec).?initContainers.orValue([])"}
 - {name: before, expression: "dyn(oldObject.spec).containers + dyn(oldObject.spec).?initContainers.orValue([])"}
@@ -87,62 +40,8 @@ validations:
   message: Mainstay can only raise a memory limit, up to {{ .Values.memory.max }} (memory.max of its chart)
 {{- end }}
 
-{{/*
-The variables `after` and `before`, the containers of these lists, and a validation: each new image is one of upgrade.images.
-The list is in the policy itself: of several parameter objects all would have to agree, and a missing one would either allow
-any image or block every update of a pod.
-*/}}
-{{- define "mainstay.listedImages" -}}
-variables:
-{{- range $name, $object := dict "after" "object" "before" "oldObject" }}
-- {name: {{ $name }}, expression: "[]{{ range $.lists }} + dyn({{ $object }}.spec).?{{ . }}.orValue([]){{ end }}"}
-{{- end }}
-- name: changed
-  expression: variables.after.filter(new, !variables.before.exists(old, old.name == new.name && old.image == new.image))
-validations:
-- expression: >-
-    variables.changed.all(new, {{ toJson (.root.Values.upgrade.images | default list) }}.exists(listed, string(listed).endsWith('*')
-      ? new.image.startsWith(string(listed).substring(0, size(string(listed)) - 1)) : new.image == listed))
-  reason: Forbidden
-  message: Mainstay can use only the images that upgrade.images of its chart lists
-{{- end }}
-
-{{- define "mainstay.repairBound.images" -}}
-{{ include "mainstay.listedImages" (dict "root" . "lists" (list "containers" "initContainers")) }}
-{{- end }}
-
-{{/* Any other ephemeral container could run a command beside the node's keys. */}}
-{{- define "mainstay.repairBound.pulls" -}}
-{{ include "mainstay.listedImages" (dict "root" . "lists" (list "ephemeralContainers")) }}
-- expression: >-
-    variables.changed.all(new, new.name.startsWith('mainstay-pull-') && new.?command.orValue([]) == ['/dev/null'] &&
-      new.?securityContext.?allowPrivilegeEscalation.orValue(true) == false &&
-      new.?terminationMessagePath.orValue('') == '/dev/termination-log' &&
-      new.all(key, key in ['name', 'image', 'imagePullPolicy', 'command', 'resources', 'securityContext',
-        'terminationMessagePath', 'terminationMessagePolicy']))
-  reason: Forbidden
-  message: Mainstay can add an ephemeral container only to pull its image, without a command that can run
-{{- end }}
-
-{{/* The API server sets the grace period of a pod that has ended, or has no machine, to zero by itself. */}}
-{{- define "mainstay.repairBound.force" -}}
-variables:
-- name: isForced
-  expression: >-
-    dyn(request.options).?gracePeriodSeconds.orValue(1) == 0 && has(oldObject.spec.nodeName) &&
-    !(oldObject.?status.?phase.orValue('') in ['Succeeded', 'Failed']) &&
-    oldObject.spec.?terminationGracePeriodSeconds.orValue(1) != 0
-validations:
-- expression: >-
-    !variables.isForced || has(oldObject.metadata.deletionTimestamp) &&
-    !('mainstay.dev/signing' in oldObject.metadata.?labels.orValue({})) &&
-    !('mainstay.dev/signer' in oldObject.metadata.?finalizers.orValue([]))
-  reason: Forbidden
-  message: Mainstay can delete a pod by force only if it is terminating, and no member of a failover group
-{{- end }}
-
 {{/* An order empties a volume, so writing one takes the permission to delete claims. */}}
-{{- define "mainstay.repairBound.orders" -}}
+{{- define "mainstay.bound.orders" -}}
 validations:
 - expression: >-
     object.?data.orValue({}).all(pod, oldObject != null && oldObject.?data[?pod] == object.?data[?pod]) &&
@@ -154,14 +53,14 @@ validations:
 {{- end }}
 
 {{/* Whether a known line is found in a log reveals a little about that log. */}}
-{{- define "mainstay.repairBound.log-lines" -}}
+{{- define "mainstay.bound.log-lines" -}}
 validations:
 - expression: authorizer.group('').resource('pods').subresource('log').namespace(request.namespace).check('get').allowed()
   reason: Forbidden
   message: logLines needs the verb get on pods/log in this namespace
 {{- end }}
 
-{{- define "mainstay.repairBound.claims" -}}
+{{- define "mainstay.bound.claims" -}}
 {{- with .Values.resync.snapshots -}}
 validations:
 - expression: >-
@@ -182,7 +81,7 @@ validations:
 {{- end }}
 {{- end }}
 
-{{- define "mainstay.repairBound.volumes" -}}
+{{- define "mainstay.bound.volumes" -}}
 variables:
 - {name: before, expression: "dyn(oldObject.spec).claimRef"}
 - {name: after, expression: "dyn(object.spec).claimRef"}
@@ -220,28 +119,21 @@ validations:
 {{- $granted := splitList "," (include "mainstay.granted" .) }}
 {{- if .Values.admission.enabled }}
 {{- if has "logs" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "log-lines" "group" "mainstay.dev" "resources" "nodehealthpolicies" "operations" "CREATE, UPDATE"
+{{- include "mainstay.bound" (dict "root" . "name" "log-lines" "group" "mainstay.dev" "resources" "nodehealthpolicies" "operations" "CREATE, UPDATE"
   "match" "has(object.spec.logLines) && (oldObject == null || object.spec != oldObject.spec)") }}
 {{- end }}
 {{- if has "grow" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "grow" "resources" "persistentvolumeclaims" "operations" "UPDATE") }}
+{{- include "mainstay.bound" (dict "root" . "name" "grow" "resources" "persistentvolumeclaims" "operations" "UPDATE") }}
 {{- end }}
 {{- if has "memory" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "memory" "resources" "pods/resize" "operations" "UPDATE") }}
-{{- end }}
-{{- if has "upgrade" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "images" "resources" "pods" "operations" "UPDATE") }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "pulls" "resources" "pods/ephemeralcontainers" "operations" "UPDATE") }}
-{{- end }}
-{{- if has "move" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "force" "resources" "pods" "operations" "DELETE") }}
+{{- include "mainstay.bound" (dict "root" . "name" "memory" "resources" "pods/resize" "operations" "UPDATE") }}
 {{- end }}
 {{- if has "resync" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "orders" "resources" "configmaps" "operations" "CREATE, UPDATE"
+{{- include "mainstay.bound" (dict "root" . "name" "orders" "resources" "configmaps" "operations" "CREATE, UPDATE"
   "match" "object.metadata.?name.orValue('') == 'mainstay-resync'") }}
 {{- end }}
 {{- if has "snapshots" $granted }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "claims" "resources" "persistentvolumeclaims" "operations" "CREATE, DELETE") }}
-{{- include "mainstay.repairBound" (dict "root" . "name" "volumes" "resources" "persistentvolumes" "operations" "UPDATE") }}
+{{- include "mainstay.bound" (dict "root" . "name" "claims" "resources" "persistentvolumeclaims" "operations" "CREATE, DELETE") }}
+{{- include "mainstay.bound" (dict "root" . "name" "volumes" "resources" "persistentvolumes" "operations" "UPDATE") }}
 {{- end }}
 {{- end }}

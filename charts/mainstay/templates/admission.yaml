@@ -46,13 +46,14 @@ spec:
       ', who may not: ask for a Role that allows the verb delete on pods there, or write mode DryRun'
   - expression: >-
       !(request.resource.resource == 'nodehealthpolicies'
-        ? has(object.spec.remediation) && has(object.spec.remediation.job)
-        : has(object.spec.action.job)) ||
+        ? object.spec.?remediation.?job.hasValue() ||
+          object.spec.?remediation.?resync.?from.orValue([]).exists(source, source.?snapshot.?cronJob.hasValue())
+        : has(object.spec.action.job) || object.spec.action.?resync.?snapshot.?cronJob.hasValue()) ||
       authorizer.group('batch').resource('jobs').namespace(request.namespace).check('create').allowed()
     reason: Forbidden
     messageExpression: >-
       'Mainstay would create Jobs in namespace ' + request.namespace + ' on behalf of ' + request.userInfo.username +
-      ', who may not: ask for a Role that allows the verb create on jobs there, or leave job out'
+      ', who may not: ask for a Role that allows the verb create on jobs there, or leave job and cronJob out'
   - expression: >-
       variables.operator ||
       !(request.resource.resource == 'nodehealthpolicies'
@@ -194,8 +195,8 @@ spec:
 {{- $name := printf "%s-rotation" (include "mainstay.globalName" .) }}
 ---
 # RBAC cannot limit a permission to labels or conditions: the permission to patch pods allows to change their images, and
-# that to patch their status allows to redirect the requests of a Service. This policy limits Mainstay to its own labels and
-# condition.
+# that to patch their status allows to redirect the requests of a Service. This policy limits Mainstay to its own labels,
+# annotations and condition.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -239,8 +240,8 @@ spec:
   {{- end }}
   validations:
   - expression: >-
-      {{- if (.Values.upgrade).enabled }}
-      {{- /* Of a container, the API server lets only the image change. admission-repairs.yaml limits that. */}}
+      {{- if or (.Values.upgrade).enabled (.Values.containerRestart).enabled }}
+      {{- /* Of a container, the API server lets only the image change. bounds-pods.yaml limits that. */}}
       {{- include "mainstay.equalExcept" (dict "a" "object.spec" "b" "oldObject.spec" "except" (list "containers" "initContainers")) | nindent 6 }} &&
       {{- else }}
       object.spec == oldObject.spec &&
@@ -252,6 +253,9 @@ spec:
         {{- end }}
         (key in variables.before && variables.before[key] == variables.after[key])) &&
       variables.before.all(key, key in variables.after) &&
+      [object, oldObject].all(pod, pod.metadata.?annotations.orValue({}).all(key,
+        key.startsWith('mainstay.dev/') && key != 'mainstay.dev/ignore' ||
+        object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])) &&
       {{- if .Values.failover.enabled }}
       (variables.finalizersAfter == variables.finalizersBefore || has(oldObject.metadata.deletionTimestamp) &&
         variables.finalizersAfter == variables.finalizersBefore.filter(one, one != 'mainstay.dev/signer')) &&
@@ -264,7 +268,7 @@ spec:
     message: >-
       on pods, Mainstay can change only the label mainstay.dev/in-rotation
       {{- if .Values.failover.enabled }} and mainstay.dev/signing, and during deletion the finalizer mainstay.dev/signer,{{ end }}
-      and the label mainstay.dev/serving
+      and the label mainstay.dev/serving, and its own annotations
   {{- if .Values.rotation.readinessGate }}
   - expression: >-
       !has(request.subResource) || request.subResource != 'status' || (
@@ -287,85 +291,4 @@ metadata:
 spec:
   policyName: {{ $name }}
   validationActions: [Deny]
-{{- if (.Values.standby).enabled }}
-{{- $name := printf "%s-standby" (include "mainstay.globalName" .) }}
----
-# The permission to scale workloads allows to stop a large one, or to fill the cluster. This policy limits Mainstay to those
-# with one replica or none.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" . | nindent 4 }}
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    resourceRules:
-    - apiGroups: [apps]
-      apiVersions: [v1]
-      operations: [UPDATE]
-      resources: [deployments/scale, statefulsets/scale]
-  matchConditions:
-  - name: by-mainstay
-    expression: >-
-      request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "mainstay.fullname" . }}'
-  validations:
-  - expression: '[object, oldObject].all(scale, !has(scale.spec) || !has(scale.spec.replicas) || scale.spec.replicas <= 1)'
-    reason: Forbidden
-    message: Mainstay can scale a workload only between zero and one replica
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" . | nindent 4 }}
-spec:
-  policyName: {{ $name }}
-  validationActions: [Deny]
-{{- end }}
-{{- if .Values.jobs.enabled }}
-{{- $name := printf "%s-jobs" (include "mainstay.globalName" .) }}
----
-# The permission to create Jobs allows to run any pod. This policy limits Mainstay to Jobs of existing CronJobs.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" . | nindent 4 }}
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    resourceRules:
-    - apiGroups: [batch]
-      apiVersions: [v1]
-      operations: [CREATE]
-      resources: [jobs]
-  matchConditions:
-  - name: by-mainstay
-    expression: >-
-      request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "mainstay.fullname" . }}'
-  validations:
-  - expression: >-
-      has(object.metadata.ownerReferences) && size(object.metadata.ownerReferences) == 1 &&
-      object.metadata.ownerReferences[0].kind == 'CronJob' &&
-      has(object.metadata.ownerReferences[0].controller) && object.metadata.ownerReferences[0].controller &&
-      has(object.metadata.annotations) &&
-      {{- if .Values.failover.enabled }}
-      ('mainstay.dev/remediation' in object.metadata.annotations || 'mainstay.dev/handover' in object.metadata.annotations) &&
-      {{- else }}
-      'mainstay.dev/remediation' in object.metadata.annotations &&
-      {{- end }}
-      has(object.spec.activeDeadlineSeconds)
-    reason: Forbidden
-    message: Mainstay can create a Job only from a CronJob, for a remediation{{ if .Values.failover.enabled }} or a handover{{ end }}, and with a deadline
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ $name }}
-  labels: {{- include "mainstay.labels" . | nindent 4 }}
-spec:
-  policyName: {{ $name }}
-  validationActions: [Deny]
-{{- end }}
 {{- end }}
