@@ -50,6 +50,8 @@ pub(super) fn is_pull_failure(reason: &str) -> bool {
 pub struct ContainerView {
     pub name: String,
     pub image: String,
+    /// What it runs or last ran according to its status: with the digest, if the runtime reports one. Empty without a status.
+    pub running_image: String,
     /// Whether it is an init container that keeps running.
     pub is_sidecar: bool,
     pub ports: Vec<u16>,
@@ -61,6 +63,8 @@ pub struct ContainerView {
     pub failed_at: Option<Server>,
     /// When the run began that ended so.
     pub failed_start: Option<Server>,
+    /// With which code it ended so.
+    pub exit_code: Option<i32>,
     /// Whether the kernel ended it then.
     pub was_killed_for_memory: bool,
 }

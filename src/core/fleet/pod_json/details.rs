@@ -121,6 +121,9 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
     ContainerView {
         name: container.name.clone(),
         image: container.image.clone(),
+        running_image: own
+            .map(|own| if own.image_id.is_empty() { own.image.clone() } else { own.image_id.clone() })
+            .unwrap_or_default(),
         is_sidecar: container.restart_policy == "Always",
         ports: container.ports.iter().map(|port| port.number).take(super::MOST_PORTS).collect(),
         memory_limit: size(&container.resources.limits.memory),
@@ -128,6 +131,7 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
         running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
         failed_at: failure.and_then(|end| end.finished_at).map(time),
         failed_start: failure.and_then(|end| end.started_at).map(time),
+        exit_code: failure.map(|end| end.exit_code),
         was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
     }
 }

@@ -179,6 +179,8 @@ pub(super) struct ContainerStatus {
     pub name: String,
     pub restart_count: u64,
     pub image: String,
+    #[serde(rename = "imageID", deserialize_with = "or_default")]
+    pub image_id: String,
     #[serde(deserialize_with = "or_default")]
     pub state: State,
     #[serde(deserialize_with = "or_default")]
