@@ -89,6 +89,7 @@ words! {
         DiskWatched,
         RepairBlocked,
         AheadOfTemplate,
+        VolumesLeft,
         RollingOut,
         RolloutStopped,
         // Forecasts and anomalies, of policies and networks.
@@ -181,6 +182,7 @@ words! {
         PodsOutdated,
         PodFailed,
         Resized,
+        ResyncFailed,
         // Forecasts and anomalies.
         LimitNear,
         LimitForecast,

@@ -24,6 +24,9 @@ const fn find_words(kind: ConditionType) -> Option<(&'static str, &'static str, 
             ("has stopped its rollout at a pod that failed", "no further pod gets the new revision", Later)
         }
         C::RollingOut => ("has not finished its rollout in a day", NOTHING, Later),
+        C::VolumesLeft => {
+            ("keeps the old volume of a resync that failed", "nothing: it may be the best copy", Later)
+        }
         C::Backlog => ("has a relayer whose backlog does not clear", NOTHING, Later),
         C::SignalsMissing => ("has had rules without a value for an hour", NOTHING, Later),
         C::Optimistic => ("has a beacon node that stays optimistic", NOTHING, Later),

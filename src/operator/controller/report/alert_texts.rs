@@ -8,7 +8,8 @@ use super::alerts::ConditionAlert;
 use crate::notify::Severity;
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 12] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 14] = [
+    caused(Cause::Key, ConditionType::DoubleSigned),
     // A pod is gone for a moment when it is replaced.
     ConditionAlert { after: 60_000, ..caused(Cause::Configuration, ConditionType::ReplicasReset) },
     warning(ConditionType::RunningOut),
@@ -16,6 +17,7 @@ pub(super) const POLICY: [ConditionAlert<'static>; 12] = [
     // The pod that has failed has an alert of its own, unless it was rolled back.
     warning(ConditionType::RolloutStopped),
     ConditionAlert { after: 24 * 3_600_000, ..warning(ConditionType::RollingOut) },
+    warning(ConditionType::VolumesLeft),
     warning(ConditionType::Backlog),
     ConditionAlert { after: 3_600_000, ..warning(ConditionType::SignalsMissing) },
     ConditionAlert { after: 900_000, ..warning(ConditionType::Optimistic) },
