@@ -6,6 +6,8 @@ use crate::{plan::Step, policy::Policy, signal::Server};
 
 /// Siblings fill up together, and the ledger must keep room for other locks.
 const MOST_RESIZES: usize = 8;
+/// Of all namespaces, for the same room.
+const MOST_RESYNCS: usize = 32;
 
 /// A volume may take half an hour to grow, for which no restart or failover can wait.
 pub fn holds_its_slot(lock: &LedgerSeat) -> bool {
@@ -28,17 +30,23 @@ pub fn resize_refused(ledger: &NetworkLedgerSpec, policy: &Policy, slot: &str, s
     (resizes().count() >= MOST_RESIZES).then(|| format!("{MOST_RESIZES} resizes are in progress on the network"))
 }
 
-/// One at a time on each network, so that a false cause costs the data of one node.
+/// One at a time in each namespace, so that a false cause costs a team the data of one node, and no team waits for another.
 pub fn resync_refused(
     ledger: &NetworkLedgerSpec,
     policy: &Policy,
     network_max: u32,
     slot: &str,
 ) -> Option<String> {
-    let other = ledger.seats.iter().find(|lock| Step::of_lock(lock) == Some(Step::Resync));
+    let resyncs = || ledger.seats.iter().filter(|lock| Step::of_lock(lock) == Some(Step::Resync));
+    let other = resyncs().find(|lock| lock.policy.namespace == policy.id.namespace);
     slot_is_locked(ledger, policy, slot)
         .or_else(|| {
-            other.map(|other| format!("{} is being resynced, and a network has one resync at a time", other.slot))
+            other
+                .map(|other| format!("{} is being resynced, and a namespace has one resync at a time", other.slot))
+        })
+        .or_else(|| {
+            (resyncs().count() >= MOST_RESYNCS)
+                .then(|| format!("{MOST_RESYNCS} resyncs are in progress on the network"))
         })
         .or_else(|| (policy.limits.max_concurrent.min(network_max) == 0).then(|| "maxConcurrent is 0".to_owned()))
 }

@@ -177,3 +177,19 @@ fn windows_follow_the_clock_of_the_api_server() {
     assert_eq!(Hours::of(&given.policy, given.now), Hours::default());
     assert!(ago(SECOND) < given.now.mono);
 }
+
+#[test]
+fn resync_waits_for_one_of_its_own_namespace_and_for_room_in_the_ledger() {
+    let is_refused = |namespaces: Vec<String>| {
+        let mut given = facts();
+        for namespace in namespaces {
+            let mut lock =
+                ledger::expected(&given.policy, "other-0", Step::Resync, remediation("r")).expect("a lock");
+            lock.policy.namespace = namespace;
+            given.ledger.seats.push(lock);
+        }
+        ledger::resync_refused(&given.ledger, &given.policy, 1, SLOT).is_some()
+    };
+    let teams = |count: u8| (0..count).map(|team| format!("team-{team}")).collect();
+    assert_eq!([vec![facts().policy.id.namespace], teams(31), teams(32)].map(is_refused), [true, false, true]);
+}
