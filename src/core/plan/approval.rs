@@ -5,11 +5,13 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::policy::Mode;
 
-use super::{Facts, Step};
-use crate::{signal::Server, steps::Plan};
+use super::{Facts, Guard, Step};
+use crate::{health::HealthState, signal::Server, steps::Plan};
 
 /// After this time (milliseconds) an approval, and the request for it, expire.
 pub const APPROVAL_AT_MOST: u64 = 900_000;
+/// A new process has seen a target for the `for` of the presets' rules by then (milliseconds).
+const OBSERVED_WITHIN: u64 = 240_000;
 
 /// What was submitted for approval: part of the remediation, and never changed.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +51,20 @@ fn is_approved_in_advance(facts: &Facts<'_>) -> bool {
     found.is_some_and(|(step, action)| step.approved.contains(&action.to))
 }
 
+impl Approval {
+    /// Whether a request for approval stays open although a guard blocks its step for the moment: a new process has yet to
+    /// observe the fault, or a container is between two crashes. A new request would have another name than its page.
+    pub fn outlasts(facts: &Facts<'_>, step: Step, guard: Guard) -> bool {
+        use Guard::{Evidence, MinHealthy, NetworkStalled, StaleCache, TelemetryLost, Unconfirmed};
+        let target = facts.target;
+        let works = target.health.kind == HealthState::Healthy && !target.never_healthy;
+        let is_unobserved = facts.now.mono.since(target.first_seen) < OBSERVED_WITHIN && !works;
+        step.spec().is_planned
+            && matches!(guard, Evidence | MinHealthy | NetworkStalled | StaleCache | TelemetryLost | Unconfirmed)
+            && (is_unobserved || target.plan_of(step).is_some())
+    }
+}
+
 /// Evaluates the answers against the current facts.
 pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[ApprovalRecord]) -> Approval {
     let policy = facts.policy;
@@ -63,8 +79,8 @@ pub fn approval(facts: &Facts<'_>, asked: &Asked<'_>, given: &[ApprovalRecord]) 
     }
     let then: BTreeSet<&str> = asked.rules.iter().map(String::as_str).collect();
     let now: BTreeSet<&str> = facts.target.health.firing().map(|finding| finding.rule.as_str()).collect();
-    // More rules fire the longer a node stands at an upgrade.
-    if !facts.target.by_hand && !asked.step.changes_the_image() && then != now {
+    // More rules fire the longer a fault lasts. What was approved of a planned step is its changes, which `unlawful` compares.
+    if !facts.target.by_hand && !asked.step.spec().is_planned && !then.is_subset(&now) {
         return Approval::Void("other rules fire than when the approval was requested".into());
     }
     let fresh = |given: &&ApprovalRecord| facts.now.server.since(given.at) < APPROVAL_AT_MOST;

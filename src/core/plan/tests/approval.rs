@@ -87,3 +87,12 @@ fn mode_approve_blocks_steps_without_admission_control() {
     open.is_held_by(Guard::Approval);
     facts().with(|given| given.own.approvals_guarded = false).is_restarted();
 }
+
+#[test]
+fn approvals_outlast_a_further_rule() {
+    let worse = asks().with(|given| {
+        let findings = &mut given.target.health.findings;
+        findings.push(crate::health::Finding { rule: "preset/behind".into(), ..findings[0].clone() });
+    });
+    assert_eq!(said(&worse, Step::Restart, &[("ann", 0)]), Approval::Given);
+}

@@ -12,7 +12,7 @@ use mainstay_core::{
         entry::{late, unlawful},
     },
 };
-use mainstay_resources::{NodeHealthPolicy, NodeRemediation};
+use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase};
 
 use super::RunningRemediation;
 use crate::{
@@ -82,6 +82,17 @@ impl RunningRemediation<'_> {
         let facts = round.facts(&target, &live);
         let refused = first_held(all(&facts, self.order.step));
         let approval = self.approval(&facts).await.map_err(|error| error.to_string())?;
+        if let Some((guard, why)) = &refused
+            && self.phase() == Phase::AwaitingApproval
+            && !facts.simulated()
+            && Approval::outlasts(&facts, self.order.step, *guard)
+        {
+            let waiting = match approval {
+                Approval::Given | Approval::NotNeeded => Approval::Wanted(why.clone()),
+                approval => approval,
+            };
+            return Ok(event(None, false, waiting));
+        }
         Ok(event(refused, facts.simulated(), approval))
     }
 
