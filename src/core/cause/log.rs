@@ -16,7 +16,7 @@ const LAST_WORDS: usize = 2_048;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogEnd {
     Running,
-    /// It has ended without an error, as Geth does when its disk is nearly full.
+    /// It was killed, or has ended without an error, as Geth does when its disk is nearly full.
     Stopped,
     Failed,
 }
@@ -29,6 +29,8 @@ pub struct LoggedCause {
     pub has_exited: bool,
     /// Whether the node cannot start without data from elsewhere.
     pub lacks_data: bool,
+    /// See [`KnownExit::is_guess`].
+    pub is_guess: bool,
     pub needed_upgrade: Option<NeededUpgrade>,
     pub read_at: Mono,
 }
@@ -67,15 +69,31 @@ impl LoggedCause {
         let (log, has_exited) = (log.to_lowercase(), end != LogEnd::Running);
         if let Some(OwnLine { contains, cause }) = own.iter().find(|line| log.contains(&line.contains)) {
             let evidence = format!("its log has \"{contains}\", a line that the policy names");
-            return Some(Self { cause: *cause, evidence, has_exited, lacks_data: false, needed_upgrade, read_at });
+            return Some(Self {
+                cause: *cause,
+                evidence,
+                has_exited,
+                lacks_data: false,
+                is_guess: false,
+                needed_upgrade,
+                read_at,
+            });
         }
         let tail = (log.len().saturating_sub(LAST_WORDS)..log.len()).find(|at| log.is_char_boundary(*at));
         // The stack trace of a panic is longer than that.
         let start = tail.into_iter().chain(log.rfind("panic: ")).min().filter(|_| end == LogEnd::Failed);
         let known = find_known_line(&log, start.map_or("", |start| &log[start..]))?;
-        let KnownExit { line, cause, meaning, .. } = *known;
+        let KnownExit { line, cause, meaning, is_guess, .. } = *known;
         let evidence = format!("its log has \"{line}\": {meaning}");
-        Some(Self { cause, evidence, has_exited, lacks_data: known.lacks_data(), needed_upgrade, read_at })
+        Some(Self {
+            cause,
+            evidence,
+            has_exited,
+            lacks_data: known.lacks_data(),
+            is_guess,
+            needed_upgrade,
+            read_at,
+        })
     }
 
     /// Whether a restart of the running process is useless or does harm. After any other line, one is worth a try.

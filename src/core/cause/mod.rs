@@ -85,6 +85,8 @@ pub struct Case<'a> {
 /// The cause that explains most: a full disk before the crash that it leads to, and that before the silence.
 pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     let found = pod::lost_machine(case)
+        .or_else(|| pod::known_exit(case).filter(|exit| exit.cause != Cause::Unknown))
+        .or_else(|| log::diagnose(case, true).filter(|logged| logged.cause != Cause::Unknown))
         .or_else(|| pod::known_exit(case))
         .or_else(|| log::diagnose(case, true))
         .or_else(|| signals::lasting_fault(case))

@@ -32,7 +32,8 @@ pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
     let pod = &case.symptoms.pod;
     let exit = pod.known_exit.filter(|_| pod.fatal_exit || has_not_recovered_from_exit(case))?;
     let line = if exit.line.is_empty() { String::new() } else { format!(" with \"{}\"", exit.line) };
-    Some(Diagnosis::new(exit.cause, format!("its container ended{line}: {}", exit.meaning)))
+    let evidence = format!("its container ended{line}: {}", exit.meaning);
+    Some(Diagnosis { lasting: exit.is_fatal(), ..Diagnosis::new(exit.cause, evidence) })
 }
 
 /// Whether the pod has not answered since its last exit. An exit of last week explains no hang of today.

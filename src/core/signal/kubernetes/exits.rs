@@ -2,10 +2,14 @@
 //!
 //! The kubelet keeps the exit code and, with `terminationMessagePolicy: FallbackToLogsOnError`, the last lines of the log.
 //! Exit codes count only together with the software that they belong to.
+//!
+//! A line that wraps any error, such as `CONSENSUS FAILURE!!!`, names no cause and has no row. A cause with `?` is a guess.
 
 use std::sync::LazyLock;
 
-use mainstay_resources::reported::Cause::{self, Key, OutOfMemory, Partner, Unknown, Upstream};
+use mainstay_resources::reported::Cause::{
+    self, DataCorrupt, Key, OutOfMemory, Partner, Unknown, Upstream, WrongState,
+};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ending<'a> {
@@ -24,6 +28,9 @@ pub struct KnownExit {
     pub line: &'static str,
     pub cause: Cause,
     pub meaning: &'static str,
+    /// Whether nodes with sound data print it too, so that it justifies no resync.
+    pub is_guess: bool,
+    is_fatal: bool,
     /// Whether healthy nodes print these words too, so that they count only as the last ones of a container.
     only_at_exit: bool,
 }
@@ -31,18 +38,46 @@ pub struct KnownExit {
 impl KnownExit {
     /// Whether a restart repeats the exit, or does harm.
     pub const fn is_fatal(&self) -> bool {
-        !matches!(self.cause, OutOfMemory | Partner | Upstream | Unknown)
+        self.is_fatal
     }
 
     /// Whether the node has no data, and cannot make them from the genesis file.
     pub fn lacks_data(&self) -> bool {
         self.line == "initgenesis"
     }
+
+    fn is_in(&self, log: &str, last_words: &str) -> bool {
+        let text = if self.only_at_exit { last_words } else { log };
+        if !text.contains(self.line) {
+            return false;
+        }
+        if !matches!(self.cause, DataCorrupt | WrongState) && !self.lacks_data() {
+            return true;
+        }
+        // What it logged before a panic is not why it ended.
+        let panic = text.lines().position(|line| line.starts_with("panic: ")).filter(|_| self.only_at_exit);
+        let is_about_the_data = |line: &str| !NOT_OF_THE_DATA.iter().any(|words| line.contains(words));
+        text.lines().skip(panic.unwrap_or(0)).any(|line| line.contains(self.line) && is_about_the_data(line))
+    }
 }
 
 const fn known(line: &'static str, cause: Cause, meaning: &'static str) -> KnownExit {
-    KnownExit { line, cause, meaning, only_at_exit: true }
+    let is_fatal = !matches!(cause, OutOfMemory | Partner | Upstream | Unknown);
+    KnownExit { line, cause, meaning, is_guess: false, is_fatal, only_at_exit: true }
 }
+
+/// A line about damaged data with one of these only wraps an error of the system, or answers a query for a pruned height.
+const NOT_OF_THE_DATA: [&str; 9] = [
+    "permission denied",
+    "operation not permitted",
+    "read-only file system",
+    "too many open files",
+    "resource temporarily unavailable",
+    "cannot allocate memory",
+    "disk quota exceeded",
+    "input/output error",
+    "failed to load state at height",
+];
 
 const DOPPELGANGER: &str = "doppelganger protection: another process signs with its key";
 
@@ -53,20 +88,30 @@ const TABLE: &str = include_str!("known_lines.tsv");
 /// The columns after these say which software prints the line.
 fn read_row(row: &'static str) -> Option<KnownExit> {
     let [line, cause, counts_in, meaning, ..] = row.split('\t').collect::<Vec<_>>()[..] else { return None };
-    Some(KnownExit { only_at_exit: counts_in != "log", ..known(line, Cause::parse(cause)?, meaning) })
+    let exit = known(line, Cause::parse(cause.trim_end_matches('?'))?, meaning);
+    Some(KnownExit { only_at_exit: counts_in != "log", is_guess: cause.ends_with('?'), ..exit })
 }
 
 /// Both texts are in lower case. `last_words`: the end of the log if its container has exited, or else nothing.
 pub fn find_known_line(log: &str, last_words: &str) -> Option<&'static KnownExit> {
-    LINES.iter().find(|known| if known.only_at_exit { last_words } else { log }.contains(known.line))
+    LINES.iter().find(|known| known.is_in(log, last_words))
+}
+
+/// Whether the last lines of a container say why it ended with this code. SIGKILL and SIGTERM end it after any line.
+pub const fn is_own_failure(code: i32) -> bool {
+    !matches!(code, 0 | 137 | 143)
 }
 
 /// Exit codes of specific software, identified by a part of its image's name.
 const CODES: &[(&str, i32, KnownExit)] = &[
     // nimbus-eth2: `QuitDoppelganger`.
     ("nimbus", 129, known("", Key, DOPPELGANGER)),
-    // Teku: `FATAL_EXIT_CODE`. With other software, 2 is also any Go panic.
-    ("teku", 2, known("", Key, "fatal exit code of Teku: slashed, or doppelganger protection")),
+    // Teku: `FATAL_EXIT_CODE`, for all that it must not be restarted after. With other software, 2 is also any Go panic.
+    (
+        "teku",
+        2,
+        KnownExit { is_fatal: true, ..known("", Unknown, "Teku asks not to be restarted, and its log says why") },
+    ),
 ];
 
 const KILLED_FOR_MEMORY: KnownExit = known("", OutOfMemory, "it ran out of memory");
@@ -79,15 +124,17 @@ pub fn recognise(ending: &Ending<'_>) -> Option<&'static KnownExit> {
     }
     let by_code = CODES.iter().find(|(of, fatal, _)| image.contains(of) && code == fatal);
     let message = message.to_lowercase();
-    let by_line = || find_known_line(&message, &message);
-    let by_reason = || (*reason == "OOMKilled").then_some(&KILLED_FOR_MEMORY);
-    by_code.map(|(.., exit)| exit).or_else(by_line).or_else(by_reason)
+    let by_line = find_known_line(&message, if is_own_failure(*code) { &message } else { "" });
+    match by_code {
+        Some((.., exit)) => by_line.filter(|line| exit.cause == Unknown && line.is_fatal).or(Some(exit)),
+        None => by_line.or((*reason == "OOMKilled").then_some(&KILLED_FOR_MEMORY)),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{
-        Cause::{DataCorrupt, DiskFull, UpgradeNeeded, WrongState},
+        Cause::{BadRelease, Configuration, DiskFull, UpgradeNeeded},
         *,
     };
 
@@ -113,7 +160,13 @@ mod tests {
     #[test]
     fn exit_codes_count_only_with_their_software() {
         assert_eq!(meaning(129, "", "statusim/nimbus-validator-client:v24"), Some((Key, true)));
-        assert_eq!(meaning(2, "", "consensys/teku:24.1"), Some((Key, true)));
+        for (message, cause) in [
+            ("", Unknown),
+            ("Unknown option: '--doppelganger-detection'", Configuration),
+            ("Validator(s) with public key(s) 0xab got slashed. Shutting down...", Key),
+        ] {
+            assert_eq!(meaning(2, message, "consensys/teku:24.1"), Some((cause, true)), "{message}");
+        }
         assert_eq!(meaning(2, "panic: runtime error", "ghcr.io/cosmos/gaia:v19"), None);
         assert_eq!(meaning(129, "", "gaia"), None);
         assert_eq!(meaning(137, "", "gaia"), None);
@@ -128,6 +181,9 @@ mod tests {
                 WrongState,
             ),
             ("ERR CONSENSUS FAILURE!!! err=\"write 000123.log: no space left on device\"", DiskFull),
+            ("failed to load latest version: version of store wasm mismatch root store's version", BadRelease),
+            ("failed to load latest version: failed to load store: version does not exist", DataCorrupt),
+            ("panic: nil\nx/tokens.InitGenesis(...)\ntypes/module.Manager.RunMigrations(...)", BadRelease),
             ("CRIT Doppelganger detected", Key),
             ("panic: version does not exist", DataCorrupt),
         ] {
@@ -135,6 +191,23 @@ mod tests {
         }
         assert_eq!(meaning(0, "UPGRADE \"v2\" NEEDED at height: 100", "gaia"), None);
         assert_eq!(meaning(1, "connection refused", "gaia"), None);
+    }
+
+    #[test]
+    fn wrappers_and_lines_before_another_end_name_no_cause() {
+        for (code, message) in [
+            (1, "ERR CONSENSUS FAILURE!!! err=\"failed to apply block; error oracle is unreachable\""),
+            (1, "failed to load latest version: unknown db_backend"),
+            (1, "########## BAD BLOCK #########\nError: transaction type not supported"),
+            (1, "DB error when reading head block: lock held. Database corruption may be present."),
+            (1, "download of the binary: checksum mismatch"),
+            (1, "Database error: Corruption: Can't access /000123.sst: IO error: Permission denied"),
+            (1, "failed to load state at height 5; version does not exist\nError: address already in use"),
+            (2, "ERR query: version does not exist\npanic: concurrent map writes"),
+            (137, "ERR query: version does not exist"),
+        ] {
+            assert_eq!(meaning(code, message, "node"), None, "{message}");
+        }
     }
 
     #[test]
