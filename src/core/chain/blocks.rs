@@ -211,6 +211,17 @@ impl Blocks {
         Some(compared.at(state.height))
     }
 
+    /// Whether the block or the state of `who` differs from that of the references and of these policies, which include its own.
+    pub fn is_outvoted(&self, who: &Who, policies: &[&str]) -> bool {
+        let part = Self {
+            known: self.known.get(who).map(|known| (who.clone(), known.clone())).into_iter().collect(),
+            hashes: self.hashes.among(policies),
+            app_hashes: self.app_hashes.among(policies),
+            ..Self::default()
+        };
+        part.block(who).iter().chain(&part.state(who)).any(Comparison::differs)
+    }
+
     /// Whether several voters have one block at some height, and several another.
     pub fn has_two_camps(&self) -> bool {
         self.hashes.0.values().any(|sides| sides.values().filter(|side| side.voters() > 1).count() > 1)

@@ -358,6 +358,10 @@ impl Chain {
         self.blocks.asked()
     }
 
+    pub(crate) fn is_outvoted(&self, subject: &Voter, policies: &[&str]) -> bool {
+        self.blocks.is_outvoted(&Who::Own(subject.clone()), policies)
+    }
+
     pub(crate) fn has_two_camps(&self) -> bool {
         self.blocks.has_two_camps()
     }

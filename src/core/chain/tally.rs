@@ -79,6 +79,15 @@ impl Tally {
         self.count(height);
     }
 
+    /// With the references, and only the nodes of these policies (uids).
+    pub fn among(&self, policies: &[&str]) -> Self {
+        let mut part = self.clone();
+        for side in part.0.values_mut().flat_map(BTreeMap::values_mut) {
+            side.own.retain(|policy, _| policies.contains(&&**policy));
+        }
+        part
+    }
+
     /// Counts the votes of each policy at a height. They go to the hash that most of its nodes have; with enough references,
     /// own nodes do not vote.
     fn count(&mut self, height: u64) {

@@ -32,6 +32,8 @@ pub struct Machine {
     pub is_cordoned: bool,
     /// A claim of the pod whose volume only this machine can mount.
     pub local_claim: Option<String>,
+    /// One that a second machine can write at the same time, or whose volume is unknown.
+    pub shared_claim: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +83,8 @@ impl Fleet {
         has_changed
     }
 
-    /// When the replica of a target last worked; if this process has not seen that, when it first saw the pod.
+    /// When the replica of a target last worked; if this process has not seen that, when it first saw the pod. That is good
+    /// enough to read its log, and not to choose its data.
     pub fn last_worked(&self, policy: &Key, uid: &str) -> Option<Mono> {
         let entry = self.policies.get(policy)?;
         let target = entry.targets.get(uid)?;

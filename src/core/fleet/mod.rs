@@ -10,7 +10,10 @@ use std::{
     sync::Arc,
 };
 
-use mainstay_resources::{Family, policy::Role};
+use mainstay_resources::{
+    Family,
+    policy::{ReplicaRecord, Role},
+};
 
 use crate::{
     chain::{Chain, MANY_NODES, NetworkView, Seen, Voter},
@@ -51,6 +54,7 @@ pub mod readiness;
 mod relay_lag;
 mod releases;
 mod repair_facts;
+mod replica_records;
 mod replicas;
 mod rollouts;
 mod seen;
@@ -189,6 +193,8 @@ struct PolicyEntry {
     /// The replicas that have ever shown a signing key.
     signers: BTreeSet<String>,
     replicas: BTreeMap<String, repair_facts::ReplicaHistory>,
+    /// By the name of their pods.
+    records: BTreeMap<String, ReplicaRecord>,
     templates: rollouts::Templates,
     former_releases: former_releases::FormerReleases,
 }
@@ -234,6 +240,7 @@ struct TargetEntry {
     /// The release of the pod before it, if that worked and had another.
     former_release: Option<Box<former_releases::Release>>,
     inspection: Option<Arc<Inspection>>,
+    run: replica_records::ContainerRun,
     /// When it was last evaluated as healthy.
     healthy_at: Mono,
     disk_full_in: Option<Arrival>,
@@ -312,6 +319,7 @@ impl Fleet {
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         target.state.file(poll, rank, asked.stale_after());
         entry.polled_sources.note(rank, poll);
+        target.run.note(poll, target.state.health().kind);
         if let Some(lag) = target.relay_lags.measure(poll, &entry.policy, &self.networks) {
             target.state.file(&lag, rank, asked.stale_after());
         }

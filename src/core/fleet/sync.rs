@@ -117,6 +117,7 @@ impl Fleet {
                             proposals: None,
                             signers: BTreeSet::new(),
                             replicas: BTreeMap::new(),
+                            records: BTreeMap::new(),
                             templates: super::rollouts::Templates::default(),
                             former_releases: super::former_releases::FormerReleases::default(),
                         },
@@ -165,6 +166,7 @@ impl Fleet {
                         unexecuted: None,
                         former_release: entry.former_releases.find(policy, pod),
                         inspection: None,
+                        run: super::replica_records::ContainerRun::default(),
                         healthy_at: Mono(0),
                         disk_full_in: None,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
@@ -184,6 +186,7 @@ impl Fleet {
                     target.unexecuted = None;
                 }
                 target.answers.follow(&target.pod, pod);
+                target.run.follow(policy, pod);
                 if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
                     target.due = now;
                 }

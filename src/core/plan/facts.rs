@@ -383,6 +383,8 @@ pub enum WorkloadFacts {
     Settled,
     /// A rollout is in progress, or a revision waits for an operator.
     RollingOut(String),
+    /// A rollout is in progress, and the pod would return with the revision that it has.
+    Updated(String),
 }
 
 /// The Kubernetes node of the pod.

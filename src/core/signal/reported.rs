@@ -26,6 +26,8 @@ pub struct Reported {
     pub next_fork: u64,
     /// The head that the node's peers claim to have, if it was asked for and is above the node's own.
     pub peers_head: Option<u64>,
+    /// Whether its earliest block is the first of the chain.
+    pub has_first_block: Option<bool>,
     /// The address of its key in capital digits, if that has voting power; for Solana, its identity.
     pub address: Option<String>,
 }

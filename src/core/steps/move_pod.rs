@@ -150,10 +150,23 @@ fn plan_move(
     if let Some(why) = explain_tie(&target.pod) {
         return impossible(why);
     }
-    if let Some(claim) = &situation.inspected(target, |inspection| &inspection.machine)?.local_claim {
+    let machine = situation.inspected(target, |inspection| &inspection.machine)?;
+    if let Some(claim) = &machine.local_claim {
         return impossible(format!(
             "only this machine can mount claim {claim}: repair it, or delete claim and pod"
         ));
+    }
+    // An eviction waits for the end of the pod. One on a lost machine may run beside its replacement.
+    if lost_for.is_some() {
+        if let Some(claim) = &machine.shared_claim {
+            return impossible(format!(
+                "several machines may write to claim {claim} at once: switch node {} off, then delete the pod by force",
+                target.node
+            ));
+        }
+        if let Some(doubt) = situation.fleet.find_signing_doubt(&situation.snapshot.policy, &target.pod) {
+            return impossible(doubt);
+        }
     }
     if is_zone_lost(situation, target) {
         return impossible(format!("several machines of zone {} are lost, and no pod there works", target.zone));

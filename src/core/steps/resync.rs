@@ -1,30 +1,32 @@
 //! `resync` replaces the data of a node that signs nothing.
 
 mod cause;
+mod history;
+mod proof;
 mod source;
 
 use mainstay_resources::{
-    Action, Duration, RESET, ResyncAction,
+    Action, Duration, Phase, RESET, ResyncAction,
     policy::{DataSource, Resync, ResyncCause, Role},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
+    Due, Plan, Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{self, Obstacle, impossible, waits},
 };
 use crate::{
     fleet::TargetSnapshot,
-    health::HealthState,
-    plan::{Blocked, Guard, guards::start, ledger},
+    plan::{
+        Blocked, Guard, WorkloadFacts,
+        guards::{checks, start},
+        ledger,
+    },
     policy::Problem,
-    signal::Signal,
 };
 
 const HOUR: u64 = 3_600_000;
-/// Every reference has been asked for a block by then (milliseconds).
-const ALL_REPORT_WITHIN: u64 = 60_000;
 /// Those of a swap of volumes. In place there are two.
 pub const STAGES: u8 = 7;
 
@@ -34,6 +36,8 @@ pub struct ResyncStep {
     pub from: Vec<DataSource>,
     pub causes: Vec<ResyncCause>,
     pub without_sibling: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub discard_history: bool,
     pub keep_old: Duration,
     pub within: Duration,
     pub cooldown: Duration,
@@ -55,6 +59,10 @@ pub(super) const SPEC: StepSpec = StepSpec {
         &[CrashLoop, Cause, Unconfirmed, WarmUp, NeverAnswered, Progress, Rerouted, MinHealthy]
     },
     checks: &[
+        // The rollout that brings the init container waits for the damaged pod. `proof` rules out the new template.
+        (Guard::Rollout, |facts| {
+            checks::rollout(facts).filter(|_| !matches!(facts.live.workload, WorkloadFacts::Updated(_)))
+        }),
         (Guard::SigningKey, plan::signing_key),
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Resync)),
         (Guard::Starting, start::pod_is_pending),
@@ -76,7 +84,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
     trigger: Some(|situation| {
         let Some(step) = &situation.snapshot.policy.escalation.resync else { return Vec::new() };
         let evidence = |target: &TargetSnapshot| cause::find(situation, step, target);
-        situation.plan_due(Step::Resync, evidence, |target, found| plan_resync(situation, step, target, found))
+        let plan = |target: &TargetSnapshot, found| plan_resync(situation, step, target, found);
+        let due = situation.plan_due(Step::Resync, evidence, plan);
+        due.into_iter().filter_map(|due| confirm_if_under_way(situation, step, due)).collect()
     }),
     is_planned: true,
     replaces_the_pod: true,
@@ -138,6 +148,7 @@ pub(crate) fn compile(written: &Resync, role: Role) -> Result<ResyncStep, Proble
         from: written.from.clone(),
         causes: if written.causes.is_empty() { usual() } else { written.causes.clone() },
         without_sibling: written.without_sibling,
+        discard_history: written.discard_history,
         keep_old: at_most_a_week(written.keep_old, 72, "keepOld")?,
         within: plan::within(written.within, 6 * HOUR, "resync")?,
         cooldown: at_most_a_week(written.cooldown, 24, "cooldown")?,
@@ -154,9 +165,8 @@ fn plan_resync(
     if !target.pod.has_ordinal() {
         return impossible("the next pod would have another name: a resync needs a StatefulSet, or numbered pods");
     }
-    check_fork(situation, target)?;
-    check_release(situation, step, target, found.cause)?;
-    let (prepare, snapshot) = source::choose(situation, step, target, found.cause)?;
+    proof::check(situation, step, target, found)?;
+    let (prepare, snapshot) = source::choose(situation, step, target, found)?;
     if !found.is_certain {
         return waits("the next start of its container may succeed");
     }
@@ -165,57 +175,16 @@ fn plan_resync(
     Ok(Action { resync: Some(resync), ..Action::default() })
 }
 
-/// A majority of own nodes can outvote the one that is right, together with its reference.
-fn check_fork(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
-    let Some(fork) = target.facts.health.firing().find(|of| of.signal == Some(Signal::BlockHash)) else {
-        return Ok(());
-    };
-    if situation.repair_facts(target).has_two_camps {
-        impossible("it is not the only node with other blocks: decide which chain is right")
-    } else if situation.now.mono.since(fork.breach_since) < ALL_REPORT_WITHIN {
-        waits("other nodes may have the same blocks")
-    } else {
-        Ok(())
+/// An hour or a new process may come between the decision and the change that gives up the data, so the proof has to last.
+fn confirm_if_under_way(situation: &Situation<'_>, step: &ResyncStep, due: Due) -> Option<Due> {
+    let target = &situation.snapshot.targets[due.target];
+    if !situation.entries_of(target, Step::Resync).any(|entry| entry.phase() == Phase::Verifying) {
+        return Some(due);
     }
-}
-
-/// New data do not help against a faulty or outdated release. And data that are only old are the last good copy, unless
-/// another node works.
-fn check_release(
-    situation: &Situation<'_>,
-    step: &ResyncStep,
-    target: &TargetSnapshot,
-    cause: ResyncCause,
-) -> Result<(), Obstacle> {
-    let policy = &*situation.snapshot.policy;
-    let image = policy.node_container(&target.pod).map_or("", |container| container.image.as_str());
-    if target.facts.health.findings.iter().any(|of| of.firing && of.signal == Some(Signal::Outdated)) {
-        return impossible("its release does not know the next fork: upgrade it");
+    let (_, found) = cause::find(situation, step, target)?;
+    match proof::check(situation, step, target, found) {
+        Ok(()) => found.is_certain.then_some(due),
+        Err(Obstacle::Waits(_)) => None,
+        Err(Obstacle::Impossible(why)) => Some(Due { plan: Some(Plan::Impossible(why)), ..due }),
     }
-    let images: Vec<_> = situation
-        .fleet
-        .healthy_nodes(policy)
-        .filter_map(|(of, pod)| Some(&of.node_container(pod)?.image))
-        .collect();
-    if images.iter().any(|other| *other == image) {
-        return Ok(());
-    }
-    let mut siblings = situation.snapshot.targets.iter().filter(|of| of.facts.slot != target.facts.slot);
-    if siblings.clone().any(|of| matches!(of.facts.health.kind, HealthState::Suspect | HealthState::Unknown)) {
-        return waits(format!("no node with the image {image} is known to work"));
-    }
-    if siblings.next().is_some() {
-        return impossible(format!("no other node works with the image {image}, so the release may be at fault"));
-    }
-    let facts = situation.repair_facts(target);
-    if let Some(former) = facts.good_image.filter(|former| former != image) {
-        return impossible(format!("the node worked with {former}, so the release {image} may be at fault"));
-    }
-    if !step.without_sibling {
-        return impossible("no other node shows that its release works: add one, or write withoutSibling: true");
-    }
-    if cause == ResyncCause::Behind && facts.behind_by.is_some() && images.is_empty() {
-        return impossible("its data are old, and the last good copy: replace them yourself");
-    }
-    Ok(())
 }

@@ -62,14 +62,28 @@ fn decode(claim: &Value) -> Claim {
     }
 }
 
-/// The size in the template from which the pod's `StatefulSet` makes this claim; `None` if it does not.
-pub async fn read_template_size(client: &Client, pod: &PodView, claim: &str) -> Result<Option<Size>, Failed> {
+/// The spec that a `StatefulSet` gives a claim. That of an existing claim may differ: either may have been changed.
+#[derive(Clone, Debug)]
+pub struct ClaimTemplate(pub(super) Value);
+
+impl ClaimTemplate {
+    pub fn size(&self) -> Option<Size> {
+        size(&self.0["resources"]["requests"]["storage"])
+    }
+}
+
+/// `None` if no `StatefulSet` makes this claim of the pod.
+pub async fn read_claim_template(
+    client: &Client,
+    pod: &PodView,
+    claim: &str,
+) -> Result<Option<ClaimTemplate>, Failed> {
     let Some(owner) = pod.owner.as_ref().filter(|owner| owner.kind == "StatefulSet") else { return Ok(None) };
     let sets = Request::new(format!("/apis/apps/v1/namespaces/{}/statefulsets", pod.namespace));
     let set = objects::get(client, "read the StatefulSet", &sets, &owner.name).await?.unwrap_or_default();
     let mut templates = items(&set["spec"]["volumeClaimTemplates"]);
     let template = templates.find(|of| format!("{}-{}", text(&of["metadata"]["name"]), pod.name) == claim);
-    Ok(template.and_then(|of| size(&of["spec"]["resources"]["requests"]["storage"])))
+    Ok(template.map(|template| ClaimTemplate(template["spec"].clone())))
 }
 
 /// Raises its request, if it has not changed since it was read.
@@ -99,21 +113,30 @@ impl StagingClaim<'_> {
         Ok(found.filter(|claim| claim["metadata"]["annotations"][RESYNC] == self.resync).as_ref().map(decode))
     }
 
-    /// Makes it like the old claim, for a machine like `node`.
-    pub async fn create(&self, actuator: &Client, swap: &VolumeSwap, node: Option<&str>) -> Outcome {
+    /// Makes it so that the next claim of the pod can bind to its volume, for a machine like the pod's.
+    pub async fn create(&self, actuator: &Client, swap: &VolumeSwap, pod: &PodView) -> Outcome {
         let old = match (self.read(actuator).await, get(actuator, self.namespace, &swap.claim.name).await) {
             (Ok(Some(_)), _) => return Outcome::Done,
             (Ok(None), Ok(Some(old))) if old["metadata"]["uid"] == swap.claim.uid => old,
             (Ok(None), Ok(_)) => return Outcome::Refused(format!("claim {} was replaced", swap.claim.name)),
             (Err(failed), _) | (_, Err(failed)) => return failed.before_write(),
         };
+        let template = match read_claim_template(actuator, pod, &swap.claim.name).await {
+            Ok(Some(template)) => template,
+            Ok(None) => {
+                return Outcome::Refused(format!("no StatefulSet would make claim {} again", swap.claim.name));
+            }
+            Err(failed) => return failed.before_write(),
+        };
         let mut spec = json!({"resources": {"requests": {"storage": swap.size}},
             "dataSource": {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": swap.name}});
-        for field in ["accessModes", "storageClassName", "volumeMode", "volumeAttributesClassName"] {
-            spec[field] = old["spec"][field].clone();
+        // Only the old driver can read the snapshot, and a reserved volume binds whatever its class.
+        spec["storageClassName"] = old["spec"]["storageClassName"].clone();
+        for field in ["accessModes", "volumeMode", "volumeAttributesClassName"] {
+            spec[field] = template.0[field].clone();
         }
         let mut metadata = json!({"name": self.name, "annotations": {RESYNC: self.resync}});
-        if let Some(node) = node {
+        if let Some(node) = &pod.node {
             metadata["annotations"][SELECTED_NODE] = json!(node);
         }
         let claim =

@@ -46,7 +46,7 @@ pub mod unreadable;
 mod volumes;
 pub mod watch;
 
-pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_template_size};
+pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_claim_template};
 pub use failover::{Given, GroupRef, OrderState, order_failover, read_order};
 pub use images::{pull_image, switch_image};
 pub use job::{JobOrder, JobState, Purpose, read_cron_job, read_job, run_job};

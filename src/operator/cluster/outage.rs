@@ -30,7 +30,7 @@ pub async fn read_machine(client: &Client, name: &str) -> Result<Machine, Failed
     Ok(Machine {
         lost_since: unready.map(|condition| since(&condition.last_transition_time)),
         is_cordoned: node.spec.is_some_and(|spec| spec.unschedulable == Some(true)),
-        local_claim: None,
+        ..Machine::default()
     })
 }
 

@@ -137,22 +137,27 @@ async fn read_workload(actuator: &Client, pod: &PodView) -> Result<WorkloadFacts
     };
     let sets: Api<StatefulSet> = Api::namespaced(actuator.clone(), &pod.namespace);
     let set = find("read the StatefulSet", sets.get(&owner.name)).await?;
-    Ok(rollout(set.as_ref(), owner, pod).map_or(WorkloadFacts::Settled, WorkloadFacts::RollingOut))
+    Ok(rollout(set.as_ref(), owner, pod))
 }
 
-/// Why the pod's `StatefulSet` forbids to remove it. The current revision changes only when every pod has the new one and is
+/// Whether the pod's `StatefulSet` forbids to remove it. The current revision changes only when every pod has the new one and is
 /// ready, so a missing pod alone is no rollout. Pods below a `partition` are recreated with the current revision (Kubernetes
 /// 1.36, `newVersionedStatefulSetPod`), so that a canary can stay for as long as its owner wants.
-fn rollout(set: Option<&StatefulSet>, owner: &Owner, pod: &PodView) -> Option<String> {
+fn rollout(set: Option<&StatefulSet>, owner: &Owner, pod: &PodView) -> WorkloadFacts {
     let Some(set) = set.filter(|set| set.metadata.uid.as_ref() == Some(&owner.uid)) else {
-        return Some(format!("its StatefulSet {} is gone and would not recreate it", owner.name));
+        return WorkloadFacts::RollingOut(format!(
+            "its StatefulSet {} is gone and would not recreate it",
+            owner.name
+        ));
     };
     if set.metadata.deletion_timestamp.is_some() {
-        return Some(format!("its StatefulSet {} is being deleted", owner.name));
+        return WorkloadFacts::RollingOut(format!("its StatefulSet {} is being deleted", owner.name));
     }
     let status = set.status.clone().unwrap_or_default();
     if status.observed_generation < set.metadata.generation {
-        return Some("its StatefulSet has changed and its controller has not processed that yet".into());
+        return WorkloadFacts::RollingOut(
+            "its StatefulSet has changed and its controller has not processed that yet".into(),
+        );
     }
     let (update, current) = (status.update_revision.as_deref(), status.current_revision.as_deref());
     let strategy = set.spec.update_strategy.as_ref();
@@ -161,7 +166,7 @@ fn rollout(set: Option<&StatefulSet>, owner: &Owner, pod: &PodView) -> Option<St
     let ordinal = pod.name.rsplit('-').next().and_then(|ordinal| ordinal.parse::<i32>().ok());
     let next = if ordinal.is_some_and(|ordinal| ordinal < start + partition) { current } else { update };
     if next != pod.revision() {
-        return Some(format!(
+        return WorkloadFacts::RollingOut(format!(
             "it has revision {} and would be recreated with {}",
             pod.revision().unwrap_or("none"),
             next.unwrap_or("none")
@@ -172,13 +177,13 @@ fn rollout(set: Option<&StatefulSet>, owner: &Owner, pod: &PodView) -> Option<St
     let due = status.replicas - partition;
     let is_parked = partition > 0 && status.updated_replicas.unwrap_or(0) >= due;
     if !on_delete && !is_parked && update != current {
-        return Some(format!(
+        return WorkloadFacts::Updated(format!(
             "{} of {due} pods have revision {}",
             status.updated_replicas.unwrap_or(0),
             update.unwrap_or("none")
         ));
     }
-    None
+    WorkloadFacts::Settled
 }
 
 async fn read_node(actuator: &Client, pod: &PodView) -> Result<NodeFacts, Failed> {

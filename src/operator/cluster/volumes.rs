@@ -5,14 +5,18 @@ use serde_json::{Value, json};
 
 use super::{
     Failed, Outcome,
-    claims::RESYNC,
-    objects::{self, items, text},
+    claims::{ClaimTemplate, RESYNC},
+    objects::{self, items, size, text},
 };
 
 /// Annotation on a volume that Mainstay has set to `Retain`: its reclaim policy before.
 const RECLAIM_POLICY: &str = "mainstay.dev/reclaim-policy";
 /// Annotation on the old volume of a swap: the name of the new one.
 const REPLACED_BY: &str = "mainstay.dev/replaced-by";
+/// Network file systems, as a field of a volume or a part of the name of its driver. Nothing attaches them to one machine,
+/// whatever their access modes say.
+const NETWORK_FILE_SYSTEMS: [&str; 10] =
+    ["nfs", "cephfs", "glusterfs", "azureFile", "file", "filestore", "efs", "fsx", "smb", "juicefs"];
 
 /// One as it was read. Each change is made only if it has not changed since.
 #[derive(Clone, Debug)]
@@ -42,6 +46,45 @@ impl Volume {
         let names_one =
             |rule: &Value| rule["key"] == "kubernetes.io/hostname" && items(&rule["values"]).count() == 1;
         self.0["spec"]["local"].is_object() || rules.any(|rule| names_one(rule) || rule["values"] == json!([node]))
+    }
+
+    pub fn admits_several_writers(&self) -> bool {
+        let spec = &self.0["spec"];
+        let has_mode = |wanted: &str| items(&spec["accessModes"]).any(|mode| mode == wanted);
+        let is_of = |kind: &str| {
+            spec[kind].is_object() || text(&spec["csi"]["driver"]).split('.').any(|part| part == kind)
+        };
+        has_mode("ReadWriteMany")
+            || (spec["accessModes"] != json!(["ReadOnlyMany"]) && NETWORK_FILE_SYSTEMS.into_iter().any(is_of))
+    }
+
+    /// Why a claim from this template would get an empty volume, although this one is reserved for it (Kubernetes 1.34,
+    /// `FindMatchingVolume`, which gets only volumes with the claim's access modes).
+    pub fn find_misfit(&self, template: &ClaimTemplate) -> Option<&'static str> {
+        let (own, wanted) = (&self.0["spec"], &template.0);
+        let differs =
+            |field: &str, usual| own[field].as_str().unwrap_or(usual) != wanted[field].as_str().unwrap_or(usual);
+        let has_mode = |mode: &Value| items(&own["accessModes"]).any(|own| own == mode);
+        let misfits = [
+            (self.is_terminating(), "it is being deleted"),
+            (
+                template.size().is_none_or(|wanted| size(&own["capacity"]["storage"]) < Some(wanted)),
+                "it is too small",
+            ),
+            (differs("volumeMode", "Filesystem"), "it has another volumeMode"),
+            (differs("volumeAttributesClassName", ""), "it has another volumeAttributesClassName"),
+            (!items(&wanted["accessModes"]).all(has_mode), "it has other accessModes"),
+            (!text(&wanted["volumeName"]).is_empty(), "the template names another volume"),
+        ];
+        misfits.into_iter().find_map(|(applies, why)| applies.then_some(why))
+    }
+
+    fn is_terminating(&self) -> bool {
+        self.0["metadata"]["deletionTimestamp"].is_string()
+    }
+
+    pub fn outlasts_its_claim(&self) -> bool {
+        self.0["spec"]["persistentVolumeReclaimPolicy"] == "Retain" && !self.is_terminating()
     }
 
     /// Whether this resync (uid) keeps it.
@@ -90,5 +133,43 @@ impl Volume {
     pub async fn refer_to(&self, actuator: &Client, claim: &str, uid: Option<&str>) -> Outcome {
         self.merge(actuator, json!({"spec": {"claimRef": {"name": claim, "uid": uid, "resourceVersion": null}}}))
             .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn network_file_systems_admit_several_writers_whatever_their_access_mode() {
+        for (mut spec, mode, expected) in [
+            (json!({"csi": {"driver": "ebs.csi.aws.com"}}), "ReadWriteOnce", false),
+            (json!({"csi": {"driver": "ebs.csi.aws.com"}}), "ReadWriteMany", true),
+            (json!({"csi": {"driver": "efs.csi.aws.com"}}), "ReadWriteOnce", true),
+            (json!({"nfs": {}}), "ReadWriteOnce", true),
+            (json!({"nfs": {}}), "ReadOnlyMany", false),
+        ] {
+            spec["accessModes"] = json!([mode]);
+            assert_eq!(Volume(json!({"spec": spec})).admits_several_writers(), expected, "{spec}");
+        }
+    }
+
+    #[test]
+    fn volume_fits_only_a_template_whose_claim_would_bind_to_it() {
+        let volume = Volume(json!({"spec": {"capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"]}}));
+        for (field, value, fits) in [
+            ("storageClassName", json!("other"), true),
+            ("volumeMode", json!("Filesystem"), true),
+            ("volumeMode", json!("Block"), false),
+            ("resources", json!({"requests": {"storage": "125Gi"}}), false),
+            ("volumeAttributesClassName", json!("fast"), false),
+            ("accessModes", json!(["ReadWriteOncePod"]), false),
+            ("volumeName", json!("other"), false),
+        ] {
+            let mut spec =
+                json!({"resources": {"requests": {"storage": "100Gi"}}, "accessModes": ["ReadWriteOnce"]});
+            spec[field] = value;
+            assert_eq!(volume.find_misfit(&ClaimTemplate(spec)).is_none(), fits, "{field}");
+        }
     }
 }

@@ -10,7 +10,7 @@ use mainstay_core::{
     fleet::{Claim, Inspection, Key, Machine, PodView, PolicySnapshot, TargetKey, TargetSnapshot},
     health::HealthState,
     plan::{CronJobFacts, Step},
-    signal::{Mono, Now},
+    signal::{Mono, Now, kubernetes::is_own_failure},
     steps::{Right, changed_at},
 };
 use mainstay_resources::{NodeRemediation, Phase};
@@ -163,9 +163,15 @@ async fn read_machine(ctx: &Context, pod: &PodView) -> Result<Machine, Failed> {
     if (machine.lost_since.is_some() || machine.is_cordoned) && ctx.fleet().is_granted(Right::Move) {
         for (_, name) in &pod.details.claims {
             let claim = cluster::read_claim(client, &pod.namespace, name).await?;
-            let Some(claim) = claim.filter(|claim| !claim.volume.is_empty()) else { continue };
-            if cluster::read_volume(client, &claim.volume).await?.is_some_and(|volume| volume.is_local_to(node)) {
-                machine.local_claim = Some(claim.name);
+            let volume = match claim.filter(|claim| !claim.volume.is_empty()) {
+                Some(claim) => cluster::read_volume(client, &claim.volume).await?,
+                None => None,
+            };
+            if volume.as_ref().is_some_and(|volume| volume.is_local_to(node)) {
+                machine.local_claim = Some(name.clone());
+            }
+            if volume.is_none_or(|volume| volume.admits_several_writers()) {
+                machine.shared_claim = Some(name.clone());
             }
         }
     }
@@ -175,7 +181,8 @@ async fn read_machine(ctx: &Context, pod: &PodView) -> Result<Machine, Failed> {
 async fn read_claim(ctx: &Context, pod: &PodView, name: &str) -> Result<Claim, String> {
     let client = &ctx.clients.actuator;
     let claim = cluster::read_claim(client, &pod.namespace, name).await.map_err(|error| error.to_string())?;
-    let template = cluster::read_template_size(client, pod, name).await.map_err(|error| error.to_string())?;
+    let template = cluster::read_claim_template(client, pod, name).await.map_err(|error| error.to_string())?;
+    let template = template.and_then(|template| template.size());
     claim.map(|claim| Claim { template, ..claim }).ok_or_else(|| format!("there is no claim {name}"))
 }
 
@@ -195,7 +202,7 @@ async fn find_logged_cause(
         growths.filter(|of| of.spec.target.slot == target.facts.slot).filter_map(|of| changed_at(of)).max();
     let back = grown.map_or(u64::MAX, |at| now.server.since(at)).min(down_for + LOGGED_BEFORE);
     let has_exited = pod.exited_at.is_some_and(|at| now.server.since(at) <= back);
-    let exit = if container.failed_at.is_some() { LogEnd::Failed } else { LogEnd::Stopped };
+    let exit = if container.exit_code.is_some_and(is_own_failure) { LogEnd::Failed } else { LogEnd::Stopped };
     let runs = container.running_since.is_some();
     let find = |read: Result<String, Failed>, end| {
         let log = read.inspect_err(|error| tracing::debug!(pod = pod.name, "{error}")).ok()?;

@@ -174,7 +174,10 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         for policy in &stored {
             let (namespace, name) = (policy.namespace().unwrap_or_default(), policy.name_any());
             let known = policy.status.as_ref().map_or(&[][..], |status| &status.signers);
-            fleet.restore_signers(&Key { namespace, name }, known);
+            let records = policy.status.as_ref().map_or(&[][..], |status| &status.replicas);
+            let key = Key { namespace, name };
+            fleet.restore_signers(&key, known);
+            fleet.update_records(&key, records, ctx.now());
         }
         fleet.note_declared_signers(&list_members(ctx));
         fleet.note_standbys(list_standbys(ctx));

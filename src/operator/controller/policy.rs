@@ -337,6 +337,7 @@ pub async fn sweep(ctx: &Context) {
         let is_needed = outlasts_the_pod && lasting.insert((slot, step));
         if *place > KEPT
             && !is_needed
+            && super::old_volumes::find_open_swap(&entry).is_none()
             && old
             && entry.phase().is_final()
             && !journal::is_held(&entry)

@@ -72,6 +72,9 @@ pub struct Resync {
     /// Also resync a node that has no sibling, so that no healthy node shows that its release works.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_sibling: bool,
+    /// Also replace the data of a node that may be an archive by a source that may lack its history.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub discard_history: bool,
     /// For how long the old data are kept; at most 168h. Default: 72h.
     pub keep_old: Option<Duration>,
     /// Time from the first change to a healthy node. Default: 6h.

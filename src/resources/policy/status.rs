@@ -1,5 +1,5 @@
 //! Status of a policy. It is for display, except for what a new process cannot observe again: `answeredBefore`,
-//! `learnedPorts` and `signers`.
+//! `learnedPorts`, `signers` and `replicas`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
@@ -39,12 +39,36 @@ pub struct NodeHealthPolicyStatus {
     /// or resynced. `*` stands for all, if there are more than 256.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<String>,
+    /// What `move` and `resync` have to know of a node that is down, for at most 256 replicas. A policy without these steps
+    /// lists only those that have failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replicas: Vec<ReplicaRecord>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
-    /// `RunningOut`, `Forecast` and `Anomalous`.
+    /// `VolumesLeft`, `RunningOut`, `Forecast` and `Anomalous`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
+}
+
+/// A full node or sentry that has answered.
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReplicaRecord {
+    /// The name of its pods.
+    pub name: String,
+    /// Whether its earliest block is the first of the chain. Missing if it has not reported one.
+    pub has_first_block: Option<bool>,
+    /// When it last worked. While it does, this is written every five minutes.
+    pub worked_at: Option<Time>,
+    /// The image that its container ran then.
+    pub image: Option<String>,
+    /// The revision of its `StatefulSet` that it had then.
+    pub revision: Option<String>,
+    /// Whether it has failed since with that revision, so that a later one is not the cause.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed: bool,
 }
 
 /// The port at which a source was found to answer.

@@ -15,6 +15,10 @@ use crate::{
     source::Expected,
 };
 
+/// SHA-256 of nothing: the app hash in the first block of a chain, at whatever height that begins (Cosmos SDK 0.54,
+/// `rootmulti.Store.LastCommitID`).
+const EMPTY_STATE: &str = "E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855";
+
 /// The answer of `/status`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
@@ -23,6 +27,8 @@ pub struct Status {
     /// The version of its software.
     pub version: String,
     pub head: u64,
+    /// Whether its earliest block is the first of the chain; `None` if it reports none.
+    pub has_first_block: Option<bool>,
     /// Hash of the latest block.
     pub hash: String,
     /// Wall time minus the time of the latest block, in microseconds; negative if the block is from the future.
@@ -67,7 +73,10 @@ pub(super) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> R
         let now = wall_now.0.checked_mul(1000);
         now.and_then(|now| now.checked_sub(time)).ok_or_else(|| Unknown::Invalid("time out of range".into()))
     });
+    let is_before_any_state = matches!(sync_info.earliest_app_hash.as_deref(), Some("" | EMPTY_STATE));
+    let earliest = sync_info.earliest_block_height.filter(|height| height.0 > 0);
     Ok(Status {
+        has_first_block: earliest.map(|height| height.0 == 1 || is_before_any_state),
         chain,
         version: excerpt(version.as_bytes()),
         head: sync_info.latest_block_height.0,
@@ -178,6 +187,8 @@ struct SyncInfo {
     #[serde(default)]
     latest_block_hash: String,
     latest_block_time: String,
+    earliest_block_height: Option<Decimal>,
+    earliest_app_hash: Option<String>,
     catching_up: bool,
 }
 

@@ -215,7 +215,19 @@ impl Node for CometBft {
             }
         };
         report.answered(latency);
-        let Status { chain, version, head, hash, block_time_skew, syncing, signing, address, key } = status;
+        let Status {
+            chain,
+            version,
+            head,
+            hash,
+            block_time_skew,
+            syncing,
+            signing,
+            address,
+            key,
+            has_first_block,
+        } = status;
+        report.reported.has_first_block = has_first_block;
         self.support.count_poll();
         self.support.version(&version);
         report.reported.identity = Some(Identity { chain, version });

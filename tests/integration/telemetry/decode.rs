@@ -31,11 +31,23 @@ fn head_of_the_peers_is_the_one_that_most_have() {
 }
 
 #[test]
+fn first_block_of_a_chain_is_known_by_its_height_or_its_empty_state() {
+    let empty = "E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855";
+    for (height, state, expected) in
+        [(1, "AB", Some(true)), (5_200_791, empty, Some(true)), (5_200_792, "AB", Some(false)), (0, "", None)]
+    {
+        let fields = format!(r#""earliest_block_height":"{height}","earliest_app_hash":"{state}""#);
+        assert_eq!(changed(r#""earliest_block_height":"1""#, &fields).unwrap().has_first_block, expected);
+    }
+}
+
+#[test]
 fn recorded_answers_are_decoded() {
     let expected = Status {
         chain: CHAIN.into(),
         version: "0.38.25".into(),
         head: 1_262_196,
+        has_first_block: Some(true),
         hash: "790BA84C3545FCCC49A5C629CEE6EA58A6E875C3862175BDC11EE7AF54703501".into(),
         block_time_skew: Ok(2_499_238),
         syncing: false,

@@ -92,7 +92,9 @@ pub(crate) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
 pub(crate) fn rollout(facts: &Facts<'_>) -> Option<Blocked> {
     match &facts.live.workload {
         WorkloadFacts::Settled => None,
-        WorkloadFacts::RollingOut(what) => Blocked::because(format!("a rollout is in progress: {what}")),
+        WorkloadFacts::RollingOut(what) | WorkloadFacts::Updated(what) => {
+            Blocked::because(format!("a rollout is in progress: {what}"))
+        }
     }
 }
 

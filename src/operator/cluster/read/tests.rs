@@ -115,12 +115,13 @@ async fn rollout_is_detected_in_every_state() {
     let rolling = [
         set(&none, &json!({"updateRevision": "val-b", "updatedReplicas": 1})),
         set(&none, &json!({"observedGeneration": 1})),
-        set(&none, &json!({"currentRevision": "val-0"})),
         set(&json!({"updateStrategy": {"type": "OnDelete"}}), &json!({"updateRevision": "val-b"})),
     ];
     for set in rolling {
         assert!(matches!(with_set(set.clone()).await, WorkloadFacts::RollingOut(_)), "{set}");
     }
+    let updated = set(&none, &json!({"currentRevision": "val-0"}));
+    assert!(matches!(with_set(updated).await, WorkloadFacts::Updated(_)));
     let mut other = settled();
     other["metadata"]["uid"] = json!("s2");
     assert!(matches!(with_set(other).await, WorkloadFacts::RollingOut(_)), "another StatefulSet with that name");
@@ -148,9 +149,7 @@ async fn parked_partition_is_settled() {
         with_set(set(&strategy, &status))
     };
     assert_eq!(parked(1, 2).await, WorkloadFacts::Settled);
-    assert!(
-        matches!(parked(1, 1).await, WorkloadFacts::RollingOut(why) if why == "1 of 2 pods have revision val-b")
-    );
+    assert!(matches!(parked(1, 1).await, WorkloadFacts::Updated(why) if why == "1 of 2 pods have revision val-b"));
     assert!(
         matches!(parked(0, 2).await, WorkloadFacts::RollingOut(_)),
         "without a partition it would be replaced"

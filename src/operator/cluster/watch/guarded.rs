@@ -62,11 +62,13 @@ impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
         let metadata = Metadata::deserialize(metadata).map_err(Error::custom)?;
         let (generation, head) = (metadata.generation, Head::from(metadata));
         let shown = K::IS_OURS.then(|| raw.pointer("/status/conditions").cloned()).flatten();
+        let signers = K::IS_OURS.then(|| raw.pointer("/status/signers").cloned()).flatten();
         let object = K::decode(raw).map(Arc::new).map_err(|why| {
             let Head { key, uid, version: resource_version } = head.clone();
             // For display only: unreadable conditions are written again.
             let conditions = shown.and_then(|shown| serde_json::from_value(shown).ok()).unwrap_or_default();
-            Arc::new(Invalid { key, uid, resource_version, generation, why, conditions })
+            let signers = signers.and_then(|names| serde_json::from_value(names).ok()).unwrap_or_default();
+            Arc::new(Invalid { key, uid, resource_version, generation, why, conditions, signers })
         });
         Ok(Self { head, object })
     }

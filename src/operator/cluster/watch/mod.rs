@@ -63,6 +63,8 @@ pub struct Invalid {
     pub why: String,
     /// The conditions in its current status.
     pub conditions: Vec<Condition>,
+    /// For a policy, the replicas that have shown a signing key.
+    pub signers: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -154,7 +154,7 @@ mod tests {
                 resource_version,
                 generation: 1,
                 why,
-                conditions: Vec::new(),
+                ..Invalid::default()
             })),
         }
     }

@@ -192,7 +192,10 @@ pub async fn policy(
         // The first report of a process may come before its sync has seen the status.
         fleet.restore_signers(&Key::of(policy), &known.signers);
         next.signers = fleet.list_signers(&Key::of(policy));
+        fleet.update_records(&Key::of(policy), &known.replicas, ctx.now());
+        next.replicas = fleet.list_records(&Key::of(policy));
     } else {
+        next.replicas.clone_from(&known.replicas);
         next.signers.clone_from(&known.signers);
         next.paged_incidents.clone_from(&known.paged_incidents);
     }
@@ -221,7 +224,8 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
     (status.outages, status.answered_before, status.learned_ports) = Default::default();
     (status.incidents, status.paged_incidents) =
         (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
-    status.signers = known.map(|known| known.signers.clone()).unwrap_or_default();
+    (status.signers, status.replicas) =
+        known.map(|known| (known.signers.clone(), known.replicas.clone())).unwrap_or_default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
     }
@@ -443,6 +447,8 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         observed_generation: meta.generation,
         conditions,
         paged_incidents: known.paged_incidents,
+        signers: known.signers,
+        replicas: known.replicas,
         ..NodeHealthPolicyStatus::default()
     };
     show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;

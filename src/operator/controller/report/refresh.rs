@@ -43,6 +43,9 @@ fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus 
             guard.until = None;
         }
     }
+    for record in &mut status.replicas {
+        record.worked_at = None;
+    }
     for incident in &mut status.incidents {
         let IncidentStatus { effect, cause_message, next, .. } = incident;
         [effect, cause_message, next].into_iter().for_each(clear);

@@ -14,7 +14,7 @@ use mainstay_resources::{
 };
 
 use super::conditions::{NewCondition, listed};
-use crate::controller::context::Context;
+use crate::controller::{context::Context, old_volumes};
 
 const OWN_SOURCE: &str = "add a source with the signal disk_used_ratio (docs/repairs.md)";
 
@@ -29,7 +29,10 @@ pub(super) fn conditions(
     let ahead = listed(snapshot.targets.iter().flat_map(|target| explain_changes(target, journal)));
     let blocked = blocked.map(|message| holding(ConditionType::RepairBlocked, ConditionReason::Guarded, message));
     let ahead = ahead.map(|message| holding(ConditionType::AheadOfTemplate, ConditionReason::Resized, message));
-    disk_watched(ctx, snapshot, now).into_iter().chain(blocked).chain(ahead).collect()
+    let server = ctx.now().server;
+    let left = listed(journal.iter().filter_map(|entry| old_volumes::describe_leftover(entry, server)));
+    let left = left.map(|message| holding(ConditionType::VolumesLeft, ConditionReason::ResyncFailed, message));
+    disk_watched(ctx, snapshot, now).into_iter().chain(blocked).chain(ahead).chain(left).collect()
 }
 
 fn disk_watched(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<NewCondition> {

@@ -19,6 +19,8 @@ pub async fn unreadable_policy(ctx: &Context, invalid: &Invalid, now: Now) {
     let status = |observed_generation, conditions| NodeHealthPolicyStatus {
         observed_generation,
         conditions,
+        // Without them a step would be allowed. Without `replicas` it is only blocked.
+        signers: invalid.signers.clone(),
         ..NodeHealthPolicyStatus::default()
     };
     unreadable::<NodeHealthPolicy, _>(ctx, "policy", invalid, now, status).await;

@@ -18,9 +18,8 @@ fn staging<'a>(running: &'a RunningRemediation<'_>) -> StagingClaim<'a> {
 }
 
 pub(super) async fn begin(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Outcome {
-    let pod = running.cached_pod();
-    let node = pod.as_ref().and_then(|pod| pod.node.as_deref());
-    staging(running).create(&running.ctx.clients.actuator, swap, node).await
+    let Some(pod) = running.cached_pod() else { return Outcome::Gone };
+    staging(running).create(&running.ctx.clients.actuator, swap, &pod).await
 }
 
 /// The node keeps its volume until the fifth stage, and runs until the sixth.
@@ -135,13 +134,21 @@ async fn delete_old_claim(running: &RunningRemediation<'_>, swap: &VolumeSwap) -
     if !has_old_claim(running, swap).await? {
         return Ok(Progress::Done);
     }
-    if read_volumes(running, swap).await?.1.is_none_or(|new| new.claim() != swap.claim.name) {
-        return Ok(Progress::Failed("something else has changed the volumes: the claim stays".into()));
-    }
+    let new = match read_volumes(running, swap).await? {
+        (Some(old), Some(new)) if old.outlasts_its_claim() && new.claim() == swap.claim.name => new,
+        _ => return Ok(Progress::Failed("something else has changed the volumes: the claim stays".into())),
+    };
     if let Some(objection) = find_objection(running) {
         return Ok(objection);
     }
     let Some(pod) = current_pod(running) else { return Ok(retry(running, "the replica has no pod".into())) };
+    let Some(template) = cluster::read_claim_template(actuator, &pod, &swap.claim.name).await? else {
+        return Ok(retry(running, format!("no StatefulSet would make claim {} again", swap.claim.name)));
+    };
+    if let Some(why) = new.find_misfit(&template) {
+        let why = format!("the new volume does not fit volumeClaimTemplates, because {why}: the claim stays");
+        return Ok(Progress::Failed(why));
+    }
     let allowed = cluster::try_eviction(actuator, &pod).await;
     if allowed != Outcome::Done {
         return Ok(written(running, "the pod cannot be evicted", &allowed));
@@ -190,8 +197,12 @@ pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap
         return Ok(failed);
     }
     let is_undone = has_old_claim(running, swap).await?;
+    let claim = cluster::read_claim(actuator, &running.key.namespace, &swap.claim.name).await?;
+    // It would stay reserved, and some later claim would get its outdated data.
+    let bound = claim.filter(|claim| !claim.is_terminating && !claim.volume.is_empty());
+    let is_unused = |new: &Volume| bound.as_ref().is_some_and(|claim| claim.volume != new.name());
     Ok(match read_volumes(running, swap).await? {
-        (_, Some(new)) if is_undone && new.claim() == swap.claim.name => {
+        (_, Some(new)) if is_unused(&new) && new.claim() == swap.claim.name => {
             match new.refer_to(actuator, &staging(running).name, Some(uid)).await {
                 Outcome::Done => Outcome::Moved("the new volume is no longer reserved".into()),
                 outcome => outcome,
