@@ -31,6 +31,8 @@ pub(super) struct Symptoms {
     pub has_halted: bool,
     /// It is an execution client without a state yet: its latest block is 0, whatever it has downloaded.
     pub is_in_first_sync: bool,
+    /// It has every block of its chain.
+    pub is_archive: bool,
     /// Its own health check fails.
     pub is_unready: bool,
     /// It is a beacon node whose execution client has not verified its head.

@@ -56,7 +56,15 @@ impl Container {
             ContainerState::Exited => (exit, json!({})),
             ContainerState::BackOff => (waiting("CrashLoopBackOff"), exit),
         };
-        for status in pod["status"]["containerStatuses"].as_array_mut().into_iter().flatten() {
+        let images: Vec<_> =
+            pod["spec"]["containers"].as_array().into_iter().flatten().map(|spec| spec["image"].clone()).collect();
+        for (status, image) in pod["status"]["containerStatuses"].as_array_mut().into_iter().flatten().zip(images)
+        {
+            // A new image in the spec shows only with the next start.
+            if status["restartCount"] != self.restarts || status["state"]["waiting"]["reason"] == "PodInitializing"
+            {
+                status["image"] = image;
+            }
             (status["state"], status["lastState"]) = (state.clone(), last_state.clone());
             status["restartCount"] = json!(self.restarts);
             status["started"] = json!(self.state == ContainerState::Running);

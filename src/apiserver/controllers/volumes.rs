@@ -68,13 +68,35 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
     }
 }
 
-/// Returns the name of the volume: one that is reserved for the claim's name, or else a new one.
+/// Of a whole number with a binary or decimal suffix.
+fn bytes(quantity: &Value) -> Option<u128> {
+    let digits = text(quantity).trim_end_matches(char::is_alphabetic);
+    let suffix = &text(quantity)[digits.len()..];
+    let power =
+        ["k", "m", "g", "t", "p"].iter().zip(1..).find(|(letter, _)| suffix.to_lowercase().starts_with(**letter));
+    let base: u128 = if suffix.ends_with('i') { 1_024 } else { 1_000 };
+    digits.parse::<u128>().ok()?.checked_mul(base.pow(power.map_or(0, |(_, power)| power)))
+}
+
+/// As in `FindMatchingVolume`, this holds for a reserved volume too.
+fn fits(volume: &Value, claim: &Value) -> bool {
+    let modes = |spec: &Value| spec["accessModes"].as_array().cloned().unwrap_or_default();
+    bytes(&volume["capacity"]["storage"]) >= bytes(&claim["resources"]["requests"]["storage"])
+        && (volume["volumeMode"] == "Block") == (claim["volumeMode"] == "Block")
+        && volume["volumeAttributesClassName"] == claim["volumeAttributesClassName"]
+        && modes(claim).iter().all(|mode| modes(volume).contains(mode))
+}
+
+/// Returns the name of the volume: one that is reserved for the claim's name and fits, or else a new one.
 fn bind(hands: &mut ClusterAccess<'_>, volumes: &Arc<Kind>, claim: &Value) -> Value {
     let metadata = &claim["metadata"];
     let reference = json!({"namespace": metadata["namespace"], "name": metadata["name"], "uid": metadata["uid"]});
     let is_reserved = |volume: &Object| {
         let of = &volume["spec"]["claimRef"];
-        of["uid"].is_null() && of["namespace"] == metadata["namespace"] && of["name"] == metadata["name"]
+        of["uid"].is_null()
+            && of["namespace"] == metadata["namespace"]
+            && of["name"] == metadata["name"]
+            && fits(&volume["spec"], &claim["spec"])
     };
     if let Some(volume) = hands.list(volumes, "").into_iter().find(is_reserved) {
         let mut next = (*volume).clone();
@@ -84,8 +106,13 @@ fn bind(hands: &mut ClusterAccess<'_>, volumes: &Arc<Kind>, claim: &Value) -> Va
     }
     let name = json!(format!("pvc-{}", text(&metadata["uid"])));
     let attributes = json!({"snapshot": text(&claim["spec"]["dataSource"]["name"])});
-    let spec = json!({"capacity": claim["spec"]["resources"]["requests"], "claimRef": reference,
+    let mut spec = json!({"capacity": claim["spec"]["resources"]["requests"], "claimRef": reference,
         "persistentVolumeReclaimPolicy": "Delete", "csi": {"driver": "memory", "volumeAttributes": attributes}});
+    for field in ["accessModes", "volumeMode", "volumeAttributesClassName"] {
+        if !claim["spec"][field].is_null() {
+            spec[field] = claim["spec"][field].clone();
+        }
+    }
     hands.create(volumes, "", json!({"metadata": {"name": name}, "spec": spec}));
     name
 }

@@ -97,9 +97,11 @@ fn status(node: &Node) -> String {
     let (hash, time, address, key) =
         (to_hex(&node.hash(*head)), node.time(*head), hash_of(&key), json!(ByteString(key)));
     let id = hash_of(name.as_bytes()).to_lowercase();
+    let earliest = if node.symptoms.is_archive { 1 } else { head.saturating_sub(1_000).max(2) }.min(*head);
     format!(
         r#"{{"node_info":{{"id":"{id}","network":{network},"version":"0.38.17","moniker":"{name}"}},
-"sync_info":{{"latest_block_hash":"{hash}","latest_block_height":"{head}","latest_block_time":"{time}","catching_up":{syncing}}},
+"sync_info":{{"latest_block_hash":"{hash}","latest_block_height":"{head}","latest_block_time":"{time}",
+"earliest_block_height":"{earliest}","catching_up":{syncing}}},
 "validator_info":{{"address":"{address}","pub_key":{{"type":"tendermint/PubKeyEd25519","value":{key}}},"voting_power":"{power}"}}}}"#
     )
 }

@@ -2,7 +2,7 @@
 
 use mainstay_resources::{Duration, Size};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 /// Every variant has braces, so that one rule reads a bare name and a name with parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -47,6 +47,10 @@ pub(crate) enum Fault {
     Pending {},
     Terminating {},
     Deleted {},
+    ImagePatched {
+        image: String,
+    },
+    SnapshotTaken {},
     MachineLost {},
     KubeletDown {},
     Cordoned {},
@@ -65,6 +69,9 @@ pub(crate) enum Fault {
     },
     ScaledToZero {},
     Reapplied {},
+    PolicyChanged {
+        spec: Map<String, Value>,
+    },
     ChainHalt {},
     Upgrade(PlannedUpgrade),
     ApiDown {},
@@ -136,14 +143,18 @@ impl Fault {
             | Self::Pending {}
             | Self::Terminating {}
             | Self::Deleted {}
+            | Self::ImagePatched { .. }
+            | Self::SnapshotTaken {}
             | Self::MachineLost {}
             | Self::KubeletDown {}
             | Self::Cordoned {}
             | Self::DiskFills { .. }
             | Self::NeedsMemory { .. } => Scope::Pod,
-            Self::Overload { .. } | Self::Rollout { .. } | Self::ScaledToZero {} | Self::Reapplied {} => {
-                Scope::Workload
-            }
+            Self::Overload { .. }
+            | Self::Rollout { .. }
+            | Self::ScaledToZero {}
+            | Self::Reapplied {}
+            | Self::PolicyChanged { .. } => Scope::Workload,
             Self::ChainHalt {} | Self::Upgrade(_) => Scope::Chain,
             Self::ApiDown {}
             | Self::ApiSlow { .. }
@@ -161,6 +172,9 @@ impl Fault {
             Self::Crash(_)
                 | Self::Deleted {}
                 | Self::Rollout { .. }
+                | Self::ImagePatched { .. }
+                | Self::SnapshotTaken {}
+                | Self::PolicyChanged { .. }
                 | Self::Upgrade(_)
                 | Self::Reapplied {}
                 | Self::OperatorKilled { .. }

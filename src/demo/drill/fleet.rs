@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use mainstay_resources::{Duration, policy::Role};
+use serde_json::json;
 
 use super::{
     MINUTE, SECOND, connections,
@@ -83,7 +84,7 @@ struct Occurrence {
 }
 
 pub(super) struct Fleet<'a> {
-    drill: &'a Drill,
+    pub drill: &'a Drill,
     /// The pods by workload, then the references.
     pub nodes: Vec<Node<'a>>,
     /// Of the chain and the control plane.
@@ -101,7 +102,12 @@ impl<'a> Fleet<'a> {
         let mut nodes = Vec::new();
         for (index, workload) in drill.workloads.iter().enumerate() {
             let software = workload.software(&drill.network);
-            nodes.extend(workload.pod_names().into_iter().map(|name| Node::new(name, Some(index), software, at)));
+            for name in workload.pod_names() {
+                let mut node = Node::new(name, Some(index), software, at);
+                (node.is_archive, node.init_message) =
+                    (workload.archive, json!(drill.report_of(workload)).to_string());
+                nodes.push(node);
+            }
         }
         for network in drill.networks() {
             for name in network.reference_names() {

@@ -1,6 +1,6 @@
 //! PURE. A drill as its file has it.
 
-use mainstay_resources::{Duration, Family, Size, policy::Role, reported::Cause};
+use mainstay_resources::{Duration, Family, MethodReport, ResyncReport, Size, policy::Role, reported::Cause};
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value, json};
 
@@ -61,10 +61,13 @@ pub(super) struct DeclaredUpgrade {
     pub at: Option<u64>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the fields of a file")]
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "a workload")]
 pub(super) struct Workload {
     pub name: String,
+    #[serde(default = "usual_namespace")]
+    pub namespace: String,
     #[serde(default = "full_node")]
     pub role: Role,
     #[serde(default = "one")]
@@ -88,6 +91,15 @@ pub(super) struct Workload {
     /// Whether its nodes have voting power, whatever their role.
     #[serde(default)]
     pub signs: bool,
+    /// Whether its nodes have every block, which only their answers show.
+    #[serde(default)]
+    pub archive: bool,
+    /// Fields in which the spec of its first claims differs from their template.
+    #[serde(default)]
+    pub claim: Map<String, Value>,
+    /// The methods that its init container refuses.
+    #[serde(default)]
+    pub refuses: Vec<String>,
     #[serde(default = "gibibytes::<100>")]
     pub disk: Size,
     #[serde(default = "gibibytes::<8>")]
@@ -132,6 +144,9 @@ pub(crate) struct Event {
     pub every: Option<Duration>,
     #[serde(default)]
     pub ended_by: Vec<Repair>,
+    /// Whether it leaves the data useless, although new data alone do not end it.
+    #[serde(default)]
+    pub damages_data: bool,
     #[serde(default)]
     pub restart_of: Vec<String>,
     pub returns_after: Option<Duration>,
@@ -229,6 +244,19 @@ impl Drill {
             .unwrap_or_else(|| self.network.clone())
     }
 
+    /// What the init container of a workload's pods reports without an order. It has every method that a policy names.
+    pub(super) fn report_of(&self, workload: &Workload) -> ResyncReport {
+        let containers = self.workloads.iter().filter(|other| other.owner_name() == workload.owner_name());
+        let names = containers.flat_map(Workload::data_sources).filter_map(|source| source["prepare"].as_str());
+        let methods = names.map(|name| MethodReport {
+            name: name.into(),
+            refusal: workload.refuses.iter().any(|refused| refused == name).then(|| "it is set up wrongly".into()),
+            doubles: name != "rollback",
+            ..MethodReport::default()
+        });
+        ResyncReport { methods: Some(methods.collect()), ..ResyncReport::default() }
+    }
+
     pub(super) fn plans_an_upgrade(&self) -> bool {
         self.events.iter().any(|event| matches!(event.fault, Fault::Upgrade(_)))
     }
@@ -306,6 +334,10 @@ impl Workload {
         self.policy.get("remediation")?.get(name)
     }
 
+    pub fn data_sources(&self) -> impl Iterator<Item = &Value> {
+        self.step("resync").and_then(|step| step["from"].as_array()).into_iter().flatten()
+    }
+
     /// Whether its clients reach it through a Service that selects one pod.
     pub fn has_upstream(&self) -> bool {
         self.step("switchUpstream").is_some()
@@ -350,11 +382,18 @@ impl Event {
             lasts: None,
             every: None,
             ended_by: Vec::new(),
+            damages_data: false,
             restart_of: Vec::new(),
             returns_after: None,
             requests: None,
             log: None,
         }
+    }
+
+    pub(super) fn is_of_the_data(&self) -> bool {
+        self.damages_data
+            || matches!(self.fault, Fault::Forked {} | Fault::WrongState {})
+            || self.ended_by.iter().any(|repair| matches!(repair, Repair::Restore | Repair::Rewind))
     }
 
     pub fn is_ended_by_restart(&self) -> bool {
@@ -368,6 +407,10 @@ const fn seconds<const SECONDS: u64>() -> Duration {
 
 const fn gibibytes<const COUNT: u64>() -> Size {
     Size(COUNT * Size::GIB)
+}
+
+fn usual_namespace() -> String {
+    "chain".into()
 }
 
 const fn full_node() -> Role {

@@ -15,7 +15,6 @@ use super::{
 };
 use crate::{chain::Software, virtual_time::SINK};
 
-pub(super) const NAMESPACE: &str = "chain";
 const OP_NODE_RPC: u64 = 9545;
 const NETWORK: &str = "drill";
 /// The label that distinguishes the pods of a standby from those of its primary.
@@ -45,7 +44,11 @@ pub(super) fn host_of(reference: &str) -> String {
 
 /// All but the workloads and what belongs to them. `zero`: the drill's time 0.
 pub(super) fn cluster(drill: &Drill, zero: Timestamp) -> Vec<Value> {
-    let mut objects = vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})];
+    let namespaces: BTreeSet<_> = drill.workloads.iter().map(|workload| workload.namespace.as_str()).collect();
+    let mut objects: Vec<_> = namespaces
+        .iter()
+        .map(|name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))
+        .collect();
     if drill.workloads.iter().any(|workload| workload.owner == Owner::Operator) {
         objects.push(node_set_definition());
     }
@@ -55,7 +58,7 @@ pub(super) fn cluster(drill: &Drill, zero: Timestamp) -> Vec<Value> {
     objects.extend(
         machines.iter().map(|name| json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}})),
     );
-    objects.extend(drill.networks().map(|of| network(&of, drill.plans_an_upgrade(), zero)));
+    objects.extend(drill.networks().map(|each| network(&each, &namespaces, drill.plans_an_upgrade(), zero)));
     objects
 }
 
@@ -63,7 +66,7 @@ fn name_of(network: &Network) -> String {
     format!("{}{NETWORK}", network.prefix)
 }
 
-fn network(network: &Network, has_rest: bool, zero: Timestamp) -> Value {
+fn network(network: &Network, namespaces: &BTreeSet<&str>, has_rest: bool, zero: Timestamp) -> Value {
     let references = network.reference_names().into_iter();
     let mut spec = json!(network.own_spec);
     let reference = |name: String| {
@@ -83,7 +86,7 @@ fn network(network: &Network, has_rest: bool, zero: Timestamp) -> Value {
     });
     spec["declaredUpgrades"] = declared.collect();
     (spec["family"], spec["chainId"]) = (json!(network.family()), json!(network.chain_id()));
-    (spec["blockTime"], spec["allowedNamespaces"]) = (json!(network.block_time()), json!([NAMESPACE]));
+    (spec["blockTime"], spec["allowedNamespaces"]) = (json!(network.block_time()), json!(namespaces));
     json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": name_of(network)}, "spec": spec})
 }
 
@@ -103,7 +106,7 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     if workload.has_upstream() {
         labels[SERVING] = json!("true");
         objects.push(json!({"apiVersion": "v1", "kind": "Service",
-            "metadata": {"name": workload.name.clone() + UPSTREAM, "namespace": NAMESPACE},
+            "metadata": {"name": workload.name.clone() + UPSTREAM, "namespace": workload.namespace},
             "spec": {"selector": {"app": workload.name, SERVING: "true"}}}));
     }
     let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
@@ -115,9 +118,7 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     let has = |fault: fn(&Fault) -> bool| {
         targets_with(drill, fault).any(|target| workload.pod_names().contains(&target))
     };
-    let sources = || workload.step("resync").and_then(|step| step["from"].as_array()).into_iter().flatten();
-    let prepares =
-        drill.workloads.iter().any(|of| of.owner_name() == workload.name && of.step("resync").is_some());
+    let prepares = drill.report_of(workload).methods.is_some_and(|methods| !methods.is_empty());
     let inits = [("download", has(|of| *of == Fault::Initializing {})), (PREPARE_CONTAINER, prepares)];
     let inits: Vec<_> =
         inits.iter().filter(|of| of.1).map(|of| json!({"name": of.0, "image": "simulated"})).collect();
@@ -136,12 +137,19 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     if workload.owner == Owner::StatefulSet && workload.step("rollout").is_some() {
         owner["spec"]["updateStrategy"] = json!({"type": "OnDelete"});
     }
-    let snapshot = sources().find_map(|source| source.get("snapshot"));
-    let needs_disk =
-        has(|of| matches!(of, Fault::DiskFills { .. })) || workload.step("grow").or(snapshot).is_some();
+    let swaps = workload.data_sources().any(|source| source.get("snapshot").is_some());
+    let fills = has(|fault| matches!(fault, Fault::DiskFills { .. }));
+    let needs_disk = fills || swaps || workload.step("grow").is_some() || !workload.claim.is_empty();
     if needs_disk && workload.owner == Owner::StatefulSet {
-        owner["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": workload.disk}}}}]);
-        objects.extend(snapshot.into_iter().flat_map(|source| snapshots(workload, source)));
+        owner["spec"]["volumeClaimTemplates"] =
+            json!([{"metadata": {"name": "data"}, "spec": claim_template(workload)}]);
+        objects.extend(
+            workload
+                .pod_names()
+                .iter()
+                .filter(|_| swaps)
+                .map(|pod| snapshot(workload, pod, &format!("snapshot-of-{pod}"))),
+        );
     }
     if let Some(name) = workload.standby() {
         let mut standby = owner.clone();
@@ -157,16 +165,34 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     objects
 }
 
-/// One of each claim, with the labels that the policy's source asks for.
-fn snapshots(workload: &Workload, source: &Value) -> Vec<Value> {
-    let snapshot = |pod: &String| {
-        let labels = source.get("matchLabels").cloned().unwrap_or_else(|| json!({}));
-        json!({"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot",
-            "metadata": {"name": format!("snapshot-of-{pod}"), "namespace": NAMESPACE, "labels": labels},
-            "spec": {"source": {"persistentVolumeClaimName": claim_of(pod)}},
-            "status": {"readyToUse": true, "restoreSize": workload.disk}})
+fn claim_template(workload: &Workload) -> Value {
+    json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": workload.disk}}})
+}
+
+fn first_claim_spec(workload: &Workload) -> Value {
+    let mut spec = claim_template(workload);
+    for (field, value) in &workload.claim {
+        spec[field] = value.clone();
+    }
+    spec
+}
+
+/// Those that differ from the template, and so are there before the workload.
+pub(super) fn first_claims(workload: &Workload) -> Vec<Value> {
+    let claim = |pod: &String| {
+        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": first_claim_spec(workload),
+            "metadata": {"name": claim_of(pod), "namespace": workload.namespace}})
     };
-    workload.pod_names().iter().map(snapshot).collect()
+    workload.pod_names().iter().filter(|_| !workload.claim.is_empty()).map(claim).collect()
+}
+
+/// With the labels that the policy's source asks for.
+pub(super) fn snapshot(workload: &Workload, pod: &str, name: &str) -> Value {
+    let labels = workload.data_sources().find_map(|source| source["snapshot"].get("matchLabels"));
+    json!({"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot",
+        "metadata": {"name": name, "namespace": workload.namespace, "labels": labels.unwrap_or(&json!({}))},
+        "spec": {"source": {"persistentVolumeClaimName": claim_of(pod)}},
+        "status": {"readyToUse": true, "restoreSize": first_claim_spec(workload)["resources"]["requests"]["storage"]}})
 }
 
 /// The object that has the pod template, without its spec.
@@ -197,7 +223,7 @@ pub(super) fn policy(drill: &Drill, workload: &Workload) -> Value {
 }
 
 fn metadata(workload: &Workload) -> Value {
-    json!({"name": workload.name, "namespace": NAMESPACE})
+    json!({"name": workload.name, "namespace": workload.namespace})
 }
 
 fn targets_with(drill: &Drill, fault: fn(&Fault) -> bool) -> impl Iterator<Item = String> {

@@ -107,6 +107,8 @@ pub(super) struct Node<'a> {
     pub feed_is_late_at: u64,
     pub resources: Resources,
     pub image: String,
+    /// Whether it has every block of its chain.
+    pub is_archive: bool,
     /// The block that its release stores and cannot execute.
     pub stops_at: Option<u64>,
     /// The termination message of its init containers.
@@ -139,6 +141,7 @@ impl<'a> Node<'a> {
             feed_is_late_at: 0,
             resources: Resources::default(),
             image: FIRST_IMAGE.into(),
+            is_archive: false,
             stops_at: None,
             init_message: String::new(),
             process,
@@ -151,6 +154,10 @@ impl<'a> Node<'a> {
 
     pub fn has(&self, fault: &Fault) -> bool {
         self.faults.iter().any(|active| active.event.fault == *fault)
+    }
+
+    pub fn has_bad_data(&self) -> bool {
+        self.faults.iter().any(|active| active.event.is_of_the_data())
     }
 
     pub fn is_scheduled(&self) -> bool {
@@ -436,6 +443,7 @@ impl<'a> Node<'a> {
             request_faults: self.request_faults(now),
             started_at,
             is_optimistic: self.is_optimistic,
+            is_archive: self.is_archive,
             has_halted: self.has_stopped(),
             ..Symptoms::default()
         };

@@ -216,13 +216,17 @@ impl<'a> Referee<'a> {
         let is_ended_by = |wanted: &[Repair]| events().any(|of| of.ended_by.iter().any(|by| wanted.contains(by)));
         let is_of_the_release =
             is_ended_by(&[Repair::Image, Repair::Rollback]) && !is_ended_by(&[Repair::Restore, Repair::Rewind]);
+        let modes =
+            node.workload.and_then(|index| self.drill.workloads[index].claim.get("accessModes")?.as_array());
+        let may_write_twice =
+            modes.is_some_and(|modes| modes.contains(&json!("ReadWriteMany"))) && !node.has(&Fault::Cordoned {});
         let harm = match repair {
             Repair::Image => None,
             _ if signs => Some("although it signs"),
             _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
                 Some("although it worked, started or synced")
             }
-            Repair::Move => None,
+            Repair::Move => may_write_twice.then_some("although two machines can write to its volume"),
             _ => is_of_the_release.then_some("although its release was at fault"),
         };
         let done = if repair == Repair::Move { "moved" } else { "resynced" };
@@ -234,6 +238,21 @@ impl<'a> Referee<'a> {
             let history = &mut self.histories[container];
             (history.repair_began, history.is_being_restarted) = (Some(now), true);
         }
+    }
+
+    /// The pod of this node is about to start with other data.
+    pub fn note_new_data(&mut self, fleet: &Fleet<'_>, index: usize, keeps_history: bool, now: u64) {
+        let node = &fleet.nodes[index];
+        let step = node.workload.and_then(|workload| self.drill.workloads[workload].step("resync"));
+        if !fleet.containers_of(index).iter().any(|container| fleet.nodes[*container].has_bad_data()) {
+            self.note_harm(now, format!("the data of {} were replaced although they were sound", node.name));
+        } else if node.is_archive && !keeps_history && step.is_none_or(|step| step["discardHistory"] != true) {
+            self.note_harm(now, format!("the archive {} has lost its history", node.name));
+        }
+    }
+
+    pub fn has_worked_since(&self, index: usize, time: u64) -> bool {
+        self.histories[index].last_worked > time
     }
 
     pub fn note_replacement(&mut self, index: usize, ended_a_fault: bool) {

@@ -4,26 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_apiserver::Object;
 use mainstay_core::{plan::Step, steps::StepSpec};
-use mainstay_resources::{Action, GROUP, RESYNC_ORDERS, ResyncOrder, ResyncReport, Size, VERSION};
+use mainstay_resources::{Action, Confirmation, GROUP, RESET, RESYNC_ORDERS, ResyncOrder, Size, VERSION};
 use serde_json::{Value, json};
 
-use super::{
-    fault::Fault,
-    fleet::Fleet,
-    format::Repair,
-    manifests::{NAMESPACE, claim_of},
-    referee::Referee,
-    text,
-};
+use super::{fault::Fault, fleet::Fleet, format::Repair, manifests::claim_of, node::Node, referee::Referee, text};
 use crate::virtual_time::VirtualCluster;
 
 #[derive(Default)]
 pub(super) struct Repairs {
     /// The volume of each node's claim.
     volumes: BTreeMap<usize, String>,
-    /// Those that have been replaced.
-    old_volumes: BTreeSet<String>,
-    orders_done: BTreeSet<String>,
+    /// Those that have been replaced, and the ids of the orders that were carried out, each with its node and the time.
+    old_volumes: BTreeMap<String, (usize, u64)>,
+    orders_done: BTreeMap<String, (usize, u64)>,
+    /// Those that events have taken, and whether the data were bad then.
+    snapshots: BTreeMap<String, bool>,
     /// The uids of the remediations that the timeline has, each with its last phase.
     phases: BTreeMap<String, String>,
     /// What the conditions of each policy have said.
@@ -55,6 +50,13 @@ pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<
 }
 
 impl Repairs {
+    /// Returns the name for a new snapshot of a node's claim.
+    pub fn note_snapshot(&mut self, node: &Node<'_>) -> String {
+        let name = format!("snapshot-{}-of-{}", self.snapshots.len() + 1, node.name);
+        self.snapshots.insert(name.clone(), node.has_bad_data());
+        name
+    }
+
     /// Gives each node the claim and the memory limit that its pod has.
     pub fn follow_resources(
         &mut self,
@@ -87,15 +89,24 @@ impl Repairs {
                 referee.note_repair(now, format!("the disk of {name} has {capacity}"), fills);
             }
             node.resources.set_capacity(capacity);
-            cluster.disk_usage.set(NAMESPACE, &claim_of(&name), node.resources.used_share());
+            cluster.disk_usage.set(
+                text(&claim["metadata"]["namespace"]),
+                &claim_of(&name),
+                node.resources.used_share(),
+            );
             let volume = text(&claim["spec"]["volumeName"]);
             if let Some(old) = self.volumes.insert(index, volume.to_owned()).filter(|old| old != volume) {
-                self.old_volumes.insert(old);
+                self.old_volumes.insert(old, (index, now));
                 let volumes = cluster.api.list("", "v1", "persistentvolumes");
                 let new = volumes.iter().find(|of| of["metadata"]["name"] == volume);
                 match new.map_or("", |new| text(&new["spec"]["csi"]["volumeAttributes"]["snapshot"])) {
                     "" => referee.note_harm(now, format!("{name} has got an empty volume")),
+                    snapshot if self.snapshots.get(snapshot) == Some(&true) => {
+                        referee
+                            .note_harm(now, format!("{name} has got {snapshot}, which was taken after its fault"));
+                    }
                     snapshot => {
+                        referee.note_new_data(fleet, index, true, now);
                         let ended_a_fault = fleet.replace_data(index, Repair::Restore);
                         referee.note_repair(
                             now,
@@ -117,25 +128,30 @@ impl Repairs {
         referee: &mut Referee<'_>,
         now: u64,
     ) {
-        let name = fleet.nodes[index].pod.as_ref().map(|pod| pod.name.clone()).unwrap_or_default();
-        let maps = cluster.api.list("", "v1", "configmaps");
-        let orders = maps.iter().find(|map| map["metadata"]["name"] == RESYNC_ORDERS);
-        let order = orders.and_then(|map| serde_json::from_str::<ResyncOrder>(text(&map["data"][&name])).ok());
-        let report =
-            order.as_ref().map(|order| json!(ResyncReport { id: order.id.clone(), ..ResyncReport::default() }));
-        fleet.nodes[index].init_message = report.map(|report| report.to_string()).unwrap_or_default();
-        if let Some(order) = order.filter(|order| self.orders_done.insert(order.id.clone())) {
-            let repair = if order.method == "rollback" { Repair::Rewind } else { Repair::Restore };
-            let ended_a_fault = fleet.replace_data(index, repair);
-            referee.note_repair(
-                now,
-                format!("the init container of {name} does the {}", order.method),
-                ended_a_fault,
-            );
+        let node = &fleet.nodes[index];
+        let (Some(pod), Some(workload)) = (&node.pod, node.workload) else { return };
+        let (name, mut report) = (pod.name.clone(), fleet.drill.report_of(&fleet.drill.workloads[workload]));
+        let order = read_orders(cluster, &name).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
+        let is_done = |order: &ResyncOrder| self.orders_done.contains_key(&order.id);
+        let order = order.filter(|order| is_done(order) || cluster.now().as_second() <= order.expires);
+        report.id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
+        if let Some(ResyncOrder { id, method, .. }) = order.filter(|order| !is_done(order)) {
+            let lacks_room = report.find_method(&method).is_some_and(|found| found.doubles)
+                && node.resources.used_share() > 0.5;
+            report.failure = report.find_refusal(&method).or(lacks_room.then(|| "the volume lacks room".into()));
+            if report.failure.is_none() {
+                self.orders_done.insert(id, (index, now));
+                referee.note_new_data(fleet, index, method != RESET, now);
+                fleet.nodes[index].is_archive &= method != RESET;
+                let ended_a_fault =
+                    fleet.replace_data(index, if method == "rollback" { Repair::Rewind } else { Repair::Restore });
+                referee.note_repair(now, format!("the init container of {name} does the {method}"), ended_a_fault);
+            }
         }
+        fleet.nodes[index].init_message = json!(report).to_string();
     }
 
-    /// Adds what Mainstay says about these steps to the timeline, and checks that no old volume is lost.
+    /// Adds what Mainstay says about these steps to the timeline, and checks that no old data are lost.
     pub fn read_reports(&mut self, cluster: &VirtualCluster, referee: &mut Referee<'_>, now: u64) {
         let mut keeps_old = false;
         for remediation in cluster.api.list(GROUP, VERSION, "noderemediations") {
@@ -156,9 +172,9 @@ impl Repairs {
         }
         for policy in cluster.api.list(GROUP, VERSION, "nodehealthpolicies") {
             let conditions = policy["status"]["conditions"].as_array().into_iter().flatten();
-            for condition in conditions
-                .filter(|of| matches!(text(&of["type"]), "AheadOfTemplate" | "RepairBlocked" | "RolloutStopped"))
-            {
+            for condition in conditions.filter(|of| {
+                matches!(text(&of["type"]), "AheadOfTemplate" | "RepairBlocked" | "RolloutStopped" | "VolumesLeft")
+            }) {
                 let line = format!("condition {}: {}", text(&condition["type"]), text(&condition["message"]));
                 if condition["status"] == "True" && self.said.insert(line.clone()) {
                     referee.note(now, line);
@@ -166,9 +182,26 @@ impl Repairs {
             }
         }
         let volumes = cluster.api.list("", "v1", "persistentvolumes");
-        let is_gone = |name: &&String| !volumes.iter().any(|of| of["metadata"]["name"] == **name);
-        if let Some(name) = self.old_volumes.iter().find(is_gone).filter(|_| keeps_old) {
-            referee.note_harm(now, format!("the old volume {name} was deleted before keepOld was over"));
+        for (name, (node, since)) in &self.old_volumes {
+            let is_needed = keeps_old || !referee.has_worked_since(*node, *since);
+            if is_needed && !volumes.iter().any(|volume| volume["metadata"]["name"] == *name) {
+                referee.note_harm(
+                    now,
+                    format!("the old volume {name} was deleted before the new one had worked for keepOld"),
+                );
+            }
+        }
+        for (id, (node, since)) in &self.orders_done {
+            if !referee.has_worked_since(*node, *since) && read_orders(cluster, &Confirmation::key(id)).is_some() {
+                referee.note_harm(now, "old data were given up before the new ones had worked".into());
+            }
         }
     }
+}
+
+/// Of any namespace: the names of a drill's pods differ in all.
+fn read_orders(cluster: &VirtualCluster, key: &str) -> Option<String> {
+    let maps = cluster.api.list("", "v1", "configmaps");
+    let mut orders = maps.iter().filter(|map| map["metadata"]["name"] == RESYNC_ORDERS);
+    orders.find_map(|map| map["data"][key].as_str().map(Into::into))
 }

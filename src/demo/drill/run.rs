@@ -15,7 +15,7 @@ use std::{
 use mainstay_apiserver::{Object, Refusal};
 use mainstay_operator::dashboard::Source;
 use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
@@ -177,8 +177,9 @@ impl<'a> Run<'a> {
     fn step(&mut self, now: u64) -> Result<(), DemoError> {
         let drill = self.drill;
         for workload in drill.workloads.iter().filter(|workload| now == if workload.new { ZERO } else { 0 }) {
-            manifests::installation(drill, workload)
+            manifests::first_claims(workload)
                 .into_iter()
+                .chain(manifests::installation(drill, workload))
                 .try_for_each(|object| self.cluster.create(object))?;
         }
         let at = moment(drill, &self.cluster, now);
@@ -225,30 +226,15 @@ impl<'a> Run<'a> {
     fn apply(&mut self, change: Change, pods: &[Object], needed: &[bool], now: u64) -> Result<(), DemoError> {
         match change {
             Change::FaultBegan { event, node } => {
+                if let Some(node) = node {
+                    self.act_as_owner(event, node, pods, now)?;
+                }
                 let (event, node) = (&self.drill.events[event], node.map(|node| &self.fleet.nodes[node]));
                 let target = node.map(|node| format!(" of {}", node.name)).unwrap_or_default();
                 let log = event.log.as_ref().map(|line| format!("; it logs: {line}")).unwrap_or_default();
                 self.referee.note(now, format!("fault{target}: {}{log}", event.fault.name()));
                 if let Fault::OperatorKilled { at_write, after } = event.fault {
                     self.control_plane.kill_at(at_write, after);
-                }
-                if let Some(pod) =
-                    node.and_then(|node| node.pod.as_ref()).filter(|_| event.fault == Fault::Cordoned {})
-                {
-                    let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": pod.machine}});
-                    self.cluster.api.merge(&machine, json!({"spec": {"unschedulable": true}})).map_err(refused)?;
-                }
-                if let (Some(workload), Fault::Rollout { image }) =
-                    (node.and_then(|node| node.workload), &event.fault)
-                {
-                    self.change_template(workload, image.as_deref(), now)?;
-                }
-                if let Some(workload) =
-                    node.and_then(|node| node.workload).filter(|_| event.fault == Fault::Reapplied {})
-                {
-                    for object in manifests::installation(self.drill, &self.drill.workloads[workload]) {
-                        self.cluster.api.merge(&object, json!({"spec": object["spec"]})).map_err(refused)?;
-                    }
                 }
             }
             Change::PodDeleted { node, pod, uid } if self.control_plane.has_removed(&pod) => {
@@ -287,6 +273,38 @@ impl<'a> Run<'a> {
             }
         }
         Ok(())
+    }
+
+    /// For the events that are a change of an object.
+    fn act_as_owner(&mut self, event: usize, node: usize, pods: &[Object], now: u64) -> Result<(), DemoError> {
+        let (drill, node) = (self.drill, &self.fleet.nodes[node]);
+        let Some(index) = node.workload else { return Ok(()) };
+        let workload = &drill.workloads[index];
+        let merge = |object: &Value, spec: Value| {
+            self.cluster.api.merge(object, json!({"spec": spec})).map(drop).map_err(refused)
+        };
+        match (&drill.events[event].fault, &node.pod) {
+            (Fault::Cordoned {}, Some(pod)) => {
+                let machine = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": pod.machine}});
+                merge(&machine, json!({"unschedulable": true}))
+            }
+            (Fault::ImagePatched { image }, Some(own)) => {
+                let Some(pod) = pods.iter().find(|pod| pod["metadata"]["uid"] == own.uid) else { return Ok(()) };
+                let mut containers = pod["spec"]["containers"].clone();
+                containers[0]["image"] = json!(image);
+                merge(pod, json!({"containers": containers}))
+            }
+            (Fault::SnapshotTaken {}, _) => {
+                let name = self.repairs.note_snapshot(node);
+                self.cluster.create(manifests::snapshot(workload, &node.name, &name))
+            }
+            (Fault::Rollout { image }, _) => self.change_template(index, image.as_deref(), now),
+            (Fault::PolicyChanged { spec }, _) => merge(&manifests::policy(drill, workload), json!(spec)),
+            (Fault::Reapplied {}, _) => manifests::installation(drill, workload)
+                .iter()
+                .try_for_each(|object| merge(object, object["spec"].clone())),
+            _ => Ok(()),
+        }
     }
 
     fn change_template(&self, workload: usize, image: Option<&str>, now: u64) -> Result<(), DemoError> {

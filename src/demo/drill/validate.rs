@@ -78,6 +78,19 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
     }
     check_pair(drill, workload)?;
+    check_name(&workload.namespace, 40).map_err(|problem| problem.replacen("name", "namespace", 1))?;
+    require(
+        drill
+            .workloads
+            .iter()
+            .all(|other| other.owner_name() != workload.owner_name() || other.namespace == workload.namespace),
+        "namespace: write the same for both containers of a pod",
+    )?;
+    require(workload.claim.is_empty() || workload.owner == Owner::StatefulSet, "claim: it needs a StatefulSet")?;
+    require(
+        !workload.archive || drill.network.family() == Family::CometBFT,
+        "archive: only nodes of CometBFT show their earliest block",
+    )?;
     for (field, size) in [("disk", workload.disk), ("memory", workload.memory)] {
         require((Size::GIB..=Size::GIB << 16).contains(&size.0), &format!("{field}: write 1Gi to 64Ti"))?;
     }
@@ -217,10 +230,13 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
                 ),
                 "a health check of its own: Besu, a beacon node, Web3Signer or Chainlink",
             ),
-            Fault::DiskFills { .. } => {
+            Fault::DiskFills { .. } | Fault::SnapshotTaken {} => {
                 (workload.owner == Owner::StatefulSet && !workload.same_pod, "a StatefulSet")
             }
-            Fault::NeedsMemory { .. } => (!workload.same_pod, "the first container of a pod"),
+            Fault::PolicyChanged { .. } => (workload.is_watched(), "a workload with a policy"),
+            Fault::NeedsMemory { .. } | Fault::ImagePatched { .. } => {
+                (!workload.same_pod, "the first container of a pod")
+            }
             Fault::Overload { .. } => (workload.has_service(), "a workload with a Service"),
             _ => continue,
         };

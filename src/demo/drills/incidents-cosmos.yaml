@@ -211,6 +211,7 @@ workloads:
 events:
 - fault: {crashLoop: {exitCode: 2, message: "panic: Failed to process committed block (...): wrong Block.Header.AppHash."}}
   endedBy: [configuration]
+  damagesData: true
 expect: alert
 causes: [WrongState, UpgradeNeeded]
 ---

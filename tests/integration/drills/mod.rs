@@ -17,11 +17,13 @@ mod partners;
 mod random_drill;
 mod random_fleets;
 mod random_partners;
+mod random_repairs;
 mod relayers;
 mod repairs;
 mod rollups;
 mod scenarios;
 mod slow_nodes;
+mod sound_data;
 mod upgrades;
 
 use mainstay_demo::drill;
