@@ -19,6 +19,8 @@ pub struct Precommit {
     pub round: u32,
     /// Hash of the block; none for a vote for nil.
     pub block: Option<[u8; 32]>,
+    /// The signed timestamp, in nanoseconds. Two signers of one key mostly vote for the same block, and differ only in this.
+    pub time: i128,
 }
 
 /// Why an answer is unusable.
@@ -139,7 +141,7 @@ pub fn precommit(chain: &str, public: &[u8; 32], body: &[u8]) -> Result<Option<P
     if !signed {
         return Err(forged());
     }
-    Ok(Some(Precommit { height: at, round, block: (!is_nil).then_some(hash) }))
+    Ok(Some(Precommit { height: at, round, block: (!is_nil).then_some(hash), time: time.in_nanos() }))
 }
 
 fn bytes(text: &str) -> Option<[u8; 32]> {

@@ -1,5 +1,7 @@
 //! The signer's metrics. All labels are closed sets.
 
+use std::sync::{Arc, Mutex, PoisonError};
+
 use mainstay_signing::signing::{Refusal, Step};
 use prometheus_client::{
     encoding::EncodeLabelSet,
@@ -49,6 +51,8 @@ pub struct Counts {
     pub locked_out: Gauge,
     pub api_errors: Counter,
     pub rpc_errors: Counter,
+    waiting: Gauge,
+    waits_for: Arc<Mutex<Option<String>>>,
 }
 
 impl Counts {
@@ -76,7 +80,18 @@ impl Counts {
         all.register("latched", "Whether signing is blocked until an operator acts", self.locked_out.clone());
         all.register("rpc_errors", "Failed reads of the node's chain", self.rpc_errors.clone());
         all.register("api_errors", "Failed requests to the API server", self.api_errors.clone());
+        all.register("waiting_for_operator", "Whether the next signing term is overdue", self.waiting.clone());
         all
+    }
+
+    /// The message of a signer that waits for Mainstay's operator.
+    pub fn waits_for(&self) -> Option<String> {
+        self.waits_for.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn set_waiting(&self, message: Option<String>) {
+        self.waiting.set(message.is_some().into());
+        *self.waits_for.lock().unwrap_or_else(PoisonError::into_inner) = message;
     }
 
     pub fn signed_so_far(&self, step: Step) -> u64 {

@@ -19,6 +19,7 @@ use super::{
     double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
     first_signature::{First, Look},
     messages,
+    operator_wait::OperatorWait,
     privval::{self, BlockId, Place, Timestamp, canonical::Signed},
     signature_log::{Line, SignatureLog},
     store::{Found, Kept, Medium, Store},
@@ -63,6 +64,7 @@ pub struct DurableGuard<M> {
     first: Option<First>,
     /// Notified when the chain should be read early.
     wanted: Arc<Notify>,
+    operator_wait: OperatorWait,
 }
 
 struct Asked<'a> {
@@ -112,6 +114,7 @@ impl<M: Medium> DurableGuard<M> {
             hurry: Arc::default(),
             first: None,
             wanted: Arc::default(),
+            operator_wait: OperatorWait::default(),
         };
         guard.update_gauges();
         Ok(guard)
@@ -173,6 +176,7 @@ impl<M: Medium> DurableGuard<M> {
             self.begun = ObservedHead { height: record.ceiling, at: self.ticks() };
         }
         self.update_reach();
+        self.operator_wait.note(&record, &self.gate.me.pod, &self.counts);
         let (term, adopted, floor) = (record.term, record.adopted, record.floor);
         let put = self.take(&Event::Seen { record, asked: self.sought() });
         self.give_up(term.epoch, adopted, floor);
@@ -241,7 +245,7 @@ impl<M: Medium> DurableGuard<M> {
     }
 
     /// Takes a signature of this key from the chain. If only this process could have made it, and did not, then another
-    /// signer has the key.
+    /// signer has the key. Heights of earlier processes are not compared: a power failure may have cut their log short.
     pub fn found(&mut self, precommit: &Precommit) {
         let Some(hold) = self.own() else { return };
         let owned = hold.start < Height(precommit.height) && Height(precommit.height) <= hold.ceiling;
@@ -344,7 +348,8 @@ impl<M: Medium> DurableGuard<M> {
             if self.made.len() == REMEMBERED {
                 self.made.pop_front();
             }
-            self.made.push_back(Precommit { height, round, block: asked.block.hash.try_into().ok() });
+            let (block, time) = (asked.block.hash.try_into().ok(), asked.time.in_nanos());
+            self.made.push_back(Precommit { height, round, block, time });
         }
     }
 

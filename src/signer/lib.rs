@@ -40,6 +40,7 @@ pub mod last_height;
 pub mod launcher;
 pub mod member;
 pub mod messages;
+mod operator_wait;
 #[deny(clippy::disallowed_methods)]
 pub mod privval;
 pub mod process;

@@ -12,6 +12,7 @@ use super::{
     boot_clock::boot_time,
     counts::Counts,
     member::StartError,
+    operator_wait::OperatorWait,
     registry::{Registry, RegistryError},
 };
 
@@ -81,6 +82,7 @@ pub(super) async fn supervise<S: Supervised>(
     stop: &CancellationToken,
 ) -> Result<(), StartError> {
     let (mut stopping, mut deadline, mut pause, mut logged) = (false, None, Duration::ZERO, String::new());
+    let mut operator_wait = OperatorWait::default();
     loop {
         // What ends in this iteration is sealed in the next.
         let was_over = term.launcher.over && signer.is_idle();
@@ -99,6 +101,9 @@ pub(super) async fn supervise<S: Supervised>(
         };
         // Also without an answer: the permission to sign expires while the API server is unreachable.
         let error = signer.act(&mut term).await.err();
+        if let (Some(Ok(_)), Some(record)) = (&wrote, &term.record) {
+            operator_wait.note(record, &term.launcher.me.pod, &term.counts);
+        }
         let lost = term.record.as_ref().is_some_and(|record| term.launcher.is_lost(record));
         pause = match wrote {
             None => Duration::ZERO,

@@ -187,7 +187,7 @@ fn second_process_on_the_volume_cannot_remove_a_lockout() {
     assert!(matches!(start(7), Err(StoreError::Taken { .. })));
     Signatures::default().send(&prevote(101, 1).frame(), &mut Arc::clone(&a)).unwrap();
     looks(&a, &record);
-    lock(&a).found(&Precommit { height: 101, round: 0, block: Some([66; 32]) });
+    lock(&a).found(&Precommit { height: 101, round: 0, block: Some([66; 32]), time: 0 });
     assert_eq!(lock(&a).gate().disk.locked_out, Some(Lockout::Foreign));
     assert!(matches!(start(7), Err(StoreError::Taken { .. })));
     drop(a);

@@ -26,7 +26,7 @@ use crate::signer::{
     CHAIN, key,
     support::{
         node::{SignRequest, Signatures, prevote},
-        stepped_signer::SteppedSigner,
+        stepped_signer::{Disk, SteppedSigner},
     },
 };
 
@@ -54,7 +54,8 @@ pub fn commit(key: &Key, precommit: &Precommit, signed_block: Option<[u8; 32]>) 
         .as_ref()
         .map_or_else(BlockId::default, |hash| BlockId { hash, parts: PartSetHeader { total: 1, hash } });
     let (height, round) = (precommit.height.try_into().unwrap(), precommit.round.try_into().unwrap());
-    let time = Timestamp::new(1_700_000_000, 120_000_000).unwrap();
+    let at = jiff::Timestamp::from_nanosecond(precommit.time).unwrap();
+    let time = Timestamp::new(at.as_second(), at.subsec_nanosecond()).unwrap();
     let vote = Vote { kind: PRECOMMIT, height, round, block, time, ..Vote::default() };
     let signature = base64(&key.sign(&canonical::vote(CHAIN, &vote)));
     let address = hex(&Sha256::digest(key.public())[..20]);
@@ -64,7 +65,7 @@ pub fn commit(key: &Key, precommit: &Precommit, signed_block: Option<[u8; 32]>) 
         "block_id": {"hash": hex(&hash), "parts": {"total": 1, "hash": hex(&hash)}},
         "signatures": [
             {"block_id_flag": 1, "validator_address": "", "timestamp": "0001-01-01T00:00:00Z", "signature": null},
-            {"block_id_flag": flag, "validator_address": address, "timestamp": "2023-11-14T22:13:20.12Z",
+            {"block_id_flag": flag, "validator_address": address, "timestamp": at.to_string(),
              "signature": signature},
         ],
     }}, "canonical": true}})
@@ -74,13 +75,14 @@ fn read(answer: &Value) -> Result<Option<Precommit>, Nothing> {
     commit::precommit(CHAIN, key().public(), answer.to_string().as_bytes())
 }
 
-const BLOCK: Precommit = Precommit { height: 110, round: 1, block: Some([7; 32]) };
+/// With the time of the requests of [`prevote`].
+const BLOCK: Precommit = Precommit { height: 110, round: 1, block: Some([7; 32]), time: 1_000_000_000_000 };
 const NO_BLOCK: Precommit = Precommit { block: None, ..BLOCK };
 
 #[test]
 fn commit_signature_counts_only_if_it_is_valid() {
     let key = key();
-    for precommit in [BLOCK, NO_BLOCK] {
+    for precommit in [BLOCK, NO_BLOCK, Precommit { time: 1_700_000_000_120_000_000, ..BLOCK }] {
         assert_eq!(read(&commit(&key, &precommit, precommit.block)), Ok(Some(precommit)));
         // Signatures for another block, and for another height.
         let forged = Err(Nothing::NoSignature(110));
@@ -191,7 +193,7 @@ fn own_and_unreserved_signatures_do_not_lock_signing_out() {
     for height in 101..=120 {
         let ask = SignRequest { kind: PRECOMMIT, ..prevote(height, 7) };
         assert_eq!(signatures.send(&ask.frame(), &mut Arc::clone(&signer.guard)).unwrap(), (1, 0));
-        let own = Precommit { height: height.unsigned_abs(), round: 0, block: Some([7; 32]) };
+        let own = Precommit { height: height.unsigned_abs(), round: 0, ..BLOCK };
         rpc.commits.lock().unwrap().push(commit(&key, &own, own.block));
     }
     // Signed by the previous signer, and by the next one.
@@ -249,6 +251,39 @@ fn foreign_signature_locks_signing_out_and_seals_the_term() {
     }
 }
 
+#[test]
+fn twin_that_votes_for_the_same_block_locks_signing_out() {
+    for (time, lockout) in [(BLOCK.time, None), (BLOCK.time + 1, Some(Lockout::Foreign))] {
+        let (mut signer, ..) = active_signer();
+        assert_eq!(signer.vote(110, 1, PRECOMMIT, 7, 1_000), SigningDecision::Sign);
+        // A node that restarts asks again with a later time, and gets the first signature.
+        assert!(matches!(signer.vote(110, 1, PRECOMMIT, 7, 1_005), SigningDecision::SignAgain(_)));
+        let rpc = Rpc::default();
+        rpc.commits.lock().unwrap().push(commit(&key(), &Precommit { time, ..BLOCK }, BLOCK.block));
+        rpc.show_blocking(&mut rpc.chain(), &signer, 111).unwrap();
+        assert_eq!(lock(&signer.guard).gate().disk.locked_out, lockout);
+    }
+}
+
+#[test]
+fn signatures_that_the_log_lost_in_a_power_failure_prove_no_twin() {
+    let (record, rpc) = (Records::adopted(100), Rpc::default());
+    let (disk, folder) = (Disk::default(), Arc::new(tempfile::tempdir().unwrap()));
+    record.offer("a");
+    for (boot, first) in [(1, 101), (2, 122)] {
+        std::fs::write(folder.path().join("signatures.log"), "").unwrap();
+        let mut signer = SteppedSigner::start("a", boot, &disk, &folder);
+        let _ = signer.prevote(first, 7);
+        signer.read_record(&record).unwrap();
+        for height in first..=first + 20 {
+            assert_eq!(signer.vote(height, 1, PRECOMMIT, 7, 1_000), SigningDecision::Sign);
+            rpc.commits.lock().unwrap().push(commit(&key(), &Precommit { height, ..BLOCK }, BLOCK.block));
+        }
+        rpc.show_blocking(&mut rpc.chain(), &signer, first + 21).unwrap();
+        assert_eq!(lock(&signer.guard).gate().disk.locked_out, None);
+    }
+}
+
 /// A foreign signature may become visible only after a failover.
 #[test]
 fn foreign_signature_found_after_a_failover_locks_the_next_signer_out() {
@@ -268,7 +303,7 @@ fn foreign_signature_found_after_a_failover_locks_the_next_signer_out() {
     a.read_record(&record).unwrap();
     assert_eq!(b.prevote(111, 1), SigningDecision::Sign);
     // Its own signature, then one above its seal, which belongs to the next signer, then a foreign one.
-    let ours = Precommit { height: 110, round: 0, block: Some([9; 32]) };
+    let ours = Precommit { round: 0, block: Some([9; 32]), ..BLOCK };
     let theirs = Precommit { height: 111, ..BLOCK };
     for one in [&ours, &theirs] {
         rpc.commits.lock().unwrap().push(commit(&key(), one, one.block));

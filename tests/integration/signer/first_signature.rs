@@ -29,7 +29,7 @@ fn active_signer(asks: u64) -> (SteppedSigner, Records) {
 
 /// Adds a signature of another signer with the same key at this height.
 fn add_foreign_signature(rpc: &Rpc, height: u64) {
-    let theirs = Precommit { height, round: 0, block: Some([66; 32]) };
+    let theirs = Precommit { height, round: 0, block: Some([66; 32]), time: 0 };
     rpc.commits.lock().unwrap().push(commit(&key(), &theirs, theirs.block));
 }
 

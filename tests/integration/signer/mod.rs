@@ -17,6 +17,7 @@ mod keymanager_tls;
 mod launcher;
 mod measurements;
 mod metrics;
+mod operator_wait;
 mod process;
 mod protocol;
 mod random_faults;
