@@ -8,7 +8,7 @@ use mainstay_resources::{
     AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
     SigningOrderSpec, SwitchOrder,
 };
-use mainstay_signer::adoption_floor::{Evidence, FloorError, floor};
+use mainstay_signer::adoption_floor::{Evidence, FloorError, Heights, heights};
 use mainstay_signing::{
     Activation, Epoch, Record,
     orders::{Kind, Order, Reply, fate, stands},
@@ -37,6 +37,19 @@ pub struct Whose {
     waiting: Waiting,
 }
 
+/// What `init` and `adopt` leave out of the search for another user of the key.
+#[derive(Debug, Default, clap::Args)]
+struct Exemptions {
+    /// A pod outside of the group that reports its key or does not answer, if you confirm that it does not sign with it;
+    /// repeatable
+    #[arg(long = "ignore-pod", value_name = "NAMESPACE/POD")]
+    ignored_pods: Vec<String>,
+    /// Let a member sign without reading the chain for other signatures of the key: for a chain that is halted, or that
+    /// Mainstay cannot reach
+    #[arg(long)]
+    skip_chain_check: bool,
+}
+
 /// Arguments of `mainstay init`.
 #[derive(Debug, clap::Args)]
 pub struct InitArgs {
@@ -45,6 +58,8 @@ pub struct InitArgs {
     /// Your confirmation that this key has never signed anything anywhere; it is stored with your name
     #[arg(long = "assert", value_name = "TEXT")]
     assertion: String,
+    #[command(flatten)]
+    exemptions: Exemptions,
 }
 
 /// Arguments of `mainstay adopt`.
@@ -56,7 +71,7 @@ pub struct AdoptArgs {
     /// file of tmkms or horcrux; repeatable
     #[arg(long, value_name = "PATH")]
     pub(super) state: Vec<PathBuf>,
-    /// The chain's latest height, verified by you; the window of reserved heights is added to it
+    /// The chain's latest height (or slot), verified by you after the previous signer has stopped; the window of reserved heights is added to it
     #[arg(long, value_name = "HEIGHT")]
     pub(super) head: Option<u64>,
     /// The highest signing term that any signer, log or operator knows of; required if there is a record (`kubectl get sid`)
@@ -69,6 +84,8 @@ pub struct AdoptArgs {
     /// Your confirmation that no process with this key runs anywhere, and how you know; it is stored with your name
     #[arg(long = "assert", value_name = "TEXT")]
     assertion: String,
+    #[command(flatten)]
+    exemptions: Exemptions,
 }
 
 /// Arguments of `mainstay failover`.
@@ -204,6 +221,11 @@ pub async fn submit(
     if let End::Open(why) = &end {
         say(&format!("{why}: see `kubectl describe sord {name} -n {namespace}` and `kubectl get sid`\n"));
     }
+    if end == End::Succeeded && matches!(what, OrderCommand::Init(_) | OrderCommand::Adopt(_)) {
+        say(&format!(
+            "a member signs unless another user of the key is found: see `kubectl describe fog {group} -n {namespace}`\n"
+        ));
+    }
     Ok(ExitCode::from(u8::from(end != End::Succeeded)))
 }
 
@@ -233,7 +255,11 @@ fn spec(
     match what {
         OrderCommand::Init(args) => {
             spec.epoch = 0;
-            spec.init = Some(InitOrder { assertion: args.assertion.clone() });
+            spec.init = Some(InitOrder {
+                assertion: args.assertion.clone(),
+                ignored_pods: check_pod_names(&args.exemptions.ignored_pods)?,
+                skip_chain_check: args.exemptions.skip_chain_check,
+            });
         }
         OrderCommand::Adopt(args) => {
             if status.is_some() && args.epoch.is_none() {
@@ -242,18 +268,19 @@ fn spec(
             }
             spec.epoch = args.epoch.unwrap_or(epoch);
             let evidence = Evidence { states: args.state.clone(), head: args.head, pod: args.pod.clone() };
-            let floor = floor(&evidence, object.spec.window, record.as_ref())?;
-            let (pod_uid, assertion) = (args.pod.clone(), args.assertion.clone());
-            spec.adopt = Some(AdoptOrder { floor, pod_uid, assertion });
+            let Heights { floor, head } = heights(&evidence, object.spec.window, record.as_ref())?;
+            spec.adopt = Some(AdoptOrder {
+                floor,
+                head: Some(head),
+                pod_uid: args.pod.clone(),
+                assertion: args.assertion.clone(),
+                ignored_pods: check_pod_names(&args.exemptions.ignored_pods)?,
+                skip_chain_check: args.exemptions.skip_chain_check,
+            });
         }
         OrderCommand::Failover(args) => {
             let FailoverArgs { to, reason, ignored_pods, .. } = (*args).clone();
-            if let Some(wrong) =
-                ignored_pods.iter().find(|pod| pod.split('/').filter(|part| !part.is_empty()).count() != 2)
-            {
-                return Err(OrderError::Refused(format!("--ignore-pod {wrong}: write NAMESPACE/POD")));
-            }
-            spec.failover = Some(SwitchOrder { to, reason, ignored_pods });
+            spec.failover = Some(SwitchOrder { to, reason, ignored_pods: check_pod_names(&ignored_pods)? });
         }
         OrderCommand::Release(args) => {
             spec.epoch = args.epoch.unwrap_or(epoch);
@@ -263,6 +290,13 @@ fn spec(
         }
     }
     Ok(spec)
+}
+
+fn check_pod_names(pods: &[String]) -> Result<Vec<String>, OrderError> {
+    match pods.iter().find(|pod| pod.split('/').filter(|part| !part.is_empty()).count() != 2) {
+        Some(wrong) => Err(OrderError::Refused(format!("--ignore-pod {wrong}: write NAMESPACE/POD"))),
+        None => Ok(pods.to_vec()),
+    }
 }
 
 /// A confirmation about one pod is not valid for another, which may have become the signer meanwhile.
@@ -360,7 +394,15 @@ mod tests {
     fn adoption_of_a_record_must_name_its_term() {
         let adopt = |epoch, object: &SigningIdentity| {
             let (state, head, assertion) = (Vec::new(), Some(490), "off".to_owned());
-            let args = AdoptArgs { whose: whose(), state, head, epoch, pod: None, assertion };
+            let args = AdoptArgs {
+                whose: whose(),
+                state,
+                head,
+                epoch,
+                pod: None,
+                assertion,
+                exemptions: Exemptions::default(),
+            };
             ordered(&OrderCommand::Adopt(&args), object).map(|spec| (spec.epoch, spec.adopt.unwrap().floor))
         };
         let record = identity(SigningPhase::Active);

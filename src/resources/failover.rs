@@ -124,7 +124,7 @@ impl Default for Standby {
 pub struct FailoverGroupStatus {
     /// The generation of the spec that this status describes.
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `WideWindow`, `Unlabelled`, `Unlatched`.
+    /// `Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `WideWindow`, `Unlabelled`, `Unlatched`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
@@ -208,22 +208,35 @@ pub struct SigningOrderSpec {
 }
 
 /// A new key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InitOrder {
     /// The user's confirmation that this key has never signed anything.
     #[schemars(length(min = 1, max = 1024))]
     pub assertion: String,
+    /// Pods outside of the group (`namespace/name`) that report its key or do not answer, if the user confirms that they do
+    /// not sign with it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 3, max = 317)))]
+    pub ignored_pods: Vec<String>,
+    /// Begin the first term without reading the chain for signatures of the key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_chain_check: bool,
 }
 
 /// A key that has signed before.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AdoptOrder {
     /// The new term signs only above this height. It must be at least the highest height that the key has signed, or a
     /// verified height of the chain plus the window.
     #[schemars(range(min = 1))]
     pub floor: i64,
+    /// The height (or slot) after which the key has signed nothing. If the chain has a later signature, no term begins and the
+    /// key is disabled. Default: the block in progress when the order is executed, at most the floor.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub head: Option<i64>,
     /// Uid of the active signer's pod by the record, if the user confirms that this pod has stopped for good. The floor is
     /// then the highest height that it signed, and may be below its ceiling.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -232,6 +245,14 @@ pub struct AdoptOrder {
     /// The user's confirmation that no process with this key runs anywhere.
     #[schemars(length(min = 1, max = 1024))]
     pub assertion: String,
+    /// Pods outside of the group (`namespace/name`) that report its key or do not answer, if the user confirms that they do
+    /// not sign with it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 3, max = 317)))]
+    pub ignored_pods: Vec<String>,
+    /// Begin the first term without reading the chain for signatures of the key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_chain_check: bool,
 }
 
 /// A failover to another member.

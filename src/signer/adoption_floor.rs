@@ -46,8 +46,17 @@ pub enum FloorError {
     Height(u64),
 }
 
-/// The highest height that may have been signed, by the previous signers' states and by the chain.
-pub fn floor(evidence: &Evidence, window: i64, record: Option<&Record>) -> Result<i64, FloorError> {
+/// The heights of an order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Heights {
+    /// The highest height that may have been signed.
+    pub floor: i64,
+    /// A signature above this height is that of a signer which the user has not stopped.
+    pub head: i64,
+}
+
+/// By the previous signers' states and by the chain.
+pub fn heights(evidence: &Evidence, window: i64, record: Option<&Record>) -> Result<Heights, FloorError> {
     let past = evidence.states.iter().map(|path| last_height::read(path)).collect::<Result<Vec<_>, _>>()?;
     let of_gates = past.iter().filter_map(|past| if let Past::Gate(height) = past { Some(*height) } else { None });
     let of_gates = of_gates.max().map(Height);
@@ -66,7 +75,12 @@ pub fn floor(evidence: &Evidence, window: i64, record: Option<&Record>) -> Resul
         (_, None) if copied.is_some() => return Err(FloorError::NoHead),
         (_, head) => head.max(copied).max(of_gates).ok_or(FloorError::Nothing)?,
     };
-    i64::try_from(floor.0).map_err(|_| FloorError::Height(floor.0))
+    // A remote signer of the group may use up its reserved heights.
+    let reserved = record.filter(|record| of_gate && record.bound() > record.floor).map(Record::bound);
+    let known = copied.max(of_gates).max(reserved).unwrap_or_default();
+    let head = evidence.head.map_or(floor, |head| Height(head).max(known));
+    let written = |height: Height| i64::try_from(height.0).map_err(|_| FloorError::Height(height.0));
+    Ok(Heights { floor: written(floor)?, head: written(head)? })
 }
 
 #[cfg(test)]
@@ -97,7 +111,15 @@ mod tests {
         let copy = folder.path().join("state.json");
         std::fs::write(&copy, r#"{"height":"500","round":0,"step":3}"#).unwrap();
         let record = revoking();
-        let floor = |evidence: &Evidence, record| super::floor(evidence, 20, record);
+        let floor = |evidence: &Evidence, record| heights(evidence, 20, record).map(|heights| heights.floor);
+        let head = |evidence: &Evidence, record| heights(evidence, 20, record).unwrap().head;
+        assert_eq!(head(&evidence(&[], Some(490), None), None), 490);
+        assert_eq!(
+            head(&evidence(&[&copy], Some(499), None), None),
+            500,
+            "it voted for the next block, and stopped"
+        );
+        assert_eq!(head(&evidence(&[], Some(110), None), Some(&record)), 120);
         assert_eq!(floor(&evidence(&[&copy], Some(400), None), None).unwrap(), 500);
         assert_eq!(floor(&evidence(&[&copy], Some(490), None), None).unwrap(), 511);
         assert_eq!(floor(&evidence(&[], Some(490), None), None).unwrap(), 511);
@@ -125,7 +147,9 @@ mod tests {
         let copy = folder.path().join("state.json");
         std::fs::write(&copy, r#"{"height":"105","round":0,"step":3}"#).unwrap();
         let (record, low, high) = (revoking(), log(90), log(105));
-        let floor = |state: &[&PathBuf], head, pod| super::floor(&evidence(state, head, pod), 20, Some(&record));
+        let floor = |state: &[&PathBuf], head, pod| {
+            heights(&evidence(state, head, pod), 20, Some(&record)).map(|heights| heights.floor)
+        };
         assert_eq!(floor(&[&high], None, Some("u1")).unwrap(), 105, "and not 120");
         assert_eq!(floor(&[&low, &high], None, Some("u1")).unwrap(), 105);
         assert_eq!(floor(&[&low], None, Some("u1")).unwrap(), 100, "it signed nothing in this term");

@@ -7,6 +7,7 @@ use super::{
     Activation, Event, HandOver, Height, Holder, Missing, Phase, Proof, Record, Share, Shut, Unreadable,
     candidates::{Candidate, Choice, require_signing_state},
     finalizer::{MemberPod, releasable},
+    key_check::KeyCheck,
     key_set::pending_change,
     orders::queue::{self, Answer, Request},
     status::{self, State, Status, Surroundings},
@@ -42,6 +43,10 @@ pub struct Observed {
     pub automatic: bool,
     /// Which pod outside of the group, or which other identity, has one of its keys.
     pub key_elsewhere: Option<String>,
+    /// The same of pods alone.
+    pub key_in_pod: Option<String>,
+    /// Whether something else signs with a key that is new in the next term.
+    pub key_check: KeyCheck,
     /// Whether the chain has punished the key.
     pub punished: bool,
     pub last_signer: Option<String>,
@@ -159,6 +164,8 @@ impl Default for Observed {
             hands_over_memory: false,
             automatic: false,
             key_elsewhere: None,
+            key_in_pod: None,
+            key_check: KeyCheck::Passed,
             punished: false,
             last_signer: None,
             holder: HolderPod::default(),
@@ -227,7 +234,7 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     }
     match (&record.phase, record.shut) {
         (Phase::Revoking { holder, blocked }, _) => revoke(seen, record, holder, *blocked),
-        (_, Some(why)) => wait(State::Disabled(why), why.because()),
+        (_, Some(why)) => wait(State::Disabled(why), status::disabled(&seen.namespace, &seen.group, record, why)),
         (Phase::Active(holder), None) => follow(seen, record, holder),
         (Phase::Fenced(_), None) => choose(seen, record),
     }
@@ -342,8 +349,14 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     if seen.namespace_ends {
         return wait(State::Leaving, "the namespace is being deleted: no member takes over there");
     }
+    if matches!(seen.key_check, KeyCheck::Signed(_)) && record.awaits_first_term() {
+        return Next::Write(step(record, Event::Shut(Shut::Foreign)));
+    }
     if let Some(why) = &seen.key_elsewhere {
         return wait(State::DuplicateKey, why);
+    }
+    if let Some(status) = status::of_key_check(&seen.namespace, &seen.group, record, &seen.key_check) {
+        return Next::Wait(status);
     }
     let mut members = seen.members.clone();
     if seen.hands_over_memory {

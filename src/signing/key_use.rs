@@ -8,7 +8,7 @@ use super::{candidates::Candidate, split};
 /// The message names at most so many pods.
 const NAMED: usize = 4;
 const ADVICE: &str = "stop what uses this key outside of its group, and delete its pod; until then no member takes over and \
-     no failover is accepted, except by `mainstay failover --ignore-pod` if that pod does not really sign with it";
+     no init, adopt or failover is accepted, except with --ignore-pod if that pod does not really sign with it";
 
 /// A pod that has reported its key.
 #[derive(Clone, Debug)]

@@ -15,6 +15,7 @@ pub mod finalizer;
 mod floor;
 mod group;
 pub mod handover;
+pub mod key_check;
 pub mod key_set;
 pub mod key_use;
 mod launcher_timing;

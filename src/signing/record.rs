@@ -190,6 +190,11 @@ impl Record {
         }
     }
 
+    /// Whether no term has followed an `init` or `adopt` yet.
+    pub fn awaits_first_term(&self) -> bool {
+        self.adopted == self.term.epoch && self.holder().is_none()
+    }
+
     /// What was handed over to the signer of this term; `None` where it may be incomplete.
     pub fn inherited(&self) -> Option<&Carried> {
         let before = |carried: &&Carried| carried.epoch.0.checked_add(1) == Some(self.term.epoch.0);

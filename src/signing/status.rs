@@ -2,7 +2,7 @@
 
 use mainstay_resources::reported::ConditionReason;
 
-use super::{HandOver, Height, Holder, Missing, Phase, Record, Shut};
+use super::{HandOver, Height, Holder, Missing, Phase, Record, Shut, key_check::KeyCheck};
 
 /// While something is in progress (milliseconds): a signer reads its record twice a second.
 const SOON: u64 = 300;
@@ -61,6 +61,10 @@ pub enum State {
     Leaving,
     /// A pod outside of the group uses its key.
     DuplicateKey,
+    /// Before the first term of a key, the chain is watched for its signatures.
+    CheckingKey,
+    /// It is unknown whether something else signs with the key, so its first term does not begin.
+    KeyUnchecked,
     /// No member can take over.
     NoneFit,
     /// The signing terms are used up.
@@ -105,6 +109,8 @@ impl State {
             Self::Blocked(why) => why.into(),
             Self::Leaving => ConditionReason::Leaving,
             Self::DuplicateKey => ConditionReason::DuplicateKey,
+            Self::CheckingKey => ConditionReason::CheckingKey,
+            Self::KeyUnchecked => ConditionReason::KeyUnchecked,
             Self::NoneFit => ConditionReason::NobodyFit,
             Self::LastEpoch => ConditionReason::LastEpoch,
             Self::Changing => ConditionReason::Changing,
@@ -130,6 +136,8 @@ impl State {
             | Self::Blocked(_)
             | Self::Leaving
             | Self::DuplicateKey
+            | Self::CheckingKey
+            | Self::KeyUnchecked
             | Self::NoneFit => RETRY,
             _ => TICK,
         }
@@ -140,9 +148,9 @@ impl State {
         matches!(self, Self::Invalid | Self::IdentityUnreadable | Self::BrokenRecord | Self::LaterRecord)
     }
 
-    /// Whether no signature is missing: a member signs, or the key was never in use.
+    /// Whether no signature is missing: a member signs, or the key is not in use yet.
     pub const fn is_calm(self) -> bool {
-        matches!(self, Self::Held | Self::NotBegun | Self::Left)
+        matches!(self, Self::Held | Self::NotBegun | Self::CheckingKey | Self::Left)
     }
 }
 
@@ -246,6 +254,80 @@ pub fn without_record(before: Option<&str>) -> Status {
          `mainstay adopt` above it"
     );
     Status::new(State::RecordGone, message)
+}
+
+fn adopt_again(namespace: &str, group: &str, record: &Record, flags: &str) -> String {
+    let term = record.term.epoch.0;
+    format!("`mainstay adopt {group} -n {namespace} --term {term} --head HEIGHT{flags} --assert \"…\"`")
+}
+
+/// Why the key is disabled, and how to go on.
+pub fn disabled(namespace: &str, group: &str, record: &Record, why: Shut) -> String {
+    let adopt = adopt_again(namespace, group, record, "");
+    if why != Shut::Foreign || !record.awaits_first_term() {
+        return format!("{}: {adopt}", why.because());
+    }
+    let when = if record.floor == Height(0) {
+        "although `mainstay init` declared it new"
+    } else {
+        "since the head that `mainstay adopt` declared"
+    };
+    format!(
+        "the key has signed {when}, so no member has begun to sign: another validator may still run with it. Stop that one \
+         for good, only then read the chain's latest height (or slot), and run {adopt}"
+    )
+}
+
+/// What the next term waits for; `None` if it may begin.
+pub fn of_key_check(namespace: &str, group: &str, record: &Record, check: &KeyCheck) -> Option<Status> {
+    const UNKNOWN: &str = "it is unknown whether another validator signs with the key";
+    let or_else = |flags: &str| {
+        if record.awaits_first_term() {
+            format!("If you are certain that nothing else signs: {}", adopt_again(namespace, group, record, flags))
+        } else {
+            "To go on with the other keys, remove the new ones from additionalKeys".into()
+        }
+    };
+    let skip = || or_else(" --skip-chain-check");
+    let (state, message) = match check {
+        KeyCheck::Passed => return None,
+        KeyCheck::Running(Height(until)) => (
+            State::CheckingKey,
+            format!("the chain is watched up to height {until}: a member signs if the key has not signed by then"),
+        ),
+        KeyCheck::Ahead(Height(until)) => (
+            State::Ahead,
+            format!(
+                "a member signs after height {until}, and the nodes are far below it: the key was adopted with a height that \
+                 is too high, or they are behind. On Ethereum and Solana, adopt it again with the latest slot"
+            ),
+        ),
+        KeyCheck::Signed(_) => (
+            State::DuplicateKey,
+            format!(
+                "a key that was added has signed in the last two epochs: stop it where it runs, and the term begins two \
+                 epochs later. {}",
+                skip()
+            ),
+        ),
+        KeyCheck::Unread(why) => (
+            State::KeyUnchecked,
+            format!(
+                "{UNKNOWN}: {why}. Give the Network a reference, or let a policy of this namespace watch a node that is in \
+                 sync. {}",
+                skip()
+            ),
+        ),
+        KeyCheck::Unanswered(pods) => (
+            State::KeyUnchecked,
+            format!(
+                "{UNKNOWN}: no answer from {}. Repair or remove that validator. {}",
+                pods.join(", "),
+                or_else(&[" --ignore-pod ", &pods.join(" --ignore-pod ")].concat())
+            ),
+        ),
+    };
+    Some(Status::new(state, message))
 }
 
 /// What an operator has to do for a blocked failover, with the commands; `None` if it is not blocked.

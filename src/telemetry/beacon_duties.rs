@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::{
     ask::{Endpoint, Session},
     consensus::{Config, Data, Sync},
+    key_activity::Activity,
     number::Decimal,
     validators::active_indices,
 };
@@ -60,18 +61,45 @@ impl BeaconReader {
         let session = node.session().ok()?;
         let head = self.read_head(&session, keys).await.filter(|_| !self.active.is_empty())?;
         let (_, slots) = self.lengths?;
-        let (epoch, indices) = (head / slots, json!(self.active.values().map(u64::to_string).collect::<Vec<_>>()));
+        let epoch = head / slots;
         for asked in [epoch, epoch.checked_sub(1)?] {
-            let path = format!("/eth/v1/validator/liveness/{asked}");
-            let answers = session.post::<Data<Vec<Live>>>(&path, &indices).await.ok()?.data;
-            let find =
-                |index: &u64| answers.iter().find(|of| of.index.0 == *index).map(|of| usize::from(of.is_live));
-            let live = self.active.values().map(find).sum::<Option<usize>>()?;
+            let live = self.count_live(&session, asked).await?;
             if live > 0 {
                 return Some(LiveKeys { epoch, newest: Some((asked, live)) });
             }
         }
         (head % slots >= SETTLED_AFTER).then_some(LiveKeys { epoch, newest: None })
+    }
+
+    async fn count_live(&self, session: &Session<'_>, epoch: u64) -> Option<usize> {
+        let indices = json!(self.active.values().map(u64::to_string).collect::<Vec<_>>());
+        let path = format!("/eth/v1/validator/liveness/{epoch}");
+        let answers = session.post::<Data<Vec<Live>>>(&path, &indices).await.ok()?.data;
+        let find =
+            |index: &u64| answers.iter().find(|live| live.index.0 == *index).map(|live| usize::from(live.is_live));
+        self.active.values().map(find).sum()
+    }
+
+    /// Whether a key was live in an epoch that began after the slot `since`. Nodes know this epoch and the one before.
+    pub(crate) async fn activity(
+        &mut self,
+        session: &Session<'_>,
+        keys: &[String],
+        since: u64,
+    ) -> Option<Activity> {
+        let head = self.read_head(session, keys).await?;
+        let mut activity = Activity { head, read_through: head, is_complete: true, signature: None, span: 0 };
+        if self.active.is_empty() {
+            return Some(activity);
+        }
+        let (_, slots) = self.lengths?;
+        for epoch in ((head / slots).saturating_sub(1)..=head / slots).filter(|epoch| epoch * slots > since) {
+            if self.count_live(session, epoch).await? > 0 {
+                activity.signature = Some(epoch * slots);
+            }
+        }
+        let read_through = (head.saturating_sub(SETTLED_AFTER) / slots * slots).saturating_sub(1);
+        Some(Activity { read_through, span: slots, ..activity })
     }
 
     /// Those of this epoch, and of the next if the node knows them.

@@ -6,7 +6,7 @@ use mainstay_core::signal::{Mono, Signal};
 use serde::Deserialize;
 
 use super::{
-    ask::{AskError, Session},
+    ask::{AskError, Endpoint, Session},
     report::{Report, flag},
 };
 
@@ -74,6 +74,13 @@ pub(super) async fn active_indices(
     let list = List::read(session, ids).await?;
     let index = |id: &str| list.find_active(id).filter(|of| !of.validator.slashed)?.index.parse::<u64>().ok();
     Ok(ids.iter().filter_map(|id| Some((id.clone(), index(id)?))).collect())
+}
+
+/// Those of these validators that are slashed. One whose stake is free again was slashed weeks ago, and is left out.
+pub async fn find_slashed(node: &Endpoint, ids: &[String]) -> Option<Vec<String>> {
+    let list = List::read(&node.session().ok()?, ids).await.ok()?;
+    let is_slashed = |entry: &Entry| entry.validator.slashed && !entry.status.starts_with("withdrawal");
+    Some(ids.iter().filter(|id| list.find(id).is_some_and(is_slashed)).cloned().collect())
 }
 
 impl Validators {

@@ -32,7 +32,7 @@ pub(crate) struct VoteAccount {
     #[serde(rename = "votePubkey", default)]
     address: String,
     #[serde(rename = "nodePubkey", default)]
-    identity: String,
+    pub identity: String,
     #[serde(rename = "lastVote")]
     pub last_vote: u64,
     #[serde(rename = "activatedStake", default)]
@@ -48,7 +48,7 @@ struct EpochInfo {
 }
 
 impl VoteAccounts {
-    fn all(&self) -> impl Iterator<Item = &VoteAccount> {
+    pub fn all(&self) -> impl Iterator<Item = &VoteAccount> {
         self.current.iter().chain(&self.delinquent)
     }
 

@@ -57,6 +57,7 @@ const fn find_words(kind: ConditionType) -> Option<(&'static str, &'static str, 
         C::SlashingChanged => ("has new slashing parameters", NOTHING, Later),
         C::Blocked => ("cannot finish its failover", "nothing: another signer could sign twice", Now),
         C::DuplicateKey => ("shares its key with another pod, or a member uses another key", NOTHING, Now),
+        C::DoubleSigned => ("is reported for a double signature", NOTHING, Now),
         C::Unlatched => ("has an active signer without its finalizer", NOTHING, Now),
         _ => return None,
     })

@@ -196,7 +196,7 @@ mod tests {
             why,
             "not evaluated: network net does not allow namespace m: add it to spec.allowedNamespaces of the Network"
         );
-        assert!(fleet.validators("net").is_empty() && fleet.evaluated().len() == 1);
+        assert!(fleet.list_signing_policies().is_empty() && fleet.evaluated().len() == 1);
     }
 
     #[test]

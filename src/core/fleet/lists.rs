@@ -1,9 +1,6 @@
 //! Queries on the fleet state.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::policy::Role;
 
@@ -67,13 +64,6 @@ impl Fleet {
         let reported =
             ranks.filter_map(|rank| target.state.latest_values.reported_by(Signal::Tombstoned, rank, now));
         reported.filter(|reported| reported.value.micros() > Some(0)).map(|reported| reported.observed_at).max()
-    }
-
-    /// The pods (uids) that policies of the role `Validator` select on this network.
-    pub fn validators(&self, network: &str) -> BTreeSet<String> {
-        let entries = self.policies.values();
-        let of = entries.filter(|of| of.policy.role == Role::Validator && of.policy.network == network);
-        of.flat_map(|of| of.targets.keys().cloned()).collect()
     }
 
     /// This process's observation of a pod (uid) under a policy (uid), for replicas that observe it from elsewhere.

@@ -26,6 +26,7 @@ use crate::{
 mod admission;
 mod answers;
 mod attesting;
+mod chain_pods;
 mod claims;
 mod decision_context;
 mod disks;
@@ -80,6 +81,7 @@ mod watched;
 use admission::Selected;
 pub use admission::{Excluded, Memory};
 use answers::{Answers, PolicyAnswers};
+pub use chain_pods::ChainPod;
 use claims::OtherPolicies;
 pub use decision_context::DecisionContext;
 pub use disks::{DISK_STALE_AFTER, NoDiskSignal};

@@ -199,6 +199,11 @@ impl Signatures {
         self.newest.map_or(0, |newest| newest.height)
     }
 
+    /// Also that of a standby.
+    pub fn address_of(&self, target: &TargetEntry) -> Option<&str> {
+        self.keys.get(&*slot_of(&target.pod)).map(|key| key.address.as_str())
+    }
+
     pub fn key_of(&self, target: &TargetEntry) -> Option<&String> {
         self.duty_of(target).map(|key| &key.address)
     }

@@ -173,6 +173,7 @@ pub struct Known {
     external: Mutex<BTreeMap<String, External>>,
     outages: Mutex<BTreeMap<Key, (String, Outages)>>,
     found_ports: Mutex<FoundPorts>,
+    evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
     pub(super) commits: super::recent_commits::RecentCommits,
     lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
@@ -193,6 +194,11 @@ impl Known {
     /// By policy: when the numbers in its status were last made current.
     pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
         self.written_at.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.
+    pub fn evidence(&self) -> MutexGuard<'_, BTreeMap<String, (String, Mono)>> {
+        self.evidence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn found_ports(&self) -> MutexGuard<'_, FoundPorts> {

@@ -4,11 +4,13 @@
 mod alert_handover;
 mod back_off;
 mod caches;
+mod chain_nodes;
 mod clocks;
 mod commits;
 pub mod context;
 mod dashboard;
 mod disks;
+mod evidence;
 mod failover;
 mod fleet_metrics;
 mod gauges;

@@ -248,6 +248,7 @@ fn start_tasks(
     observation::start(ctx, queries, (pulse("sync"), pulse("tick")), essential, stop);
     essential.spawn(named("journal", remediation::follow(Arc::clone(ctx))));
     essential.spawn(named("external", witnesses_and_governance::follow(Arc::clone(ctx), stop.clone())));
+    essential.spawn(named("evidence", super::evidence::follow(Arc::clone(ctx), stop.clone())));
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
@@ -302,10 +303,11 @@ fn start_tasks(
 
     if ctx.stores.failover.is_some() {
         let groups = Arc::clone(&queues.groups);
-        acted.spawn(queue::run("failover", groups, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
+        let reconciler = queue::run("failover", groups, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
             let failover = Arc::clone(failover);
             move |key| Arc::clone(&failover).reconcile(key)
-        }));
+        });
+        acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
         essential.spawn(named("failover", Arc::clone(failover).follow(stop.clone())));
     }
 

@@ -6,7 +6,9 @@ use mainstay_resources::{MAINSTAY, OrderOutcome, SigningOrderSpec, SigningOrderS
 use sha2::{Digest, Sha256};
 
 use super::{Kind, Order, Reply, fate, repair};
-use crate::{Activation, Epoch, Event, Height, Record, candidates::Choice, decide::Observed, step};
+use crate::{
+    Activation, Epoch, Event, Height, Record, candidates::Choice, decide::Observed, key_check::Declared, step,
+};
 
 /// An order of a policy depends on what was observed when it was given, and is outdated after this time (milliseconds), like
 /// a remediation that could not begin.
@@ -59,10 +61,18 @@ pub fn wanted(orders: &[Request], epoch: Epoch) -> Option<Wanted> {
 /// Pods outside of the group (`namespace/name`) that do not sign with its key, as operators have confirmed.
 pub fn ignored_pods(orders: &[Request]) -> BTreeSet<String> {
     let by_people = orders.iter().filter(|order| order.spec.by != MAINSTAY);
-    by_people
-        .filter_map(|order| order.spec.failover.as_ref())
-        .flat_map(|switch| switch.ignored_pods.clone())
-        .collect()
+    let ignored = |order: &Request| match &order.spec.failover {
+        Some(switch) => switch.ignored_pods.clone(),
+        None => Declared::by(&order.spec).unwrap_or_default().ignored_pods,
+    };
+    by_people.flat_map(ignored).collect()
+}
+
+/// That of the record which the order of this uid begins.
+pub fn activation_of(uid: &str) -> Activation {
+    let mut bytes = [0; 16];
+    bytes.copy_from_slice(&Sha256::digest(uid)[..16]);
+    Activation(u128::from_be_bytes(bytes))
 }
 
 /// Answers the orders of a group that can carry none out. One that was accepted before goes on when the group is repaired.
@@ -82,6 +92,12 @@ pub fn carry_out(seen: &Observed, answers: &mut Vec<Answer>) -> Option<Record> {
             (Ok(read), Ok(record)) => fate(record.as_ref(), &read),
             (Ok(read), Err(why)) => repair(why, &read),
             (Err(why), _) => Reply::Refused(why.into()),
+        };
+        let fate = match (fate, &seen.key_in_pod) {
+            (Reply::Begin(_) | Reply::Take(Event::Adopted { .. } | Event::AdoptedAfter { .. }), Some(why)) => {
+                Reply::Refused(format!("DuplicateKey: {why}. Then give the order again"))
+            }
+            (fate, _) => fate,
         };
         match (fate, &seen.record) {
             (Reply::Begin(first), _) => return Some(first),
@@ -143,11 +159,8 @@ impl Request {
         if self.uid.is_empty() {
             return Err("the order has no uid");
         }
-        let digest = Sha256::digest(&self.uid);
-        let mut bytes = [0; 16];
-        bytes.copy_from_slice(&digest[..16]);
         let accepted = self.outcome() == Some(OrderOutcome::Accepted);
-        Ok(Order { wish, epoch, activation: Activation(u128::from_be_bytes(bytes)), accepted })
+        Ok(Order { wish, epoch, activation: activation_of(&self.uid), accepted })
     }
 
     /// Whether the order may change the record, with the answer for its owner. The active signer is not revoked unless

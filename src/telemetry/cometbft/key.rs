@@ -1,12 +1,12 @@
 //! The key that a node signs with, from its `/status`. With a remote signer it is the key that the signer reported to the
 //! node.
 
-use std::net::IpAddr;
-
+use mainstay_core::encoding::to_hex;
 use mainstay_net::Client;
+use ring::digest::{SHA256, digest};
 use serde::Deserialize;
 
-use super::{decode::base64, status::status};
+use super::{decode::base64, status::status_at};
 
 /// The longest public key (bytes).
 const LONGEST: usize = 256;
@@ -40,10 +40,15 @@ struct PubKey {
 }
 
 /// Reads the key that a node signs with.
-pub async fn signing_key(client: &Client, ip: IpAddr, port: u16) -> Option<SigningKey> {
-    let Status { node_info, validator_info } = status(client, ip, port).await?;
+pub async fn signing_key(client: &Client, base: &str) -> Option<SigningKey> {
+    let Status { node_info, validator_info } = status_at(client, base).await?;
     let public = base64(&validator_info.pub_key.value, LONGEST).filter(|public| !public.is_empty())?;
     Some(SigningKey { chain: node_info.network, public })
+}
+
+/// The address of an Ed25519 key: the beginning of its SHA-256, in capital hexadecimal digits.
+pub fn key_address(public: &[u8]) -> String {
+    to_hex(&digest(&SHA256, public).as_ref()[..20])
 }
 
 #[cfg(test)]
@@ -56,7 +61,7 @@ mod tests {
         let canned = move |_: &str, _: &[u8]| (200, answer.as_bytes().to_vec());
         let client = Client::canned(Arc::new(canned)).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(signing_key(&client, IpAddr::from([10, 0, 0, 1]), 26657))
+        runtime.block_on(signing_key(&client, "http://10.0.0.1:26657"))
     }
 
     #[test]

@@ -4,6 +4,7 @@
 mod commit;
 mod common_block;
 pub mod decode;
+pub mod evidence;
 mod governance;
 mod height;
 mod key;
@@ -21,7 +22,7 @@ pub use commit::{Commit, commit_at};
 pub use common_block::common_block;
 pub use governance::governance;
 pub use height::height;
-pub use key::{SigningKey, signing_key};
+pub use key::{SigningKey, key_address, signing_key};
 pub use peers::{dial_peers, node_id};
 pub use power::{Power, power, validators};
 pub use proposers::proposals;

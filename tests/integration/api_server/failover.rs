@@ -60,7 +60,7 @@ async fn orders_move_signing_between_members() {
     group.order(&["failover", "--to", "a"]).await;
     let (fourth, _) = group.wait_until_signing("a", 4).await;
     // Adopting an existing record requires the number of its term.
-    let (head, adopt) = (fourth.ceiling.0 + 1_000, ["adopt", "--assert", "all are off", "--head"]);
+    let (head, adopt) = (fourth.ceiling.0 + 100, ["adopt", "--assert", "all are off", "--head"]);
     for words in ["signing term 4 is Active", "--term 4"] {
         group.assert_not_ordered(&[&adopt[..], &["1"]].concat(), words).await;
     }
@@ -268,11 +268,11 @@ async fn damaged_record_blocks_failovers_until_it_is_adopted() {
     let now = group.identity().await;
     assert_eq!(now["metadata"]["resourceVersion"], damaged["metadata"]["resourceVersion"], "it is unchanged");
 
-    let head = (first.ceiling.0 + 1_000).to_string();
+    let head = (first.ceiling.0 + 100).to_string();
     let adopt = ["adopt", "--head", &head, "--epoch", "1", "--assert", "all are off"];
     group.order(&adopt).await;
     let adopted = group.wait_for_record("adoption", |of| of.term.epoch.0 == 3).await;
-    assert_eq!((adopted.adopted.0, adopted.floor.0), (2, first.ceiling.0 + 1_021));
+    assert_eq!((adopted.adopted.0, adopted.floor.0), (2, first.ceiling.0 + 121));
     group.wait_for_condition("Invalid", "False Valid").await;
     group.chain.assert_no_double_signing();
 }

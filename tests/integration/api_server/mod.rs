@@ -24,6 +24,7 @@ mod other_operators;
 mod readiness_gate;
 #[cfg(target_os = "linux")]
 mod scale;
+mod second_signer;
 mod shards;
 mod tenants;
 mod unknown_record_fields;

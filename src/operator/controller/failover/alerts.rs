@@ -5,7 +5,7 @@ use mainstay_resources::FailoverGroup;
 use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
 use mainstay_signing::{
     Phase, Record,
-    status::{State, Status, needed},
+    status::{State, Status, disabled, needed},
     who_signs::after,
 };
 
@@ -53,9 +53,11 @@ fn matter(
             text,
         });
     }
-    if let Some(why) = record.and_then(|record| record.shut) {
+    if let Some(record) = record
+        && let Some(why) = record.shut
+    {
         let title = "its key is disabled: operator action required";
-        return Some(FailoverAlert { kind: why.into(), title, text: why.because().into() });
+        return Some(FailoverAlert { kind: why.into(), title, text: disabled(&namespace, &name, record, why) });
     }
     if silent >= SILENT {
         let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
@@ -171,7 +173,13 @@ fn firing(
         title: "no member has been able to take over for an hour",
         text,
     });
+    let double_signed = memory.double_signed.as_ref().map(|condition| FailoverAlert {
+        kind: FailoverAlertKind::DoubleSigned,
+        title: "it is reported for a double signature",
+        text: condition.message.clone(),
+    });
     let matters = [
+        double_signed,
         matter(group, record, status, silent, memory.finalizer_removed),
         key,
         missing_key,

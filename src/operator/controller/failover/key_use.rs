@@ -1,31 +1,57 @@
-//! Asks every signer regularly which key it signs with. Behind a remote signer that is the key of the remote signer. Keys of
-//! other chains are not asked about, and a pod that does not answer has reported nothing.
+//! Asks the signers of a chain which key they sign with, in every Network of its chain id. Behind a remote signer that is the
+//! key of the remote signer.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use futures::future::join_all;
+use futures::{StreamExt, stream};
 use kube::Resource;
-use mainstay_core::{encoding::to_hex, fleet::PodView, signal::Mono};
-use mainstay_resources::FailoverGroup;
+use mainstay_core::{
+    encoding::to_hex,
+    fleet::{ChainPod, PodView},
+    policy::NetworkPlan,
+    signal::Mono,
+};
 use mainstay_resources::reported::{ConditionType, EventAction, EventReason};
+use mainstay_resources::{FailoverGroup, Family, policy::Role};
 use mainstay_signing::{
     finalizer::LABEL,
     key_use::{KeyUse, User},
+    split,
     who_signs::after,
 };
-use mainstay_telemetry::cometbft::{SigningKey, signing_key};
+use mainstay_telemetry::{cometbft::SigningKey, key_activity::read_own_key};
 
 use super::{
     memory::Watched,
-    names::{own_name, pod_names, rpc},
+    names::{own_name, pod_names},
 };
-use crate::{cluster::event, controller::context::Context};
+use crate::{
+    cluster::event,
+    controller::{
+        chain_nodes::{default_url, watched_url},
+        context::Context,
+    },
+};
 
 /// The time between two requests to a signer (milliseconds).
 const EVERY: u64 = 15_000;
+const AT_ONCE: usize = 128;
+/// As many as one order can ignore.
+const MOST_UNANSWERED: usize = 16;
+
+/// How much depends on the answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occasion {
+    /// Signers are asked when it is time, and nothing waits for them.
+    Routine,
+    /// The same, and those that have never answered are asked again and awaited.
+    FirstTerm,
+    /// For an `init` or `adopt`, every watched pod is asked now: a jailed validator looks like a full node.
+    Order,
+}
 
 /// What every signer has reported last, by the uids of pods.
 #[derive(Clone, Default)]
@@ -46,18 +72,37 @@ impl Reported {
     }
 }
 
-/// Asks every signer, if it is time. Only the first reconcile of a process waits for the answers: nothing is known before.
-pub async fn ask(ctx: &Arc<Context>, keys: &Reported, group: &FailoverGroup, memory: &mut Watched) {
+/// The first call of a process always waits for the answers: nothing is known before.
+pub async fn ask(
+    ctx: &Arc<Context>,
+    keys: &Reported,
+    group: &FailoverGroup,
+    memory: &mut Watched,
+    occasion: Occasion,
+) {
     let now = ctx.clock.mono();
-    let first = memory.keys_asked.is_none();
-    if memory.keys_asked.is_none_or(|asked| now.since(asked) >= EVERY) {
-        memory.keys_asked = Some(now);
-        let asking = ask_all(Arc::clone(ctx), keys.clone(), group.spec.network.clone(), first);
-        if first {
-            asking.await;
-        } else {
-            tokio::spawn(asking);
+    let waits = memory.keys_asked.is_none() || occasion != Occasion::Routine;
+    if !waits && memory.keys_asked.is_some_and(|asked| now.since(asked) < EVERY) {
+        return;
+    }
+    let Some(chain) = ctx.fleet().network_plan(&group.spec.network) else { return };
+    memory.keys_asked = Some(now);
+    let mut due = list_urls(ctx, keys, group, &chain, occasion);
+    // A pod that another group has just asked is skipped.
+    due.retain(|uid, _| {
+        let mut known = keys.all();
+        let is_late = |asked: &Asked| now.since(asked.at) >= EVERY || (waits && asked.key.is_none());
+        let is_due = occasion == Occasion::Order || known.get(uid).is_none_or(is_late);
+        if is_due {
+            known.entry(uid.clone()).or_insert(Asked { at: now, key: None }).at = now;
         }
+        is_due
+    });
+    let asking = ask_all(Arc::clone(ctx), keys.clone(), chain.family, due);
+    if waits {
+        asking.await;
+    } else {
+        tokio::spawn(asking);
     }
 }
 
@@ -99,39 +144,103 @@ fn members(ctx: &Context) -> BTreeMap<(String, String), (String, String)> {
     pods.collect()
 }
 
-/// Asks every pod that may sign on this network, in a group or not. A pod that another group has just asked is skipped,
-/// unless it has never answered and the answer is awaited.
-async fn ask_all(ctx: Arc<Context>, reported: Reported, network: String, waits: bool) {
-    let (now, validators) = (ctx.clock.mono(), ctx.fleet().validators(&network));
-    let (members, pods) = (members(&ctx), ctx.stores.pods.list());
-    let allowed = allowed_by(&ctx, &network);
-    let mut due = Vec::new();
-    {
-        let mut known = reported.all();
-        // A pod that has ended signs nothing, and its address may belong to another pod.
-        let running = || pods.iter().filter(|pod| !pod.finished);
-        let here: BTreeSet<&str> = running().map(|pod| pod.uid.as_str()).collect();
-        known.retain(|uid, _| here.contains(uid.as_str()));
-        for pod in running() {
-            let signs = pod.labels.contains_key(LABEL) && allowed.contains(&pod.namespace)
-                || validators.contains(&pod.uid)
-                || members.contains_key(&(pod.namespace.clone(), pod.name.clone()));
-            let is_late = |asked: &Asked| now.since(asked.at) >= EVERY || (waits && asked.key.is_none());
-            let late = known.get(&pod.uid).is_none_or(is_late);
-            if let Some(at) = rpc(pod).filter(|_| signs && late) {
-                known.entry(pod.uid.clone()).or_insert(Asked { at: now, key: None }).at = now;
-                due.push((pod.uid.clone(), at));
-            }
+/// The namespaces that any Network of the chain admits.
+fn allowed_on_chain(ctx: &Context, network: &str) -> BTreeSet<String> {
+    let chain = ctx.stores.networks.get("", network).map(|network| network.spec.chain_id.clone());
+    let same = ctx.stores.networks.list().into_iter().filter(|other| Some(&other.spec.chain_id) == chain.as_ref());
+    same.flat_map(|other| other.spec.allowed_namespaces.clone()).collect()
+}
+
+/// Whether a pod can say which key it has, and that matters. Every sentry of an external signer reports its key.
+fn can_report(group: &FailoverGroup, watched: &ChainPod<'_>) -> bool {
+    watched.api().is_some()
+        && watched.policy.family != Family::EthereumConsensus
+        && (group.spec.handover.label.is_none() || watched.policy.role == Role::Validator)
+}
+
+/// The pods (uids) that may sign on this chain, in a group or not, with their URLs.
+fn list_urls(
+    ctx: &Context,
+    keys: &Reported,
+    group: &FailoverGroup,
+    chain: &NetworkPlan,
+    occasion: Occasion,
+) -> BTreeMap<String, String> {
+    let (members, allowed, pods) = (members(ctx), allowed_on_chain(ctx, &chain.name), ctx.stores.pods.list());
+    // A pod that has ended signs nothing, and its address may belong to another pod.
+    let running = || pods.iter().filter(|pod| !pod.finished);
+    let here: BTreeSet<&str> = running().map(|pod| pod.uid.as_str()).collect();
+    keys.all().retain(|uid, _| here.contains(uid.as_str()));
+    let is_signer = |pod: &&Arc<PodView>| {
+        allowed.contains(&pod.namespace)
+            && (pod.labels.contains_key(LABEL) || members.contains_key(&(pod.namespace.clone(), pod.name.clone())))
+    };
+    let signers = running().filter(is_signer);
+    let mut urls: BTreeMap<_, _> =
+        signers.filter_map(|pod| Some((pod.uid.clone(), default_url(pod, chain.family)?))).collect();
+    let is_own = |key: &SigningKey| group.spec.identity.ends_with(&to_hex(&key.public).to_lowercase());
+    let had_key = |uid: &String| keys.all().get(uid).is_some_and(|asked| asked.key.as_ref().is_some_and(is_own));
+    for watched in ctx.fleet().pods_of_chain(chain, None) {
+        let uid = &watched.pod.uid;
+        if can_report(group, &watched) && (occasion == Occasion::Order || watched.signs() || had_key(uid)) {
+            urls.extend(watched_url(ctx, &watched).map(|url| (uid.clone(), url)));
         }
     }
-    let asking = due.iter().map(|(_, (ip, port))| signing_key(&ctx.probes, *ip, *port));
-    let answers = join_all(asking).await;
-    let mut known = reported.all();
-    for ((uid, _), key) in due.into_iter().zip(answers) {
-        if let (Some(asked), Some(key)) = (known.get_mut(&uid), key) {
-            asked.key = Some(key);
+    urls
+}
+
+async fn ask_all(ctx: Arc<Context>, keys: Reported, family: Family, urls: BTreeMap<String, String>) {
+    let (ctx, keys) = (&ctx, &keys);
+    let ask = |(uid, url): (String, String)| async move {
+        if let Some(key) = read_own_key(&ctx.probes, &url, family).await {
+            keys.all().entry(uid).and_modify(|asked| asked.key = Some(key));
         }
-    }
+    };
+    stream::iter(urls).for_each_concurrent(AT_ONCE, ask).await;
+}
+
+fn full_name(pod: &PodView) -> String {
+    format!("{}/{}", pod.namespace, pod.name)
+}
+
+/// The watched validators outside of all groups whose keys are unknown: one that is down may come back with this key.
+pub fn list_unanswered(
+    ctx: &Context,
+    keys: &Reported,
+    group: &FailoverGroup,
+    chain: &NetworkPlan,
+    ignored: &BTreeSet<String>,
+) -> Vec<String> {
+    let (members, fleet) = (members(ctx), ctx.fleet());
+    let is_unknown = |watched: &ChainPod<'_>| {
+        let pod = watched.pod;
+        watched.signs()
+            && can_report(group, watched)
+            && !members.contains_key(&(pod.namespace.clone(), pod.name.clone()))
+            && keys.all().get(&pod.uid).is_none_or(|asked| asked.key.is_none())
+    };
+    let unknown = fleet.pods_of_chain(chain, None).into_iter().filter(is_unknown);
+    let unknown: BTreeSet<_> = unknown.map(|watched| full_name(watched.pod)).collect();
+    unknown.difference(ignored).take(MOST_UNANSWERED).cloned().collect()
+}
+
+/// A validator client of Ethereum does not report its keys, but its policy may list them. Returns the pods (uids)
+/// of such policies that have one of `keys` and no member of the group.
+fn list_declared_users(ctx: &Context, group: &FailoverGroup, keys: &BTreeSet<&str>) -> BTreeSet<String> {
+    let (fleet, namespace) = (ctx.fleet(), own_name(group).0);
+    let chain = fleet.network_plan(&group.spec.network).filter(|chain| chain.family == Family::EthereumConsensus);
+    let mut pods = chain.map(|chain| fleet.pods_of_chain(&chain, None)).unwrap_or_default();
+    pods.retain(|watched| {
+        watched.declared_keys().any(|key| keys.contains(key.to_lowercase().trim_start_matches("0x")))
+    });
+    let is_member =
+        |pod: &PodView| pod.namespace == namespace && pod_names(group).any(|(_, name)| name == pod.name);
+    let own: BTreeSet<_> =
+        pods.iter().filter(|watched| is_member(watched.pod)).map(|watched| &watched.policy.id.uid).collect();
+    pods.iter()
+        .filter(|watched| !own.contains(&watched.policy.id.uid))
+        .map(|watched| watched.pod.uid.clone())
+        .collect()
 }
 
 /// Where the key of a group is used, as far as signers have reported. The active signer need not be a member any more.
@@ -141,28 +250,37 @@ pub fn of(
     keys: &Reported,
     group: &FailoverGroup,
     active: Option<&str>,
+    additional_keys: &BTreeSet<String>,
     ignored: &BTreeSet<String>,
 ) -> KeyUse {
     let (known, members) = (keys.all().clone(), members(ctx));
-    let allowed = allowed_by(ctx, &group.spec.network);
+    let Some((chain, own_key)) = split(&group.spec.identity) else { return KeyUse::Unknown };
+    let all_keys = additional_keys.iter().map(String::as_str).chain([own_key]).collect();
+    let declared = list_declared_users(ctx, group, &all_keys);
+    let allowed = allowed_on_chain(ctx, &group.spec.network);
     let (namespace, own) = own_name(group);
     let pods = ctx.stores.pods.list();
     let of = |pod: &PodView| members.get(&(pod.namespace.clone(), pod.name.clone()));
     let users = pods.iter().filter_map(|pod| {
-        let key = known.get(&pod.uid)?.key.as_ref()?;
-        let name = format!("{}/{}", pod.namespace, pod.name);
+        let (chain, key, source) = if declared.contains(&pod.uid) {
+            (&*chain, own_key.to_owned(), " (by the validators that its policy lists)")
+        } else {
+            let key = known.get(&pod.uid)?.key.as_ref()?;
+            (key.chain.as_str(), to_hex(&key.public), "")
+        };
+        let name = full_name(pod);
         if !allowed.contains(&pod.namespace) || ignored.contains(&name) {
             return None;
         }
         let of = of(pod);
         let ours = of.filter(|(group, _)| *group == own && pod.namespace == namespace);
         Some(User {
-            pod: name,
+            pod: name + source,
             member: ours.map(|(_, member)| member.as_str()),
             group: of.map(|(group, _)| format!("{}/{group}", pod.namespace)),
             is_active: active == Some(pod.uid.as_str()),
-            chain: &key.chain,
-            key: to_hex(&key.public),
+            chain,
+            key,
         })
     });
     KeyUse::of(&group.spec.identity, group.spec.handover.gate.is_some(), &users.collect::<Vec<_>>())

@@ -8,8 +8,8 @@ use mainstay_signing::{
     Epoch, Phase, Record, Term, key_use::KeyUse, node_off, status::Status, who_signs::who_signs,
 };
 
-use super::missing_keys::MissingKeys;
-use crate::{cluster::Failed, notify::Notice};
+use super::{key_check, missing_keys::MissingKeys};
+use crate::{cluster::Failed, controller::report::NewCondition, notify::Notice};
 
 /// The longest pause of a kubelet before it starts a container again (five minutes), and a minute in which it runs
 /// (milliseconds).
@@ -43,6 +43,10 @@ pub struct Watched {
     /// Where the key is used, and when every signer was asked.
     pub(super) key: KeyUse,
     pub(super) keys_asked: Option<Mono>,
+    /// Which pod outside of the group has it.
+    pub(super) key_in_pod: Option<String>,
+    pub(super) key_check: Option<key_check::Progress>,
+    pub(super) double_signed: Option<NewCondition>,
     /// How many blocks a validator may miss, as a node reported it, and when that was asked.
     pub(super) misses: Option<u64>,
     pub(super) misses_asked: Option<Mono>,

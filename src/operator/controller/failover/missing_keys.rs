@@ -5,8 +5,8 @@ use std::{net::SocketAddr, time::Duration};
 use mainstay_core::{fleet::PodView, signal::Mono};
 use mainstay_net::Deadline;
 
-use super::{names::address, observe::Observation};
-use crate::controller::context::Context;
+use super::observe::Observation;
+use crate::controller::{chain_nodes::address, context::Context};
 
 /// The default of `mainstay signer --listen`.
 const PORT: u16 = 9464;

@@ -5,6 +5,7 @@
 mod alerts;
 mod apply;
 mod former_signers;
+mod key_check;
 mod key_use;
 mod memory;
 mod missing_keys;
@@ -59,7 +60,9 @@ impl Controller {
         }
         let mut memory = self.recall(&key);
         memory.group = Some(Arc::clone(&group));
-        key_use::ask(ctx, &self.keys, &group, &mut memory).await;
+        let shown = group.status.as_ref().map_or(&[][..], |status| &status.conditions);
+        memory.double_signed = report::double_signed(ctx, &group.metadata, shown);
+        key_use::ask(ctx, &self.keys, &group, &mut memory, key_use::Occasion::Routine).await;
         let known = memory.key.clone();
         let mut seen = None;
         let status = self.advance(&group, &mut memory, &mut seen).await;
@@ -107,6 +110,9 @@ impl Controller {
         let mut written = None;
         for _ in 0..STEPS {
             let reads = observe::read_group(self, group, written.take()).await?;
+            if let Some(occasion) = reads.key_occasion() {
+                key_use::ask(&self.ctx, &self.keys, group, memory, occasion).await;
+            }
             observe::update_memory(self, group, &reads, memory);
             let observed = seen.insert(observe::observe(self, group, memory, reads).await?);
             match apply::apply(self, group, observed, decide(&observed.facts)).await? {

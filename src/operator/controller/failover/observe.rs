@@ -7,11 +7,11 @@ use mainstay_core::{fleet::PodView, plan::Stop};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, Record, SEAL_WITHIN, Share, handover,
-    orders::queue::wanted,
+    key_check::KeyCheck, orders::queue::wanted,
 };
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::{memory::Watched, names::own_name, state::Controller};
+use super::{key_check, memory::Watched, names::own_name, state::Controller};
 use crate::{
     cluster::{
         self, Failed, JobOrder, Outcome, namespace::is_leaving, signing::Identity, signing_label::LabelledPod,
@@ -80,9 +80,25 @@ struct PhaseFacts {
 pub async fn observe(
     of: &Controller,
     group: &FailoverGroup,
-    memory: &Watched,
+    memory: &mut Watched,
     reads: Reads,
 ) -> Result<Observation, Failed> {
+    let window = window(reads.identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0);
+    let key_check = match reads.record().filter(|record| record.holder().is_none() && record.shut.is_none()) {
+        Some(record) => {
+            let subject = key_check::Subject {
+                group,
+                record,
+                declared: &reads.declared,
+                next_keys: &reads.next_keys,
+                ignored_pods: reads.ignored_pods(),
+                members: reads.pods.iter().map(|(_, pod)| pod).collect(),
+                window,
+            };
+            key_check::check(of, subject, &mut memory.key_check).await
+        }
+        None => KeyCheck::Passed,
+    };
     let phase = match reads.record() {
         Some(record) => read_phase(of, group, memory, &reads, record).await?,
         None => PhaseFacts::default(),
@@ -107,11 +123,13 @@ pub async fn observe(
         hands_over_memory: group.spec.handover.solana_identity.is_some(),
         automatic: phase.automatic,
         key_elsewhere: memory.key.elsewhere().map(str::to_owned),
+        key_in_pod: memory.key_in_pod.clone(),
+        key_check,
         punished: memory.is_punished(),
         last_signer: memory.last_signer(group).map(str::to_owned),
         holder: phase.holder,
         head: phase.head,
-        window: window(identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0),
+        window,
         proof: phase.proof,
         no_proof: phase.no_proof,
         share: phase.share.unwrap_or(Share::Unknown),

@@ -60,6 +60,8 @@ pub async fn show(
     let who = memory.who_signs(group, record, status);
     let reported = reported.into_iter().map(|one| NewCondition { message: after(&who, &one.message), ..one });
     let mut conditions: Vec<Condition> = reported
+        // Without who signs, because the next process takes this message over.
+        .chain(memory.double_signed.clone())
         .map(|reported| condition(&known.conditions, reported, group.metadata.generation, now.wall))
         .collect();
     if status.is_err() {

@@ -177,6 +177,7 @@ pub async fn policy(
         .chain([limited])
         .chain(port_mismatch(ctx, object, policy))
         .chain(unnoticed::conditions(ctx, snapshot, now.mono))
+        .chain(super::double_signed(ctx, &object.metadata, &known.conditions))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
         .chain(ahead)

@@ -137,7 +137,8 @@ impl Matter {
 /// `open_steps`: the remediations that have not ended.
 pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&NodeRemediation]) -> Vec<Matter> {
     use ConditionType::{
-        Conflict, Invalid, MemoryExhausted, PortMismatch, RolloutStopped, RunningOut, StormActive, TelemetryLost,
+        Conflict, DoubleSigned, Invalid, MemoryExhausted, PortMismatch, RolloutStopped, RunningOut, StormActive,
+        TelemetryLost,
     };
     let ((namespace, name), network) = (names(&policy.metadata), &policy.spec.network);
     let Some(status) = &policy.status else { return Vec::new() };
@@ -187,9 +188,13 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
         |condition: &&Condition| match (ConditionType::parse(&condition.type_), condition.status.as_str()) {
             (Some(ConditionType::Healthy), "False") => status.counts.targets == 0 && !has_incidents,
             (Some(TelemetryLost | StormActive), "True") => !has_incidents,
-            (Some(RunningOut | PortMismatch | Conflict | Invalid | MemoryExhausted | RolloutStopped), "True") => {
-                true
-            }
+            (
+                Some(
+                    RunningOut | PortMismatch | Conflict | Invalid | MemoryExhausted | RolloutStopped
+                    | DoubleSigned,
+                ),
+                "True",
+            ) => true,
             _ => false,
         };
     let label = format!("policy {namespace}/{name}");
@@ -233,7 +238,7 @@ pub(super) fn list_of_network(network: &Network) -> Vec<Matter> {
 }
 
 pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
-    use ConditionType::{Blocked, DuplicateKey, Invalid, Unlatched};
+    use ConditionType::{Blocked, DoubleSigned, DuplicateKey, Invalid, Unlatched};
     let (namespace, name) = names(&group.metadata);
     let conditions = group.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let describe = |kind: ConditionType| {
@@ -247,7 +252,7 @@ pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
         }
         Some(matter)
     };
-    [Blocked, Invalid, DuplicateKey, Unlatched].into_iter().filter_map(describe).collect()
+    [DoubleSigned, Blocked, Invalid, DuplicateKey, Unlatched].into_iter().filter_map(describe).collect()
 }
 
 /// The health of a pod that a policy selects, by its status alone, and why.

@@ -134,6 +134,7 @@ fn by_operator(old: &Record, new: &Record) -> bool {
         Event::Begun { epoch },
         Event::Unproven { epoch },
     ];
+    events.extend(old.awaits_first_term().then_some(Event::Shut(mainstay_signing::Shut::Foreign)));
     for share in [Share::Small, Share::Third, Share::Unknown] {
         events.extend([0, SEAL_WITHIN].map(|waited| Event::Found { proof: None, share, waited }));
     }

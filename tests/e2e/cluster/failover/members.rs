@@ -51,12 +51,19 @@ impl Members {
 
     /// The same with this pause after each block (milliseconds).
     pub fn with_pause(name: &str, helm: &[&str], pause: &str) -> Self {
+        let members = Self::before_adoption(name, helm, pause);
+        println!("{}", members.adopt(&[]).expect("an adoption"));
+        members.signing("a", 0);
+        members
+    }
+
+    /// The former validator is stopped, and both members run without a signing record.
+    pub fn before_adoption(name: &str, helm: &[&str], pause: &str) -> Self {
         let kind = Kind::wanted();
         let chain = ["--kind", kind.program(), "--full-nodes", "1", "--block-time", pause];
         let scenario = Scenario::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
         let homes = state().join("chains").join(&scenario.namespace);
-        scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
-        scenario.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
+        stop_former_validator(&scenario);
         let key = homes.join("key");
         fs::create_dir_all(&key).expect("a folder");
         fs::copy(homes.join(FORMER).join("config/priv_validator_key.json"), key.join("key.json")).expect("a key");
@@ -71,13 +78,20 @@ impl Members {
             members.start(member);
         }
         wait_for("both members to be fit", || ["a", "b"].iter().all(|member| members.fit(member)).then_some(()));
-        let former = members.homes.join(FORMER).join("data/priv_validator_state.json");
-        let head = wait_for("a head", || chain::head((&chain::validator(&members.scenario.namespace), 26657)));
-        let (former, head) = (former.to_str().expect("a path"), head.to_string());
-        let adopted = members.order(&["adopt", "--state", former, "--head", &head, "--assert", "scaled to 3"]);
-        println!("{adopted}");
-        members.signing("a", 0);
         members
+    }
+
+    /// Adopts the key with the former validator's state and the current head.
+    pub fn adopt(&self, flags: &[&str]) -> Result<String, String> {
+        let former = self.homes.join(FORMER).join("data/priv_validator_state.json");
+        let (former, head) = (former.to_str().expect("a path"), self.head().to_string());
+        self.try_order(
+            &[&["adopt", "--state", former, "--head", &head, "--assert", "scaled to 3"], flags].concat(),
+        )
+    }
+
+    pub fn head(&self) -> u64 {
+        wait_for("a head", || chain::head((&chain::validator(&self.scenario.namespace), 26657)))
     }
 
     /// Creates a member's home with the former validator's data. Its node generates new keys.
@@ -227,9 +241,13 @@ impl Members {
 
     /// Runs `mainstay COMMAND gated …` as the administrator, and returns its output.
     pub fn order(&self, args: &[&str]) -> String {
+        self.try_order(args).expect("an order")
+    }
+
+    fn try_order(&self, args: &[&str]) -> Result<String, String> {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
         command.env("KUBECONFIG", state().join("kubeconfig")).arg(args[0]).arg("gated").args(&args[1..]);
-        run(command.args(["-n", &self.scenario.namespace]), None).expect("an order")
+        run(command.args(["-n", &self.scenario.namespace]), None)
     }
 
     /// All signatures of all members.
@@ -313,6 +331,11 @@ impl Drop for Members {
             drop(mainstay_test_support::cluster::control::kubectl(&["delete", &binding, "--wait=false"]));
         }
     }
+}
+
+pub fn stop_former_validator(scenario: &Scenario) {
+    scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
+    scenario.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
 }
 
 fn sh(line: &str) {

@@ -1,6 +1,6 @@
 //! Failover of a validator of a real chain: its key moves between two members, which never sign the same height.
 //!
-//! `switch` and `escalation` run on a cluster of any kind. The others need two nodes, because machines fail in them. An
+//! `switch`, `escalation` and `second_signer` run on a cluster of any kind. The others need two nodes, because machines fail in them. An
 //! oracle checks the signature logs of all signers, and all writes of the signing record are replayed. `handovers` has no
 //! remote signers: there the oracle checks the nodes' logs, and which processes had the key.
 
@@ -12,6 +12,7 @@ mod group;
 mod keys;
 mod members;
 mod oracle;
+mod second_signer;
 mod shape;
 mod switch;
 

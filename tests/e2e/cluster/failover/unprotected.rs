@@ -259,6 +259,11 @@ pub fn by_hand(name: &str) -> Outcome {
         println!("by hand: the chain has tombstoned its validator after {after} ms");
         pair.is_disabled();
     }
+    let message = wait_for("the group to report the evidence", || {
+        let path = r#"jsonpath={.status.conditions[?(@.type=="DoubleSigned")].message}"#;
+        Some(pair.group.scenario.kubectl(&["get", "fog", "val", "-o", path])).filter(|message| !message.is_empty())
+    });
+    assert!(message.contains("has evidence of a double signature by the key"), "{message}");
     kubelet.thaw();
     println!(
         "by hand: after {after} ms the oracle detects {} double signatures, such as {:?}, and {} heights with two signers",

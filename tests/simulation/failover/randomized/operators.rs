@@ -71,10 +71,13 @@ impl Ordered {
         };
         let floor = |height: mainstay_signing::Height| i64::try_from(height.0).expect("few");
         match wish {
-            Kind::Init => spec.init = Some(InitOrder { assertion }),
-            Kind::Adopt(at) => spec.adopt = Some(AdoptOrder { floor: floor(at), pod_uid: None, assertion }),
+            Kind::Init => spec.init = Some(InitOrder { assertion, ..InitOrder::default() }),
+            Kind::Adopt(at) => {
+                spec.adopt = Some(AdoptOrder { floor: floor(at), assertion, ..AdoptOrder::default() });
+            }
             Kind::AdoptAfter { uid, floor: at } => {
-                spec.adopt = Some(AdoptOrder { floor: floor(at), pod_uid: Some(uid), assertion });
+                spec.adopt =
+                    Some(AdoptOrder { floor: floor(at), pod_uid: Some(uid), assertion, ..AdoptOrder::default() });
             }
             Kind::Switch(to) => {
                 spec.failover = Some(SwitchOrder { to, reason: String::new(), ignored_pods: Vec::new() });

@@ -3,20 +3,15 @@
 use std::net::IpAddr;
 
 use futures::future::join_all;
-use mainstay_core::{
-    encoding::{hex, to_hex},
-    fleet::PodView,
-    signal::Mono,
-};
+use mainstay_core::{encoding::hex, fleet::PodView, signal::Mono};
 use mainstay_signing::{Height, Share, split};
-use mainstay_telemetry::cometbft::{allowed_misses as misses, height, power};
-use ring::digest::{SHA256, digest};
+use mainstay_telemetry::cometbft::{allowed_misses as misses, height, key_address, power};
 
 use super::{
-    super::{memory::Watched, names::rpc, state::Controller},
+    super::{memory::Watched, state::Controller},
     Observation,
 };
-use crate::controller::context::Context;
+use crate::controller::{chain_nodes::rpc, context::Context};
 
 /// Governance may change how many blocks may be missed: it is read again after this time (milliseconds).
 const MISSES_KNOWN: u64 = 600_000;
@@ -66,10 +61,10 @@ fn nodes(pods: &[(String, PodView)]) -> impl Iterator<Item = (IpAddr, u16)> {
     pods.iter().filter_map(|(_, pod)| rpc(pod))
 }
 
-/// The validator's address: the beginning of the SHA-256 of the public key, in hexadecimal digits.
+/// The validator's address.
 fn address(identity: &str) -> Option<String> {
     let (_, key) = split(identity)?;
-    Some(to_hex(&digest(&SHA256, &hex(key)?).as_ref()[..20]))
+    Some(key_address(&hex(key)?))
 }
 
 #[cfg(test)]

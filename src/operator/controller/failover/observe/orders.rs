@@ -2,7 +2,11 @@
 
 use mainstay_core::signal::Server;
 use mainstay_resources::{FailoverGroup, OrderOutcome, SigningOrder};
-use mainstay_signing::orders::queue::Request;
+use mainstay_signing::{
+    Record,
+    key_check::Declared,
+    orders::queue::{Request, activation_of},
+};
 
 use super::super::names::own_name;
 use crate::{
@@ -43,6 +47,14 @@ pub async fn open_order(
 ) -> Result<Option<SigningOrder>, Failed> {
     let live = read_order(&ctx.clients.actuator, namespace, name).await?;
     Ok(live.filter(|live| live.spec.identity == identity && is_open(live)))
+}
+
+/// What the order says that has begun this record. Its spec never changes, so the cache is enough.
+pub fn find_declared(ctx: &Context, record: &Record) -> Option<Declared> {
+    let mut cached = ctx.stores.failover.iter().flat_map(|stores| stores.orders.list());
+    let order =
+        cached.find(|order| order.metadata.uid.as_deref().map(activation_of) == Some(record.term.activation))?;
+    Declared::by(&order.spec)
 }
 
 pub fn is_open(order: &SigningOrder) -> bool {

@@ -9,15 +9,16 @@ use mainstay_signing::{
     candidates::Candidate,
     finalizer::{MemberPod, is_missing, may_go},
     handover,
+    key_check::Declared,
     key_set::additional_keys,
     mismatch,
-    orders::queue::{Request, ignored_pods},
+    orders::queue::{Request, activation_of, ignored_pods},
     status::{State, Status},
 };
 
 use super::{
     super::{
-        key_use,
+        key_use::{self, Occasion},
         memory::Watched,
         names::{own_name, pod_names},
         state::Controller,
@@ -43,6 +44,8 @@ pub struct Reads {
     pub orders: Vec<SigningOrder>,
     /// The same orders for the decision.
     pub requests: Vec<Request>,
+    /// What the `init` or `adopt` says whose first term has not begun.
+    pub declared: Declared,
     /// The pods of the members, by the names of the members.
     pub pods: Vec<(String, PodView)>,
     pub members: Vec<Candidate>,
@@ -57,6 +60,24 @@ pub struct Reads {
 impl Reads {
     pub fn record(&self) -> Option<&Record> {
         self.identity.as_ref()?.readable()
+    }
+
+    pub fn ignored_pods(&self) -> BTreeSet<String> {
+        ignored_pods(&self.requests).into_iter().chain(self.declared.ignored_pods.clone()).collect()
+    }
+
+    /// Why pods have to be asked for their keys before the decision.
+    pub fn key_occasion(&self) -> Option<Occasion> {
+        self.identity.as_ref()?;
+        let executed = self.record().map(|record| record.term.activation);
+        let begins =
+            |order: &Request| Declared::by(&order.spec).is_some() && Some(activation_of(&order.uid)) != executed;
+        if self.requests.iter().any(begins) {
+            return Some(Occasion::Order);
+        }
+        self.record()
+            .filter(|record| record.awaits_first_term() && record.shut.is_none())
+            .map(|_| Occasion::FirstTerm)
     }
 
     pub fn pod(&self, member: &str) -> Option<&PodView> {
@@ -96,12 +117,26 @@ pub async fn read_group(
     let may_begin =
         record.is_some_and(|record| record.holder().is_none()) && members.iter().any(|one| one.rank.is_ok());
     let shared_keys = find_shared_keys(ctx, name, &next_keys, may_begin).await?;
+    let adopted = record.filter(|record| record.awaits_first_term());
+    let declared = adopted.and_then(|record| orders::find_declared(ctx, record)).unwrap_or_default();
     // Last, because the time of this read is remembered.
     let machine = match record {
         Some(record) => of.read_signer_machine(record).await?,
         None => None,
     };
-    Ok(Reads { invalid, identity, orders, requests, pods, members, member_pods, next_keys, shared_keys, machine })
+    Ok(Reads {
+        invalid,
+        identity,
+        orders,
+        requests,
+        declared,
+        pods,
+        members,
+        member_pods,
+        next_keys,
+        shared_keys,
+        machine,
+    })
 }
 
 /// Remembers what was just read: since when something holds, and what counts only if it is seen twice.
@@ -122,7 +157,8 @@ pub fn update_memory(of: &Controller, group: &FailoverGroup, reads: &Reads, memo
         memory.finalizer_removed = is_missing(record, &reads.member_pods);
     }
     let active = record.and_then(Record::holder).map(|holder| holder.pod.uid.as_str());
-    let used = key_use::of(ctx, &of.keys, group, active, &ignored_pods(&reads.requests));
+    let used = key_use::of(ctx, &of.keys, group, active, &reads.next_keys, &reads.ignored_pods());
+    memory.key_in_pod = used.elsewhere().map(str::to_owned);
     memory.key = match reads.shared_keys.clone() {
         Some(why) => used.shared(why),
         None => used,
