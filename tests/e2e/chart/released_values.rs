@@ -7,14 +7,18 @@ use serde_json::{Value, json};
 
 use crate::chart::CHART;
 
-const RELEASES: [(&str, &str); 2] =
-    [("439a1b0", include_str!("released/439a1b0.yaml")), ("042b77b", include_str!("released/042b77b.yaml"))];
+const RELEASES: [(&str, &str); 3] = [
+    ("439a1b0", include_str!("released/439a1b0.yaml")),
+    ("042b77b", include_str!("released/042b77b.yaml")),
+    ("68e6720f", include_str!("released/68e6720f.yaml")),
+];
 
 #[test]
 #[ignore = "needs helm"]
 fn reused_values_of_each_release_give_the_objects_of_a_new_installation() {
     let on = json!({"enabled": true});
     let later_features = json!({"grafana": on, "prometheusRule": on, "logs": on, "resync": on, "standby": on,
+        "jobs": on, "upgrade": on, "move": on, "failover": on,
         "dashboard": {"enabled": true, "allowFrom": [{"podSelector": {}}]}, "shards": ["east"]});
     for (release, defaults) in RELEASES {
         let folder = tempfile::tempdir().unwrap();

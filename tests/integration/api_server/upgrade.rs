@@ -53,6 +53,12 @@ async fn remediation_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn remediation_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
+    switch_versions_during_remediations("68e6720f").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
     switch_versions_during_failovers("439a1b0").await;
 }
@@ -61,6 +67,12 @@ async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
     switch_versions_during_failovers("042b77b").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn failover_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
+    switch_versions_during_failovers("68e6720f").await;
 }
 
 /// The flags of a released version, and those of this one.

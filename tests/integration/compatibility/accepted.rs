@@ -8,14 +8,14 @@ use serde_json::Value;
 
 use super::{RELEASES, mainstay, pinned, stored::assert_valid_and_read_completely};
 
-fn files() -> [String; RELEASES.len()] {
-    RELEASES.map(|release| format!("tests/integration/compatibility/accepted/{release}.yaml"))
+fn file(release: &str) -> String {
+    format!("tests/integration/compatibility/accepted/{release}.yaml")
 }
 
-pub fn manifests() -> Vec<Value> {
+pub fn manifests(releases: &[&str]) -> Vec<Value> {
     let mut manifests = Vec::new();
-    for file in files() {
-        let text = fs::read_to_string(repository(&file)).expect("manifests");
+    for release in releases {
+        let text = fs::read_to_string(repository(&file(release))).expect("manifests");
         manifests
             .extend(serde_yaml::Deserializer::from_str(&text).map(|of| Value::deserialize(of).expect("YAML")));
     }
@@ -24,19 +24,19 @@ pub fn manifests() -> Vec<Value> {
 
 #[test]
 fn manifests_of_every_release_are_valid_and_read_completely() {
-    assert_valid_and_read_completely(&manifests());
+    assert_valid_and_read_completely(&manifests(&RELEASES));
 }
 
 /// `mainstay check` also validates what the operator does at run time.
 #[test]
 fn manifests_of_every_release_pass_the_check() {
-    let printed = mainstay(["check".to_owned()].into_iter().chain(files()));
-    assert!(printed.contains(&format!("{} objects checked", manifests().len())), "{printed}");
+    let printed = mainstay(["check".to_owned()].into_iter().chain(RELEASES.map(file)));
+    assert!(printed.contains(&format!("{} objects checked", manifests(&RELEASES).len())), "{printed}");
 }
 
 #[test]
 fn every_released_rule_applies_to_a_manifest() {
-    let manifests = manifests();
+    let manifests = manifests(&RELEASES);
     let crds = mainstay_resources::crds::all();
     for line in pinned::lines("crds") {
         let Some((field, _)) = line.split_once(" rule ") else { continue };

@@ -302,7 +302,8 @@ fn object_from_struct_literals_is_accepted() {
 /// Objects of every kind, with every field that a manifest or a stored object of 042b77b has.
 #[test]
 fn objects_that_the_frozen_types_write_are_accepted() {
-    let objects = [manifests(), custom_resources("042b77b"), custom_resources("unreleased")].concat();
+    let objects =
+        [manifests(&["439a1b0", "042b77b"]), custom_resources("042b77b"), custom_resources("unreleased")].concat();
     let written: Vec<Value> = objects.iter().map(|object| rewritten_by!(mainstay::api, object)).collect();
     for (object, written) in objects.iter().zip(&written) {
         assert_nothing_lost(object, written);

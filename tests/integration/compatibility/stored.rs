@@ -1,6 +1,6 @@
 //! Reads everything that releases stored, from `tests/kept`.
 
-use std::{collections::BTreeSet, convert::Infallible, fs, future, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, convert::Infallible, fs, future, path::PathBuf, process::Command, sync::Arc};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Client, client::Body, core::cel::apply_defaults};
@@ -10,8 +10,11 @@ use mainstay_core::{fleet::Key, plan::Stop};
 use mainstay_operator::{
     cluster::{StopRef, read_stop},
     leader::{Timing, campaign},
+    notify::StoredAlert,
 };
-use mainstay_resources::{Duration, MAINSTAY, Network, NetworkLedger, SigningIdentityStatus, crds};
+use mainstay_resources::{
+    Duration, MAINSTAY, Network, NetworkLedger, ResyncOrder, ResyncReport, SigningIdentityStatus, crds,
+};
 use mainstay_signer::{
     last_height::{self, Past},
     signature_log::Line,
@@ -28,6 +31,8 @@ use super::{RELEASES, mainstay};
 
 /// The releases with a learned state, witnesses and recorded signatures.
 const SINCE_SECOND: &[&str] = RELEASES.split_at(1).1;
+/// Those with resyncs, and a list of active alerts.
+const SINCE_THIRD: &[&str] = RELEASES.split_at(2).1;
 
 /// The folders with objects.
 pub fn versions() -> impl Iterator<Item = &'static str> {
@@ -277,6 +282,58 @@ fn recorded_signatures_of_every_release_are_replayed() {
         // One validator never signs, and one misses 30 blocks in a row.
         let jailed = replayed["jailed"].as_array().expect("a list").iter().map(|of| of["validator"].as_str());
         assert_eq!(jailed.collect::<BTreeSet<_>>().len(), 2, "{printed}");
+    }
+}
+
+fn assert_read_completely<K: DeserializeOwned + Serialize>(json: &str) {
+    let stored = serde_json::from_str(json).expect("JSON");
+    assert_nothing_lost(&stored, &rewritten::<K>(&stored));
+}
+
+#[test]
+fn resync_orders_and_reports_of_every_release_are_read_completely() {
+    for release in SINCE_THIRD {
+        for map in kept(release, "resync-orders") {
+            assert_read_completely::<ResyncOrder>(map["data"]["node-1"].as_str().expect("an order"));
+        }
+        for case in ["finished", "failed"] {
+            assert_read_completely::<ResyncReport>(&text(release, &format!("prepare/{case}/report.json")));
+        }
+    }
+}
+
+#[test]
+fn volumes_of_every_release_start_with_the_data_that_their_resync_has_left() {
+    for release in SINCE_THIRD {
+        for (case, has_old_data) in [("finished", false), ("failed", true), ("interrupted", true)] {
+            let (stored, folder) =
+                (file(release, &format!("prepare/{case}/home")), tempfile::tempdir().expect("a folder"));
+            assert!(Command::new("cp").arg("-r").args([&stored, folder.path()]).status().expect("cp").success());
+            let paths = ["home", "orders", "report"]
+                .map(|name| format!("--{name}={}", folder.path().join(name).display()));
+            mainstay(
+                ["prepare", "--pod=node-1", "--reset=data"].into_iter().chain(paths.iter().map(String::as_str)),
+            );
+            let read = |name: &str| fs::read_to_string(folder.path().join("home").join(name)).ok();
+            assert_eq!(
+                read("data/state.db/000001.ldb").as_deref(),
+                has_old_data.then_some("old state\n"),
+                "{case}"
+            );
+            assert_eq!(read("data/download"), None, "{case}");
+            for key in ["config/node_key.json", "data/priv_validator_state.json"] {
+                assert_eq!(read(key), Some(fs::read_to_string(stored.join(key)).expect("a key")), "{case}");
+            }
+        }
+    }
+}
+
+/// An alert that the next leader cannot read is never resolved.
+#[test]
+fn active_alerts_of_every_release_are_read_completely() {
+    for map in SINCE_THIRD.iter().flat_map(|release| kept(release, "alerts")) {
+        let lines = map["data"]["alerts.jsonl"].as_str().filter(|lines| !lines.is_empty()).expect("alerts");
+        lines.lines().for_each(assert_read_completely::<StoredAlert>);
     }
 }
 

@@ -1,0 +1,87 @@
+# The defaults of the chart at 68e6720f.
+fullnameOverride: ""
+namespaces: []
+replicas: 2
+shards: []
+learnedConfigMaps: 1
+image:
+  repository: ""
+  tag: ""
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+config:
+  sinks: {}
+extraVolumes: []
+extraVolumeMounts: []
+extraEnv: []
+podSecurityContext: {}
+resources:
+  requests:
+    cpu: 50m
+    memory: 64Mi
+  limits:
+    memory: 256Mi
+podLabels: {}
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+affinity: {}
+crds:
+  install: true
+admission:
+  enabled: true
+jobs:
+  enabled: false
+standby:
+  enabled: false
+logs:
+  enabled: false
+grow:
+  enabled: false
+  max: ""
+memory:
+  enabled: false
+  max: ""
+upgrade:
+  enabled: false
+  images: []
+move:
+  enabled: false
+resync:
+  enabled: false
+  snapshots:
+    enabled: false
+    claimPrefixes: []
+    max: ""
+failover:
+  enabled: false
+  nodeOff: false
+rotation:
+  readinessGate: false
+retireOnUninstall: true
+networkPolicy:
+  enabled: true
+  egressPorts: [443, 6443]
+  extraEgress: []
+podDisruptionBudget:
+  enabled: true
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+  runbooks: docs/alerts
+grafana:
+  enabled: false
+  labels: {grafana_dashboard: "1"}
+  annotations: {}
+dashboard:
+  enabled: false
+  allowFrom: []
+flowSchema:
+  enabled: false
+  priorityLevel: leader-election
