@@ -11,6 +11,7 @@ use mainstay_resources::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+pub(crate) use source::check_room;
 
 use super::{
     Due, Plan, Right, Situation, Step, StepLimits, StepSpec, Timing, Words,

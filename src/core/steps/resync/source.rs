@@ -94,7 +94,7 @@ fn check_in_place(
 }
 
 /// An init container that reports its methods measures the volume itself, and changes nothing if that lacks room.
-fn check_room(method: &str, reported: Option<&MethodReport>, used: Option<i64>) -> Result<(), String> {
+pub(crate) fn check_room(method: &str, reported: Option<&MethodReport>, used: Option<i64>) -> Result<(), String> {
     match used {
         _ if reported.map_or(method == "rollback", |method| !method.doubles) => Ok(()),
         Some(used) if used > HALF => Err(format!(
