@@ -2,6 +2,7 @@
 //! `simulate` show this.
 
 mod repairs;
+mod sizes;
 
 use std::collections::BTreeMap;
 
@@ -43,6 +44,8 @@ pub struct Cluster<'a> {
     pub nodes: usize,
     /// Whether it is known that no Service follows the rotation of the pods.
     pub lacks_service: bool,
+    /// Why one of its claims could not grow.
+    pub growth_obstacle: Option<&'a str>,
     /// As `Fleet::explain_needs` explains them.
     pub needs: &'a [String],
     pub granted: &'a [Right],
@@ -72,6 +75,7 @@ pub fn limitations(
                        their work, so add a source";
         add(ConditionReason::NoSource, "spec.telemetry", message);
     }
+    sizes::check(policy, cluster, &mut add);
     if policy.role == Role::Oracle {
         feed(policy, network, &mut add);
     }
@@ -313,6 +317,7 @@ mod tests {
             any_answered: true,
             nodes,
             lacks_service: false,
+            growth_obstacle: None,
             now: now.mono,
         };
         change(&mut cluster);
@@ -333,6 +338,9 @@ mod tests {
             (json!({"remediation": {"page": {}}}), &["NoRepair"]),
             (json!({"guard": {"maxConcurrent": 0}}), &["NoBudget"]),
             (json!({"role": "Signer"}), &["NoSource"]),
+            (json!({"remediation": {"restart": {}, "grow": {"max": "2000"}, "page": {}}}), &["Guarded"]),
+            (json!({"remediation": {"restart": {}, "memory": {"max": "64"}, "page": {}}}), &["Guarded"]),
+            (json!({"remediation": {"restart": {}, "grow": {"max": "2000Gi"}, "page": {}}}), &[]),
         ] {
             assert_eq!(reasons(&limitations(&policy(&fields), None, None)), expected, "{fields}");
         }

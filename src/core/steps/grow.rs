@@ -11,7 +11,7 @@ use super::{
     plan::{self, Obstacle, impossible, waits},
 };
 use crate::{
-    fleet::TargetSnapshot,
+    fleet::{Claim, TargetSnapshot},
     plan::Guard,
     policy::Problem,
     signal::{Arrival, Server},
@@ -36,6 +36,28 @@ pub struct GrowStep {
     pub within: Duration,
     pub cooldown: Duration,
     pub any_claim: bool,
+}
+
+impl GrowStep {
+    /// The size to which a claim of this capacity would grow; or why it will not, however long one waits.
+    pub fn find_next_size(&self, claim: &Claim, from: Size) -> Result<Size, String> {
+        let name = &claim.name;
+        if from >= self.max {
+            return Err(format!(
+                "claim {name} has reached grow.max ({}): raise that, or prune the data",
+                self.max
+            ));
+        }
+        if claim.has_other_resizer {
+            return Err(format!("another program resizes claim {name}: leave the step grow out"));
+        }
+        if claim.template.is_none() && !self.any_claim {
+            return Err(format!(
+                "no StatefulSet has made claim {name}, so Git may have its size: enlarge it there, or write anyClaim: true"
+            ));
+        }
+        Ok(from.raised_by(self.by).min(self.max))
+    }
 }
 
 pub(super) const SPEC: StepSpec = StepSpec {
@@ -139,25 +161,12 @@ fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapsh
     if claim.grown_at.max(ended).is_some_and(|at| ago(at) < MEASURED_WITHIN) {
         return waits("the volume has just grown, and its metrics may show the former size");
     }
-    if from >= step.max {
-        return impossible(format!(
-            "claim {name} has reached grow.max ({}): raise that, or prune the data",
-            step.max
-        ));
-    }
+    let to = step.find_next_size(claim, from).or_else(impossible)?;
     if claim.grown_at.is_some_and(|at| ago(at) < step.cooldown.as_millis()) {
         return impossible(format!("claim {name} has grown less than {} ago: raise grow.by", step.cooldown));
     }
-    if claim.has_other_resizer {
-        return impossible(format!("another program resizes claim {name}: leave the step grow out"));
-    }
-    if claim.template.is_none() && !step.any_claim {
-        return impossible(format!(
-            "no StatefulSet has made claim {name}, so Git may have its size: enlarge it there, or write anyClaim: true"
-        ));
-    }
     let claim = ClaimRef { name: name.into(), uid: claim.uid.clone() };
-    let grow = GrowAction { claim, from, to: from.raised_by(step.by).min(step.max), within: step.within };
+    let grow = GrowAction { claim, from, to, within: step.within };
     Ok(Action { grow: Some(grow), ..Action::default() })
 }
 

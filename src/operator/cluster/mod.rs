@@ -12,6 +12,7 @@ mod failover;
 #[cfg(test)]
 #[expect(clippy::needless_pass_by_value, reason = "scripted answers are passed by value")]
 pub(crate) mod fake;
+pub mod growth_trial;
 mod images;
 mod job;
 pub mod journal;

@@ -177,6 +177,7 @@ pub struct Known {
     written_at: Mutex<BTreeMap<Key, Mono>>,
     pub(super) commits: super::recent_commits::RecentCommits,
     lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
+    pub(super) growth_trials: super::growth_trials::GrowthTrials,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,
     /// The ages of the objects that it works on.

@@ -14,6 +14,7 @@ mod evidence;
 mod failover;
 mod fleet_metrics;
 mod gauges;
+mod growth_trials;
 mod incident_metrics;
 mod inspection;
 mod installation;

@@ -40,6 +40,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         ctx.known.outages().remove(&key);
         ctx.known.lacks_service().remove(&key);
         ctx.known.written_at().remove(&key);
+        ctx.known.growth_trials.forget(&key);
         let Some(invalid) = ctx.stores.policies.unreadable(&key.namespace, &key.name) else {
             ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
             return None;

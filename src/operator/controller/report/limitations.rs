@@ -13,7 +13,10 @@ use mainstay_resources::{
 };
 
 use super::conditions::{NewCondition, listed};
-use crate::{cluster, controller::context::Context};
+use crate::{
+    cluster,
+    controller::{context::Context, growth_trials},
+};
 
 /// Services are not cached, and are read again after this long (milliseconds).
 const SERVICES_READ_EVERY: u64 = 600_000;
@@ -21,6 +24,7 @@ const SERVICES_READ_EVERY: u64 = 600_000;
 pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now) -> NewCondition {
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
     let lacks_service = lacks_service(ctx, snapshot, &key, now).await;
+    let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
     let (has_answered, nodes, needs) = {
         let fleet = ctx.fleet();
@@ -38,6 +42,7 @@ pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now
         any_answered,
         nodes,
         lacks_service,
+        growth_obstacle: growth_obstacle.as_deref(),
         needs: &needs,
         granted: &granted,
         now: now.mono,
