@@ -62,3 +62,10 @@ fn dashboard_is_reachable_only_for_named_pods() {
     let plain = manifests(&json!({}));
     assert!(!plain.iter().any(|object| object.to_string().contains("8081")), "off by default");
 }
+
+#[test]
+#[ignore = "needs helm"]
+fn alert_has_no_link_without_an_address_of_the_runbooks() {
+    let rules = one(&manifests(&json!({"prometheusRule": {"enabled": true}})), "PrometheusRule").to_string();
+    assert!(!rules.contains("runbook_url") && rules.contains(r#""runbook":"docs/alerts/MainstayDown.md""#));
+}

@@ -1,7 +1,10 @@
-//! What the chart's admission policies accept around signers, and from whom.
+//! What the chart's admission policies accept, and from whom.
 
 mod failover_groups;
+mod jobs;
 mod launchers;
+mod own_token;
+mod pods;
 mod records_and_orders;
 mod relayers;
 mod remote_signer;

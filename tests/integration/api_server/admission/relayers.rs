@@ -26,7 +26,8 @@ fn workload(kind: WorkloadKind, name: &str, replicas: u32) -> Value {
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn operator_scales_only_between_zero_and_one_and_only_what_it_has_read() {
-    let (server, values) = (ApiServer::real().await, json!({"standby": {"enabled": true}}));
+    let server = ApiServer::real().await;
+    let values = json!({"standby": {"enabled": true, "workloads": ["default/relayer", "default/large"]}});
     let (admin, own) = (&server.client, server.client_with_token(RESTRICTED_TOKEN));
     create_namespace(admin, NAMESPACE).await;
     install_roles(&server, &values).await;
@@ -50,6 +51,11 @@ async fn operator_scales_only_between_zero_and_one_and_only_what_it_has_read() {
         }
         assert_eq!(cluster::scale(&own, before, 0).await.label(), "moved");
         assert_eq!(cluster::scale(&own, read().await.unwrap(), 2).await.label(), "refused");
+
+        create(admin, &workload(kind, "retired-validator", 0)).await;
+        let unlisted = cluster::read_replicas(&own, "default", kind, "retired-validator").await.unwrap();
+        let outcome = cluster::scale(&own, unlisted, 1).await.to_string();
+        assert!(outcome.contains("standby.workloads"), "{outcome}");
     }
 }
 

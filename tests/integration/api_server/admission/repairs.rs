@@ -1,60 +1,28 @@
-//! The bounds of `grow`, `memory`, `move`, `resync` and `upgrade`, with Mainstay's own token at a real API server.
+//! The bounds of `grow`, `memory` and `resync`, with Mainstay's own token at a real API server.
 
-use kube::Client;
 use mainstay_test_support::{
-    chart::{NAMESPACE, repair_values},
+    chart::repair_values,
     requests::{JSON, MERGE, create, dry_run, patch, path_of, send, wait_for_rejection},
     wait::eventually,
 };
 use serde_json::{Value, json};
 
+use super::own_token::{STRATEGIC, check, install, pod};
 use crate::api_server::fixtures::{
     control_plane::RESTRICTED_TOKEN,
-    installation::{
-        create_namespace, grant_to_all, install_admission_policies, install_definitions, install_roles,
-    },
+    installation::{grant_to_all, install_admission_policies, install_definitions},
     server::ApiServer,
 };
-
-const STRATEGIC: &str = "application/strategic-merge-patch+json";
-
-/// Returns Mainstay's client too.
-async fn install(policy: &str) -> (ApiServer, Client) {
-    let server = ApiServer::real().await;
-    create_namespace(&server.client, NAMESPACE).await;
-    install_roles(&server, &repair_values()).await;
-    install_admission_policies(&server, &repair_values(), &[policy]).await;
-    let own = server.client_with_token(RESTRICTED_TOKEN);
-    (server, own)
-}
-
-/// Sends each body in a dry run. Those with words are refused with them, and the others accepted.
-async fn check(client: &Client, method: &str, format: &str, cases: &[(&str, Value, &str)]) {
-    for (path, body, words) in cases {
-        let attempt = async || send(client, method, &format!("{path}?dryRun=All"), format, body).await;
-        if words.is_empty() {
-            eventually(&format!("{body} is accepted"), attempt).await;
-        } else {
-            wait_for_rejection(words, attempt).await;
-        }
-    }
-}
 
 fn claim(name: &str, size: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name, "namespace": "default"},
         "spec": {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": {"requests": {"storage": size}}}})
 }
 
-fn pod(name: &str, labels: &Value) -> Value {
-    let resources = json!({"limits": {"memory": "8Gi", "cpu": "2"}, "requests": {"memory": "4Gi", "cpu": "1"}});
-    json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "default", "labels": labels},
-        "spec": {"nodeName": "machine", "containers": [{"name": "node", "image": "i", "resources": resources}, {"name": "other", "image": "i"}]}})
-}
-
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn claim_only_grows_and_only_up_to_the_declared_size() {
-    let (server, own) = install("-grow").await;
+    let (server, own) = install(&repair_values(), &["-grow"]).await;
     let class = json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "fast"},
         "provisioner": "example.org/driver", "allowVolumeExpansion": true});
     send(&server.client, "POST", "/apis/storage.k8s.io/v1/storageclasses", JSON, &class).await.unwrap();
@@ -76,7 +44,7 @@ async fn claim_only_grows_and_only_up_to_the_declared_size() {
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn memory_limit_only_rises_and_only_up_to_the_declared_size() {
-    let (server, own) = install("-memory").await;
+    let (server, own) = install(&repair_values(), &["-memory"]).await;
     let path = path_of(&create(&server.client, &pod("node-0", &json!({}))).await);
     let status = json!({"name": "node", "image": "i", "imageID": "", "ready": true, "restartCount": 0, "resources": {},
         "state": {"running": {}}});
@@ -95,32 +63,8 @@ async fn memory_limit_only_rises_and_only_up_to_the_declared_size() {
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
-async fn only_a_terminating_pod_that_is_no_signer_is_deleted_by_force() {
-    let (server, own) = install("-force").await;
-    let mut paths = Vec::new();
-    for (name, labels) in
-        [("runs", json!({})), ("ends", json!({})), ("signs", json!({"mainstay.dev/signing": "false"}))]
-    {
-        paths.push(path_of(&create(&server.client, &pod(name, &labels)).await));
-    }
-    for path in &paths[1..] {
-        send(&server.client, "DELETE", path, JSON, &json!({})).await.unwrap();
-    }
-    let options = |grace: u32| json!({"gracePeriodSeconds": grace, "dryRun": ["All"]});
-    let cases = [
-        (paths[0].as_str(), options(0), "by force only"),
-        (&paths[2], options(0), "by force only"),
-        (&paths[0], options(30), ""),
-        (&paths[0], json!({"dryRun": ["All"]}), ""),
-        (&paths[1], options(0), ""),
-    ];
-    check(&own, "DELETE", JSON, &cases).await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn only_staging_claims_are_created_and_only_declared_ones_deleted() {
-    let (server, own) = install("-claims").await;
+    let (server, own) = install(&repair_values(), &["-claims"]).await;
     let staged = |name, size| {
         let mut claim = claim(name, size);
         claim["spec"]["dataSource"] =
@@ -144,7 +88,7 @@ async fn only_staging_claims_are_created_and_only_declared_ones_deleted() {
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn volume_is_only_retained_or_handed_from_a_staging_claim_to_a_declared_one() {
-    let (server, own) = install("-volumes").await;
+    let (server, own) = install(&repair_values(), &["-volumes"]).await;
     let volume = async |claim: &str, policy: &str| {
         let spec = json!({"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/data"},
             "persistentVolumeReclaimPolicy": policy, "claimRef": {"namespace": "default", "name": claim, "uid": "1"}});
@@ -175,43 +119,6 @@ async fn volume_is_only_retained_or_handed_from_a_staging_claim_to_a_declared_on
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
-async fn only_a_listed_image_is_set_or_pulled_and_a_pulled_one_cannot_run() {
-    let (server, own) = install("-images").await;
-    install_admission_policies(&server, &repair_values(), &["-rotation", "-pulls"]).await;
-    let mut node = pod("node-0", &json!({}));
-    node["spec"]["initContainers"] = json!([{"name": "init", "image": "i"}]);
-    node["spec"]["volumes"] = json!([{"name": "keys", "emptyDir": {}}]);
-    let path = &path_of(&create(&server.client, &node).await);
-    let pulls = &format!("{path}/ephemeralcontainers");
-    let set = |list: &str, name: &str, image: &str| json!({"spec": {list: [{"name": name, "image": image}]}});
-    let pull = |field: &str, value: Value| {
-        let mut container = json!({"name": "mainstay-pull-0", "image": "gaia:v2", "command": ["/dev/null"],
-            "securityContext": {"allowPrivilegeEscalation": false}});
-        container[field] = value;
-        json!({"spec": {"ephemeralContainers": [container]}})
-    };
-    let (unlisted, runs) = ("only the images that upgrade.images", "only to pull its image");
-    let cases = [
-        (path.as_str(), set("containers", "node", "gaia:v3"), unlisted),
-        (path, set("containers", "node", "gaia:v2"), ""),
-        (path, set("containers", "other", "gaia:v2.1"), unlisted),
-        (path, set("containers", "node", "registry.example.org/osmosis:v30"), ""),
-        (path, set("containers", "node", "registry.example.org/osmosis-fake:v30"), unlisted),
-        (path, set("initContainers", "init", "gaia:v3"), unlisted),
-        (path, set("initContainers", "init", "gaia:v2"), ""),
-        (path, json!({"spec": {"activeDeadlineSeconds": 1}}), "can change only the label"),
-        (pulls, pull("image", json!("gaia:v3")), unlisted),
-        (pulls, pull("imagePullPolicy", json!("Always")), ""),
-        (pulls, pull("command", json!(["/bin/sh"])), runs),
-        (pulls, pull("command", json!([])), runs),
-        (pulls, pull("volumeMounts", json!([{"name": "keys", "mountPath": "/keys"}])), runs),
-        (pulls, pull("targetContainerName", json!("node")), runs),
-    ];
-    check(&own, "PATCH", STRATEGIC, &cases).await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn users_need_the_rights_that_mainstay_would_use_for_them() {
     let server = ApiServer::real().await;
     let (admin, user) = (&server.client, server.client_with_token(RESTRICTED_TOKEN));
@@ -222,8 +129,9 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         [("mainstay.dev", "nodehealthpolicies", "create"), ("", "configmaps", "create"), ("", "pods", "delete")];
     grant_to_all(admin, "author", json!(usual.map(|(group, resource, verb)| rule(group, resource, verb)))).await;
     let policy = |field: &str, value: Value| {
+        let role = if value["standby"].is_null() { "FullNode" } else { "Relayer" };
         json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy", "metadata": {"name": "p", "namespace": "default"},
-            "spec": {"network": "hub", "role": "FullNode", "mode": "Enforce", "selector": {"matchLabels": {"app": "a"}}, field: value}})
+            "spec": {"network": "hub", "role": role, "mode": "Enforce", "selector": {"matchLabels": {"app": "a"}}, field: value}})
     };
     let order = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "mainstay-resync", "namespace": "default"},
         "data": {"node-0": "{}"}});
@@ -231,6 +139,11 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         (policy("remediation", json!({"grow": {"max": "1Ti"}})), "would enlarge volumes"),
         (policy("remediation", json!({"memory": {"max": "1Gi"}})), "would resize pods"),
         (policy("remediation", json!({"resync": {"from": [{"prepare": "reset"}]}})), "would replace the data"),
+        (
+            policy("remediation", json!({"resync": {"from": [{"snapshot": {"cronJob": "keys"}}]}})),
+            "would create Jobs",
+        ),
+        (policy("remediation", json!({"standby": {"primary": "a", "secondary": "b"}})), "would scale workloads"),
         (policy("remediation", json!({"upgrade": {}})), "would change the images"),
         (policy("remediation", json!({"rollout": {"rollbackTo": ["gaia:v1"]}})), "rollbackTo changes the images"),
         (policy("logLines", json!([{"contains": "password: a", "cause": "Key"}])), "pods/log"),
@@ -239,10 +152,11 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
     for (object, words) in &objects {
         wait_for_rejection(words, async || dry_run(&user, object).await).await;
     }
-    let claims = "persistentvolumeclaims";
-    let more =
-        [(claims, "patch"), (claims, "delete"), ("pods/resize", "patch"), ("pods/log", "get"), ("pods", "patch")];
-    grant_to_all(admin, "repairs", json!(more.map(|(resource, verb)| rule("", resource, verb)))).await;
+    let mut values = repair_values();
+    (values["jobs"], values["standby"]) = (json!({"enabled": true}), json!({"enabled": true}));
+    let chart = server.chart_manifests(&values);
+    let role = chart.iter().find(|object| object["metadata"]["name"] == "mainstay-system.mainstay-author");
+    grant_to_all(admin, "repairs", role.expect("the role for authors")["rules"].clone()).await;
     for (object, _) in &objects {
         eventually("it is accepted", async || dry_run(&user, object).await).await;
     }
