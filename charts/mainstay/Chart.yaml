@@ -5,7 +5,7 @@ type: application
 version: 0.3.0
 appVersion: 0.3.0
 # Native sidecars, CEL ratcheting and ValidatingAdmissionPolicy.
-kubeVersion: ">=1.33.0-0"
+kubeVersion: ">=1.30.0-0"
 keywords: [kubernetes, operator, blockchain, self-healing, validator]
 annotations:
   artifacthub.io/license: Apache-2.0

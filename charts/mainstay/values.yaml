@@ -133,7 +133,8 @@ grow:
   max: ""
 
 memory:
-  # Whether policies (remediation.memory) may raise memory limits. Grants Mainstay the permission to resize pods.
+  # Whether policies (remediation.memory) may raise memory limits. Grants Mainstay the permission to resize pods. Needs
+  # Kubernetes 1.33.
   enabled: false
   # The highest limit of any container, such as 64Gi. Required if enabled.
   max: ""
@@ -175,6 +176,9 @@ failover:
   # Whether Mainstay accepts the taint node.kubernetes.io/out-of-service, set by anyone who may taint nodes, as proof that
   # the machine of a launcher is off (docs/failover/launcher.md).
   nodeOff: false
+  # Whether an uninstall fails, before it changes anything, while a group may sign (docs/install.md). Without Mainstay, a group
+  # stops signing when the pod of its active signer is replaced.
+  refuseUninstall: false
 
 rotation:
   # Whether pods can be re-routed by a readiness gate instead of the label (docs/rerouting.md). Grants Mainstay the
@@ -209,7 +213,8 @@ prometheusRule:
   enabled: false
   # Labels by which the Prometheus selects its rules.
   labels: {}
-  # The address of the runbooks, for the annotation runbook_url: where your copy of docs/alerts is served.
+  # The address of the runbooks, for the annotation runbook_url: where your copy of docs/alerts is served. With the
+  # default, alerts have no link, and the annotation runbook names the file.
   runbooks: docs/alerts
 
 grafana:

@@ -3,6 +3,8 @@
 //! The chart runs it before its objects are removed. It deletes no pods: those already evicted are recreated by their
 //! controllers.
 
+mod groups;
+
 use std::{process::ExitCode, time::Duration};
 
 use kube::{Api, Client, api::ListParams};
@@ -37,22 +39,41 @@ pub struct Args {
     /// The shards of this installation besides the default one, separated by commas
     #[arg(long, value_delimiter = ',')]
     shards: Vec<String>,
+    /// Change nothing, and fail, while a failover group may sign: failover.refuseUninstall
+    #[arg(long, env = "MAINSTAY_REFUSE_UNINSTALL")]
+    refuse_while_signing: bool,
+    /// Go on in spite of --refuse-while-signing
+    #[arg(long)]
+    force: bool,
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
-    let namespaces: Vec<_> = args.namespaces.iter().filter(|name| !name.is_empty()).cloned().collect();
     let ended = block_on(async {
         let client = api_server::connect(None).await.map_err(RetireError::Cluster)?.client;
         let now = mainstay_net::Clock::wall(&mainstay_net::SystemClock::start());
-        let ended = retire(&client, &args.installation, &namespaces, Server(now.0)).await?;
-        end_alerts(&client, &args.installation, &args.shards, Server(now.0)).await;
-        Ok::<_, RetireError>(ended)
+        prepare_uninstall(&client, args, Server(now.0)).await
     })??;
     print(&format!("ended {ended} remediations in progress\n"))?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Why the uninstall may leave objects behind.
+/// All that the command does. Returns the number of remediations that it has ended.
+pub async fn prepare_uninstall(client: &Client, args: &Args, now: Server) -> Result<usize, RetireError> {
+    let namespaces: Vec<_> = args.namespaces.iter().filter(|name| !name.is_empty()).cloned().collect();
+    let refuses = args.refuse_while_signing && !args.force;
+    let signing = groups::find_signing(client, &args.installation, &namespaces, refuses).await?;
+    if refuses && !signing.is_empty() {
+        return Err(RetireError::GroupsSign(signing.iter().map(groups::full_name).collect::<Vec<_>>().join(", ")));
+    }
+    let ended = Box::pin(retire(client, &args.installation, &namespaces, now)).await?;
+    end_alerts(client, &args.installation, &args.shards, now).await;
+    // Last: the leader pages only for an uninstall that was announced to it.
+    let reports = signing.iter().map(|group| groups::report_uninstall(client, &args.installation, group, now));
+    futures::future::join_all(reports).await.into_iter().collect::<Result<(), _>>()?;
+    Ok(ended)
+}
+
+/// Why the uninstall has to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum RetireError {
     #[error("failed to find the API server: {}", api_server::reason(.0))]
@@ -63,6 +84,14 @@ pub enum RetireError {
     Leave(String, String),
     #[error("failed to end remediation {0}: {1}")]
     End(String, String),
+    #[error("cannot check or warn the failover groups, which stop signing without Mainstay: {0}")]
+    Groups(#[from] cluster::Failed),
+    #[error(
+        "the uninstall is refused, and nothing was changed: without Mainstay, signing ends at the next restart in the failover \
+         groups {0}. Move them back to plain validators and delete them (docs/failover/migrating.md#move-back). To uninstall \
+         anyway, or to keep the Helm release, see docs/install.md#with-a-failover-group"
+    )]
+    GroupsSign(String),
 }
 
 /// Gives up the networks of this installation, so that it starts no further remediation. Then ends every remediation in

@@ -40,9 +40,12 @@ pub struct Args {
     #[arg(long, env = "MAINSTAY_NODE_OFF", requires = "failover")]
     node_off: bool,
     /// The permissions beyond the usual ones that the chart has granted, separated by commas: logs, grow, memory, move,
-    /// resync, snapshots
+    /// resync, snapshots, upgrade, `containerRestart`
     #[arg(long, value_delimiter = ',', value_name = "RIGHTS", value_parser = right, env = "MAINSTAY_GRANTED")]
     granted: Vec<Right>,
+    /// A warning about permissions without bounds, which every Network shows as its condition Unbounded
+    #[arg(long, value_name = "TEXT", env = "MAINSTAY_UNBOUNDED")]
+    unbounded: Option<String>,
     /// The memory that this process may use, in bytes; the chart sets it to the limit of the container. It is divided between
     /// namespaces: one that needs more than its share does not end the monitoring of the others
     #[arg(long, value_name = "BYTES", env = "MAINSTAY_MEMORY_LIMIT")]
@@ -72,6 +75,10 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
         return Err(format!("--shard {shard} is not among --shards: add it there, for all replicas").into());
     }
     log(args.log_json);
+    let unbounded = args.unbounded.filter(|warning| !warning.is_empty());
+    if let Some(warning) = &unbounded {
+        tracing::warn!("{warning}");
+    }
     // Unique per process, not only per pod: a restarted container must not take over the lease of its predecessor.
     let identity = format!("{}_{}", args.identity, std::process::id());
     let options = Options {
@@ -85,6 +92,7 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
         failover: args.failover,
         node_off: args.node_off,
         granted: args.granted,
+        unbounded,
         learned_config_maps: args.learned_config_maps,
         memory: args.memory_limit,
         dashboard: args.dashboard.filter(|address| !address.is_empty()),

@@ -120,6 +120,15 @@ env:
 # Without a limit, Kubernetes writes the memory of the node.
 - name: MAINSTAY_MEMORY_LIMIT
   valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
+{{- with include "mainstay.unbounded" . }}
+- name: MAINSTAY_UNBOUNDED
+  value: {{ quote . }}
+{{- end }}
+{{- if .Values.failover.refuseUninstall }}
+# Also in the operator's pods, where `mainstay retire` is run without Helm.
+- name: MAINSTAY_REFUSE_UNINSTALL
+  value: "true"
+{{- end }}
 {{- if not (contains `"name":"GLIBC_TUNABLES"` (toJson .Values.extraEnv)) }}
 # Tasks move between threads, so that with a heap for each thread every heap would grow to the peak.
 - name: GLIBC_TUNABLES
@@ -146,6 +155,9 @@ env:
 {{- fail (printf "%s.max is not set: set it to the largest size that Mainstay may ask for" .) -}}
 {{- end -}}
 {{- end -}}
+{{- if and (has "memory" $granted) (semverCompare "<1.33.0-0" .Capabilities.KubeVersion.Version) -}}
+{{- fail "memory.enabled needs Kubernetes 1.33 or newer, which can resize a running pod" -}}
+{{- end -}}
 {{- if and (has "upgrade" $granted) (not (and (has "logs" $granted) .Values.admission.enabled)) -}}
 {{- fail "upgrade.enabled needs logs.enabled, because a node that exits at an upgrade says so only in its log, and admission.enabled, without which Mainstay could run any image" -}}
 {{- end -}}
@@ -158,6 +170,26 @@ env:
 {{- end -}}
 {{- end -}}
 {{- join "," $granted -}}
+{{- end }}
+
+{{/* A warning about the permissions that the values grant without their bounds; or nothing. */}}
+{{- define "mainstay.unbounded" -}}
+{{- $can := list -}}
+{{- if not .Values.admission.enabled -}}
+{{- $can = append $can "give any pod any image, and use its other permissions without limits (set admission.enabled)" -}}
+{{- end -}}
+{{- if and .Values.jobs.enabled (not .Values.jobs.images) -}}
+{{- $can = append $can "run a Job with any image, service account and Secret (set jobs.serviceAccounts and jobs.images)" -}}
+{{- end -}}
+{{- if and (.Values.standby).enabled (not (.Values.standby).workloads) -}}
+{{- $can = append $can "start or stop any workload of one replica (set standby.workloads)" -}}
+{{- end -}}
+{{- if and (.Values.upgrade).enabled (not (.Values.upgrade).sameRepository) -}}
+{{- $can = append $can "give a listed image to any pod (set upgrade.sameRepository)" -}}
+{{- end -}}
+{{- with $can -}}
+the chart's values lack bounds, see SECURITY.md: Mainstay's token can {{ join "; " . }}
+{{- end -}}
 {{- end }}
 
 {{/* The name of each shard's lease, separated by spaces. */}}

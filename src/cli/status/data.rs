@@ -18,7 +18,7 @@ pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bo
         "summary": overview.headline(),
         "targets": overview.targets,
         "warnings": state.banners,
-        "notes": state.notes,
+        "notes": state.list_notes(),
         "paused": overview.paused,
         "attention": overview.matters.iter().map(describe_matter).collect::<Vec<_>>(),
         "attentionNotListed": overview.more,

@@ -179,6 +179,7 @@ pub fn options(name: &str) -> Options {
         granted: Right::ALL.into(),
         memory: None,
         shards: Shards { own: None, all: Vec::new() },
+        unbounded: None,
         learned_config_maps: 0,
         dashboard: None,
         probe_loopback: false,

@@ -43,6 +43,7 @@ pub mod signing_label;
 mod snapshots;
 pub mod status;
 mod templates;
+pub mod uninstall;
 pub mod unreadable;
 mod volumes;
 pub mod watch;

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, report};
+use super::{context::Context, report, uninstall};
 use crate::{
     cluster::{Failed, active_alerts::AlertList, watch::Key},
     notify::StoredAlert,
@@ -15,15 +15,13 @@ use crate::{
 const EVERY: Duration = Duration::from_secs(5);
 /// The interval after a failure. A chart of an earlier release has no such `ConfigMap`.
 const RETRY: Duration = Duration::from_secs(30);
-/// An uninstall that has not stopped this process after so long has failed, and alerts begin again (milliseconds).
-const UNINSTALL_WITHIN: u64 = 180_000;
 
 /// Key and sinks of each alert. A changed text is not worth a write.
 type Outline = Vec<(String, Vec<String>)>;
 
-/// Runs until `stop`. `lease`: the name of the shard's lease.
-pub(super) async fn follow(ctx: Arc<Context>, lease: String, stop: CancellationToken) {
-    let list = AlertList::new(&ctx.clients.actuator, &ctx.installation.namespace, &lease);
+/// Runs until `stop`.
+pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
+    let list = AlertList::new(&ctx.clients.actuator, &ctx.installation.namespace, &ctx.installation.lease());
     let (mut stored, mut uninstalling) = (None, false);
     loop {
         let mut pause = EVERY;
@@ -65,7 +63,7 @@ async fn update(
         }
     }
     let now = ctx.now();
-    *uninstalling = listed.uninstalled_at.is_some_and(|at| at.0.abs_diff(now.server.0) < UNINSTALL_WITHIN);
+    *uninstalling = uninstall::is_under_way(listed.uninstalled_at, now.server);
     ctx.notifier.set_uninstalling(*uninstalling, report::timestamp(now.wall));
     let active = ctx.notifier.active();
     let next = Some(outline(&active));

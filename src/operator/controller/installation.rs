@@ -17,6 +17,8 @@ pub struct Installation {
     pub shards: Shards,
     /// Name of the admission policy that makes approvers use their own name.
     pub approval_policy: String,
+    /// The chart's warning about permissions without bounds.
+    pub unbounded: Option<String>,
 }
 
 /// Each shard is a group of replicas with a lease of its own.
@@ -35,6 +37,11 @@ impl Shards {
 }
 
 impl Installation {
+    /// The name of this shard's lease.
+    pub fn lease(&self) -> String {
+        self.shards.qualified(self.name.rsplit('/').next().unwrap_or_default())
+    }
+
     /// Whether this installation watches any of these namespaces.
     pub fn looks_after_any(&self, namespaces: &[String]) -> bool {
         self.namespaces.is_empty() || namespaces.iter().any(|namespace| self.namespaces.contains(namespace))

@@ -42,6 +42,7 @@ mod rotation;
 mod running;
 mod schema;
 mod templates;
+pub mod uninstall;
 mod witnesses_and_governance;
 
 pub use fleet_metrics::FLEET_GAUGES;

@@ -160,6 +160,7 @@ impl Operator {
                 stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
                 // The name that the chart gives to cluster-scoped objects of this release.
                 approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
+                unbounded: options.unbounded,
             },
             known: super::context::Known::default(),
             clients,
@@ -168,7 +169,7 @@ impl Operator {
         start_tasks(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
         let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
         acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));
-        tokio::spawn(super::alert_handover::follow(Arc::clone(&ctx), lease, stop.clone()));
+        tokio::spawn(super::alert_handover::follow(Arc::clone(&ctx), stop.clone()));
         let dashboard = Arc::new(dashboard::Source::new(Arc::clone(&ctx)));
         dashboard.describe(&vitals.details_api);
         tokio::spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&dashboard).record()));

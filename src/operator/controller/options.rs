@@ -25,6 +25,8 @@ pub struct Options {
     pub node_off: bool,
     /// The permissions that it has beyond the usual ones.
     pub granted: Vec<Right>,
+    /// The chart's warning about permissions without bounds.
+    pub unbounded: Option<String>,
     /// The memory that the process may use (bytes).
     pub memory: Option<u64>,
     pub shards: super::Shards,

@@ -105,7 +105,7 @@ async fn page(With(served): With<Served>, uri: Uri) -> Response {
     if of_json.is_some() {
         let mut body = view.map_or_else(|why| json!({"error": why}), |view| json!(view));
         (body["time"], body["warnings"], body["notes"]) =
-            (json!(state.now), json!(state.banners), json!(state.notes));
+            (json!(state.now), json!(state.banners), json!(state.list_notes()));
         return (status, to_json(&body)).into_response();
     }
     let page = pages::draw(view.as_ref().map_err(String::as_str), &state, path, &filter);

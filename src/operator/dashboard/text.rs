@@ -26,7 +26,7 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     for banner in &state.banners {
         say(Some(Look::Unhealthy), &format!("! {banner}"));
     }
-    for note in &state.notes {
+    for note in state.list_notes() {
         say(None, &format!("({note})"));
     }
     let quiet = if overview.targets == 0 || overview.more > 0 { Look::Unknown } else { Look::Healthy };

@@ -14,13 +14,18 @@ use std::{
 use jiff::Timestamp;
 use mainstay_core::signal::text::first_bytes;
 use serde::{Deserialize, Serialize};
-use tokio::{sync::Notify, time::Instant};
+use tokio::{
+    sync::{Notify, oneshot},
+    time::Instant,
+};
 
-use super::{Notice, Notifier};
+use super::{Alert, Delivery, Notice, Notifier, outbox::GIVE_UP_AFTER};
 
 /// An inherited alert ends if its owner does not report it within this time. A new leader needs minutes to observe again
 /// what the former one knew.
 pub(super) const CONFIRMED_WITHIN: Duration = Duration::from_secs(600);
+/// How long Alertmanager shows a page that no process will repeat.
+const LASTS_FOR: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// How much of a text is stored (bytes). It is needed only for the notice of the end.
 const STORED_TEXT: usize = 256;
 
@@ -94,6 +99,18 @@ impl Notifier {
             }
             self.end_inherited(at, |_, _| true);
         }
+    }
+
+    /// Sends a page that an uninstall does not end. It is not repeated.
+    pub fn send_lasting(&self, page: Alert) -> oneshot::Receiver<Delivery> {
+        self.ended().remove(&page.notice.dedupe_key);
+        self.send_within(&page.sinks, page.notice, (LASTS_FOR, GIVE_UP_AFTER))
+    }
+
+    /// Resolves such a page, of this process or an earlier one, once.
+    pub fn resolve_lasting(&self, page: Alert, at: Timestamp) {
+        let owner = page.notice.dedupe_key.clone();
+        self.sync(&owner, Vec::new(), vec![page], |_, _| false, at);
     }
 
     /// `is_over` also gets the time since the alert was inherited.

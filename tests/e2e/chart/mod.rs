@@ -12,7 +12,7 @@ mod shards;
 
 use std::{collections::BTreeSet, fs};
 
-use mainstay_test_support::chart::{NAMESPACE, documents, manifests, profiles, template};
+use mainstay_test_support::chart::{NAMESPACE, documents, manifests, profiles, render, template};
 use serde_json::{Value, json};
 
 use objects::{by_name, files, key, named, one, selects};
@@ -204,6 +204,33 @@ fn retire_job_runs_before_the_uninstall() {
     assert_eq!(job["spec"]["activeDeadlineSeconds"], 120);
     let without = manifests(&json!({"retireOnUninstall": false}));
     assert!(without.iter().all(|object| object["kind"] != "Job"));
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn refusal_of_an_uninstall_reaches_the_hook_and_needs_it() {
+    let failover = json!({"enabled": true, "refuseUninstall": true});
+    let job = one(&manifests(&json!({"failover": failover})), "Job");
+    let variables = job["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
+    assert!(variables.contains(&json!({"name": "MAINSTAY_REFUSE_UNINSTALL", "value": "true"})));
+    for values in
+        [json!({"failover": failover, "retireOnUninstall": false}), json!({"failover": {"refuseUninstall": true}})]
+    {
+        assert!(
+            template("mainstay", NAMESPACE, &values).unwrap_err().contains("refuseUninstall needs"),
+            "{values}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn only_memory_needs_more_than_kubernetes_1_30() {
+    let [.., (_, mut values)] = profiles();
+    let on_1_30 = |values: &Value| render("mainstay", NAMESPACE, values, &["--kube-version", "1.30.3-gke.1"]);
+    assert!(on_1_30(&values).unwrap_err().contains("memory.enabled needs Kubernetes 1.33"));
+    values["memory"]["enabled"] = json!(false);
+    on_1_30(&values).unwrap();
 }
 
 #[test]

@@ -1,8 +1,12 @@
 //! The chart grants no more permissions than the operator needs, in any profile.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs};
 
-use mainstay_test_support::chart::{NAMESPACE, manifests, profiles, repair_values, template};
+use mainstay_core::steps::Right;
+use mainstay_test_support::{
+    chart::{NAMESPACE, manifests, profiles, repair_values, template},
+    repository,
+};
 use serde_json::{Value, json};
 
 use crate::chart::{
@@ -215,6 +219,10 @@ fn repair_without_its_bounds_is_refused() {
         (json!({"grow": {"enabled": true}}), "grow.max is not set"),
         (json!({"memory": {"enabled": true}}), "memory.max is not set"),
         (json!({"resync": {"enabled": true, "snapshots": {"enabled": true, "max": "1Ti"}}}), "claimPrefixes"),
+        (
+            json!({"jobs": {"enabled": true, "secrets": ["cosmos/bucket"]}}),
+            "both jobs.serviceAccounts and jobs.images",
+        ),
         (without_admission, "admission.enabled"),
         (json!({"upgrade": {"enabled": true}}), "logs.enabled"),
         (
@@ -224,6 +232,40 @@ fn repair_without_its_bounds_is_refused() {
     ] {
         let error = template("mainstay", NAMESPACE, &values).unwrap_err();
         assert!(error.contains(words), "{error}");
+    }
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn permission_without_its_bounds_has_a_warning() {
+    let has_warning = |values: &Value, words: &str| {
+        let pod = named(&manifests(values), "Deployment", "mainstay")["spec"]["template"]["spec"].clone();
+        let mut variables = pod["containers"][0]["env"].as_array().unwrap().iter();
+        variables.any(|variable| {
+            variable["name"] == "MAINSTAY_UNBOUNDED" && variable["value"].to_string().contains(words)
+        })
+    };
+    let bounded = json!({"jobs": {"enabled": true, "serviceAccounts": ["cosmos/resync"], "images": ["resync:1"]},
+        "standby": {"enabled": true, "workloads": ["cosmos/hermes*"]}, "logs": {"enabled": true},
+        "upgrade": {"enabled": true, "sameRepository": true}});
+    assert!(!has_warning(&json!({}), "") && !has_warning(&bounded, ""));
+    assert!(has_warning(&json!({"admission": {"enabled": false}}), "set admission.enabled"));
+    for name in ["jobs", "standby", "upgrade"] {
+        let mut values = bounded.clone();
+        values[name] = json!({"enabled": true});
+        assert!(has_warning(&values, &format!("set {name}.")), "{name}");
+    }
+}
+
+#[test]
+fn security_page_names_every_value_that_grants_a_permission() {
+    let read = |path| fs::read_to_string(repository(path)).unwrap();
+    let (page, rules) = (read("SECURITY.md"), read("charts/mainstay/templates/_rules.tpl"));
+    let conditions = rules.lines().filter(|line| line.starts_with("{{- if "));
+    let switches =
+        conditions.filter_map(|line| Some(line.split_once(".Values.")?.1.split(' ').next()?.replace(')', "")));
+    for value in switches.chain(Right::ALL.map(|right| format!("{}.enabled", right.name()))) {
+        assert!(page.contains(&format!("{value}`")), "SECURITY.md does not name {value}");
     }
 }
 

@@ -54,6 +54,9 @@ impl Controller {
             }
             return orphans::clean_up(&self, &key).await;
         };
+        if super::uninstall::report(ctx, &group).await {
+            return Some(TICK);
+        }
         // The installation that owns the network shows the status and answers the orders.
         if ctx.is_foreign(&group.spec.network) {
             return Some(TICK);

@@ -17,7 +17,7 @@ use mainstay_resources::{
 use super::{
     alert_texts,
     alerts::{Subject, alert_labels, update},
-    conditions::{NewCondition, condition, time},
+    conditions::{NewCondition, condition, present, time},
     forecasts, governance, refresh, show, timestamp, upgrades, witnesses,
 };
 use crate::{cluster::clients::Skew, controller::context::Context};
@@ -58,6 +58,11 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .into_iter()
         .chain(block_time_mismatch(object.spec.block_time, block_time, &known.conditions))
         .map(|reported| frozen(reported, &known.conditions))
+        .chain(present([(
+            ConditionType::Unbounded,
+            ConditionReason::BoundsMissing,
+            ctx.installation.unbounded.clone(),
+        )]))
         .chain(upgrades)
         .chain(ahead)
         .chain(external(ctx, object, snapshot, &known.conditions, now))

@@ -6,7 +6,7 @@ use mainstay_analysis::incidents::{Account, History, find_upstream_policy, signe
 use mainstay_core::steps::Step;
 use mainstay_resources::{
     Condition, FailoverGroup, IncidentStatus, Network, NodeHealthPolicy, NodeRemediation,
-    reported::{Activity, Attention, Cause, ConditionType},
+    reported::{Activity, Attention, Cause, ConditionReason, ConditionType},
 };
 use serde::Serialize;
 
@@ -252,7 +252,26 @@ pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
         }
         Some(matter)
     };
-    [DoubleSigned, Blocked, Invalid, DuplicateKey, Unlatched].into_iter().filter_map(describe).collect()
+    [DoubleSigned, Blocked, Invalid, DuplicateKey, Unlatched]
+        .into_iter()
+        .filter_map(describe)
+        .chain(find_uninstall(group))
+        .collect()
+}
+
+fn find_uninstall(group: &FailoverGroup) -> Option<Matter> {
+    let ready = ConditionType::Ready.find(&group.status.as_ref()?.conditions);
+    let ready = ready.filter(|ready| ready.reason == ConditionReason::Uninstalled.name())?;
+    let (namespace, name) = names(&group.metadata);
+    let account = Account {
+        since: Some(ready.last_transition_time.0),
+        evidence: ready.message.clone(),
+        attention: Attention::Now,
+        advice: "install Mainstay again".to_owned(),
+        ..Account::new(format!("failover group {namespace}/{name} stops signing at its next restart"))
+    };
+    let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
+    Some(Matter::new((look_of(&account), &ready.reason), subject, &group.spec.network, account))
 }
 
 /// The health of a pod that a policy selects, by its status alone, and why.

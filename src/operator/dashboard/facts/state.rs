@@ -1,7 +1,7 @@
 //! The objects that the pages are made of, and where they come from.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
@@ -9,7 +9,9 @@ use futures::future::BoxFuture;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use mainstay_analysis::incidents::{History, Incident};
-use mainstay_resources::{FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, policy::Mode};
+use mainstay_resources::{
+    FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, policy::Mode, reported::ConditionType,
+};
 use serde::Serialize;
 
 use super::{Filter, FoundTargets, Lookup, PolicyDetails};
@@ -51,6 +53,15 @@ pub struct State {
 }
 
 impl State {
+    /// `notes`, and the warning of each installation whose permissions lack bounds.
+    pub fn list_notes(&self) -> Vec<&String> {
+        let statuses = self.networks.iter().filter_map(|network| network.status.as_ref());
+        let warnings: BTreeSet<_> = statuses
+            .filter_map(|status| Some(&ConditionType::Unbounded.find_true(&status.conditions)?.message))
+            .collect();
+        self.notes.iter().chain(warnings).collect()
+    }
+
     /// Past and present ones, oldest first.
     pub fn incidents(&self) -> &[Incident] {
         self.incidents.get_or_init(|| {

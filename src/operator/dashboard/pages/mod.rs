@@ -50,7 +50,7 @@ pub(super) fn draw(view: Result<&View, &str>, state: &State, path: &str, filter:
     };
     let banners = html! {
         @for banner in &state.banners { p.banner { (widgets::prose_with_last_command(banner)) } }
-        @for note in &state.notes { p.note { (widgets::prose(note)) } }
+        @for note in state.list_notes() { p.note { (widgets::prose(note)) } }
     };
     page.parts.insert(0, ("banners", banners));
     // The markup has no such character of its own, and one from outside could turn a line around.

@@ -1,0 +1,71 @@
+//! The failover groups that an uninstall leaves behind, and what their status says about it.
+//!
+//! Objects are read untyped: a group or a record of a later version may sign too.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta};
+use kube::{
+    Api, Client,
+    api::{ListParams, Patch},
+    core::{ApiResource, DynamicObject},
+};
+use mainstay_resources::{FailoverGroup, SigningIdentity};
+use serde_json::json;
+
+use super::{
+    Failed, Verb,
+    call::{call, find, patching},
+    ledger,
+    objects::{items, text},
+    watch::Key,
+};
+
+fn groups(client: &Client, namespace: &str) -> Api<DynamicObject> {
+    Api::namespaced_with(client.clone(), namespace, &ApiResource::erase::<FailoverGroup>(&()))
+}
+
+/// The groups that have a signing record, in these namespaces or in all. Between two signing terms a group does not sign,
+/// and needs Mainstay all the more.
+pub async fn list_groups_with_record(client: &Client, namespaces: &[String]) -> Result<Vec<Key>, Failed> {
+    let identities: Api<DynamicObject> =
+        Api::all_with(client.clone(), &ApiResource::erase::<SigningIdentity>(&()));
+    let identities = find("list the signing identities", identities.list(&ListParams::default())).await?;
+    let begun = identities.into_iter().flatten().filter(|identity| identity.data["status"].is_object());
+    let mut groups: Vec<_> = begun
+        .map(|DynamicObject { data, .. }| Key {
+            namespace: text(&data["spec"]["namespace"]).into(),
+            name: text(&data["spec"]["group"]).into(),
+        })
+        .filter(|group| namespaces.is_empty() || namespaces.contains(&group.namespace))
+        .collect();
+    groups.sort();
+    groups.dedup();
+    Ok(groups)
+}
+
+pub struct LiveGroup {
+    pub metadata: ObjectMeta,
+    pub conditions: Vec<Condition>,
+}
+
+/// `None` if it does not exist, or its network belongs to another installation.
+pub async fn read_own_group(client: &Client, installation: &str, key: &Key) -> Result<Option<LiveGroup>, Failed> {
+    let found = find("read the failover group", groups(client, &key.namespace).get(&key.name)).await?;
+    let Some(DynamicObject { metadata, data, .. }) = found else { return Ok(None) };
+    let owner = ledger::get(client, text(&data["spec"]["network"])).await?.installation;
+    let conditions = items(&data["status"]["conditions"]).cloned().flat_map(serde_json::from_value).collect();
+    Ok((owner.is_empty() || owner == installation).then_some(LiveGroup { metadata, conditions }))
+}
+
+/// Replaces the conditions, if the group has not changed since it was read.
+pub async fn write_conditions(
+    client: &Client,
+    group: &ObjectMeta,
+    conditions: &[Condition],
+) -> Result<(), Failed> {
+    let change =
+        json!({"metadata": {"resourceVersion": group.resource_version}, "status": {"conditions": conditions}});
+    let (params, change) = (patching("mainstay-uninstall"), Patch::Merge(change));
+    let groups = groups(client, group.namespace.as_deref().unwrap_or_default());
+    let request = groups.patch_status(group.name.as_deref().unwrap_or_default(), &params, &change);
+    call("write the status of the failover group", Verb::Write, request).await.map(drop)
+}
