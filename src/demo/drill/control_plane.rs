@@ -57,7 +57,10 @@ impl Network {
         }
         let path = request.uri().path();
         let is_routine = ["/leases", "/events", "/nodehealthpolicies", "/networks", "/mainstay-system/"];
+        let is_growth_trial = path.contains("/persistentvolumeclaims/")
+            && request.uri().query().is_some_and(|query| query.contains("dryRun"));
         if let Some((left, how)) = self.kill
+            && !is_growth_trial
             && request.method() != Method::GET
             && !is_routine.iter().any(|part| path.contains(part))
         {

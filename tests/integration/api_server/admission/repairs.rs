@@ -129,9 +129,9 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         [("mainstay.dev", "nodehealthpolicies", "create"), ("", "configmaps", "create"), ("", "pods", "delete")];
     grant_to_all(admin, "author", json!(usual.map(|(group, resource, verb)| rule(group, resource, verb)))).await;
     let policy = |field: &str, value: Value| {
-        let role = if value["standby"].is_null() { "FullNode" } else { "Relayer" };
+        let kind = if value["standby"].is_null() { "FullNode" } else { "Relayer" };
         json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy", "metadata": {"name": "p", "namespace": "default"},
-            "spec": {"network": "hub", "role": role, "mode": "Enforce", "selector": {"matchLabels": {"app": "a"}}, field: value}})
+            "spec": {"network": "hub", "role": kind, "mode": "Enforce", "selector": {"matchLabels": {"app": "a"}}, field: value}})
     };
     let order = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "mainstay-resync", "namespace": "default"},
         "data": {"node-0": "{}"}});
@@ -155,8 +155,8 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
     let mut values = repair_values();
     (values["jobs"], values["standby"]) = (json!({"enabled": true}), json!({"enabled": true}));
     let chart = server.chart_manifests(&values);
-    let role = chart.iter().find(|object| object["metadata"]["name"] == "mainstay-system.mainstay-author");
-    grant_to_all(admin, "repairs", role.expect("the role for authors")["rules"].clone()).await;
+    let author = chart.iter().find(|object| object["metadata"]["name"] == "mainstay-system.mainstay-author");
+    grant_to_all(admin, "repairs", author.expect("the role for authors")["rules"].clone()).await;
     for (object, _) in &objects {
         eventually("it is accepted", async || dry_run(&user, object).await).await;
     }
