@@ -3,6 +3,7 @@
 
 pub mod cause;
 pub mod chain;
+pub mod client;
 pub mod decode;
 pub mod encoding;
 pub mod fleet;

@@ -1,5 +1,6 @@
 //! What Mainstay could do for a workload in mode `Enforce`, and the one change that would let it do more.
 
+use mainstay_core::client::CONTAINER_RESTART_ADVICE;
 use mainstay_resources::{IGNORE, IN_ROTATION, policy::Role};
 use serde_json::Value;
 
@@ -15,6 +16,8 @@ const ADDRESS_SETTINGS: [(&[&str], &[&str]); 4] = [
     (&["beacon-chain", "prysm-validator"], &["http-host", "monitoring-host"]),
     (&["lighthouse"], &["http-address", "metrics-address"]),
 ];
+
+pub(crate) const HAS_POLICY: &str = "has a policy";
 
 pub(crate) struct Situation<'a> {
     pub inventory: &'a Inventory,
@@ -38,7 +41,7 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     if let Some(policy) = situation.policy {
         let name = text(&policy["metadata"]["name"]);
         return advice(
-            "has a policy",
+            HAS_POLICY,
             &format!("see `mainstay explain nhp/{name} -n {}`", component.workload.namespace),
         );
     }
@@ -48,10 +51,8 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     if let Some(change) = situation.find_obstacle_to_restarts() {
         return Advice { can: "alert", change };
     }
-    if let Some(volume) = situation.find_temporary_data() {
-        let change =
-            format!("give it a PersistentVolumeClaim before Enforce: a restart deletes its emptyDir {volume}");
-        return advice("restart, losing data", &change);
+    if !component.list_ephemeral_data().kept.is_empty() {
+        return advice("alert", CONTAINER_RESTART_ADVICE);
     }
     let has_references = network.existing.is_some_and(|of| !items(&of["spec"]["references"]).is_empty());
     let own_votes = u64::from(component.guess.software.is_node() && !component.is_follower());
@@ -205,20 +206,6 @@ impl Situation<'_> {
             "PodDisruptionBudget {} allows no eviction: write `maxUnavailable: 1`",
             text(&budget["metadata"]["name"])
         ))
-    }
-
-    /// A node would sync anew, and a validator client would forget what it has signed.
-    fn find_temporary_data(&self) -> Option<&str> {
-        let (workload, software) = (self.component.workload, self.component.guess.software);
-        let volumes = items(&workload.pod_spec["volumes"]);
-        let is_durable = |of: &Value| of["persistentVolumeClaim"].is_object() || of["hostPath"].is_object();
-        let has_data = (software.is_node() && software != Software::OpNode && !self.component.is_follower())
-            || software == Software::ValidatorClient;
-        let temporary =
-            volumes.iter().filter(|volume| volume.get("emptyDir").is_some()).map(|volume| text(&volume["name"]));
-        temporary
-            .filter(|_| has_data && !workload.has_claims && !volumes.iter().any(is_durable))
-            .find(|name| ["data", "storage", "ledger", "home"].iter().any(|word| name.contains(word)))
     }
 
     fn takes_part_in_rotation(&self) -> bool {

@@ -42,7 +42,8 @@ const KNOWN: &[Known] = &[
 /// Settings whose value is the id of a chain, and those whose value is its name.
 const ID_SETTINGS: &[&str] =
     &["chain-id", "chains-id", "chainid", "evm-chainid", "networkid", "network-id", "expected-genesis-hash"];
-const NAME_SETTINGS: &[&str] = &["op-network", "op-node-network", "network", "chain", "config", "eth-network"];
+const NAME_SETTINGS: &[&str] =
+    &["op-network", "op-node-network", "network", "chain", "chain-name", "config", "eth-network"];
 const LISTS: &[&str] = &["hyp-relaychains", "relaychains", "hyp-originchainname", "originchainname"];
 /// With one of these, a client does not join its default chain.
 const OWN_GENESIS: &[&str] = &[
@@ -56,6 +57,9 @@ const OWN_GENESIS: &[&str] = &[
     "override-genesis",
     "network",
     "chain",
+    "chain-name",
+    "chain-info-json",
+    "chain-info-files",
 ];
 
 fn find(family: Family, name: &str) -> Option<&'static Known> {

@@ -1,11 +1,12 @@
 //! One container of a workload.
 
-use std::collections::BTreeMap;
-
-use mainstay_core::policy::{is_metrics_name, is_private_port};
+use mainstay_core::{
+    client::{ContainerSetup, Settings},
+    policy::{is_metrics_name, is_private_port},
+};
 use serde_json::Value;
 
-use super::{has_words, items, settings::Settings, slug, text};
+use super::{items, text};
 
 /// Parts of the names of settings whose port is not for us, whatever its name and number.
 const PRIVATE_SETTINGS: [&str; 9] =
@@ -21,18 +22,14 @@ pub(crate) struct Container {
     /// Those of TCP.
     pub ports: Vec<Port>,
     pub settings: Settings,
-    /// Whether it has a `ConfigMap` that was not read, and so may have further settings.
-    pub has_unread_settings: bool,
-    /// The name of a volume that seems to hold the keys of a validator.
-    pub key_volume: Option<String>,
+    /// A place that may have further settings, and was not read.
+    pub unread: Option<String>,
+    /// What shows that it signs.
+    pub signing: Option<String>,
+    pub signs_only_by_flag: bool,
+    pub is_archive: bool,
     /// Those of its probes that speak HTTP.
     pub probed_ports: Vec<Value>,
-}
-
-/// The containers that keep running.
-pub(crate) fn list_containers(pod_spec: &Value) -> impl Iterator<Item = &Value> {
-    let sidecars = items(&pod_spec["initContainers"]).iter().filter(|of| of["restartPolicy"] == "Always");
-    items(&pod_spec["containers"]).iter().chain(sidecars)
 }
 
 pub(crate) fn list_ports(container: &Value) -> impl Iterator<Item = Port> {
@@ -43,29 +40,6 @@ pub(crate) fn list_ports(container: &Value) -> impl Iterator<Item = Port> {
     })
 }
 
-/// The `ConfigMap`s that a container mounts, and those that it takes variables from.
-pub(crate) fn list_config_maps<'a>(container: &'a Value, pod_spec: &'a Value) -> (Vec<&'a str>, Vec<&'a str>) {
-    let is_mounted =
-        |volume: &&Value| items(&container["volumeMounts"]).iter().any(|of| of["name"] == volume["name"]);
-    let volumes = items(&pod_spec["volumes"]).iter().filter(is_mounted);
-    let sources = volumes.flat_map(|volume| items(&volume["projected"]["sources"]).iter().chain([volume]));
-    let variables = items(&container["envFrom"]).iter().filter_map(|from| from["configMapRef"]["name"].as_str());
-    let mounted = sources.filter_map(|source| source["configMap"]["name"].as_str());
-    // Every pod has this one, with the token of its account.
-    (mounted.filter(|name| *name != "kube-root-ca.crt").collect(), variables.collect())
-}
-
-fn find_key_volume(container: &Value, pod_spec: &Value) -> Option<String> {
-    let holds_keys = |mount: &&Value| {
-        let volume = items(&pod_spec["volumes"]).iter().find(|volume| volume["name"] == mount["name"]);
-        let is_secret = volume.is_some_and(|volume| volume["secret"].is_object() || volume["csi"].is_object());
-        let place = slug(&format!("{mount} {}", volume.map_or(&Value::Null, |volume| &volume["secret"]["items"])));
-        let names = |words: &[&str]| words.iter().any(|words| has_words(&place, words));
-        names(&["priv-validator-key"]) || (is_secret && names(&["validators", "keystore", "keystores"]))
-    };
-    items(&container["volumeMounts"]).iter().find(holds_keys).map(|mount| text(&mount["name"]).to_owned())
-}
-
 impl Container {
     /// `config_map` returns the `data` of one by its name.
     pub fn read<'a>(
@@ -73,31 +47,19 @@ impl Container {
         pod_spec: &'a Value,
         config_map: impl Fn(&str) -> Option<&'a Value>,
     ) -> Self {
-        let entries = |names: Vec<&str>| -> Vec<(&str, &str)> {
-            let data = names.into_iter().filter_map(|name| config_map(name)?.as_object()).flatten();
-            data.map(|(name, value)| (name.as_str(), text(value))).collect()
-        };
-        let (mounted, with_variables) = list_config_maps(container, pod_spec);
-        let has_unread_settings = mounted.iter().chain(&with_variables).any(|name| config_map(name).is_none());
+        let setup = ContainerSetup::read(container, pod_spec, &config_map);
         let probes = ["readinessProbe", "livenessProbe", "startupProbe"]
             .map(|probe| container[probe]["httpGet"]["port"].clone());
-        let mut variables = BTreeMap::from_iter(entries(with_variables));
-        for variable in items(&container["env"]) {
-            // A variable from a Secret is present, with a value that is not known.
-            variables.insert(text(&variable["name"]), variable["value"].as_str().unwrap_or("$"));
-        }
-        let [command, arguments] =
-            ["command", "args"].map(|field| items(&container[field]).iter().map(text).collect::<Vec<_>>());
-        let mut path = text(&container["image"]).split('@').next().unwrap_or_default().rsplit('/');
-        let repository = slug(path.next().and_then(|last| last.split(':').next()).unwrap_or_default());
         Self {
-            name: text(&container["name"]).to_owned(),
-            image: [slug(path.next().unwrap_or_default()), repository],
             ports: list_ports(container).collect(),
-            has_unread_settings,
-            key_volume: find_key_volume(container, pod_spec),
             probed_ports: probes.into(),
-            settings: Settings::read(&command, &arguments, &variables, &entries(mounted)),
+            signing: setup.find_signing(),
+            signs_only_by_flag: setup.signs_only_by_flag(),
+            is_archive: setup.find_archive().is_some(),
+            name: setup.name,
+            image: setup.image,
+            unread: setup.unread,
+            settings: setup.settings,
         }
     }
 

@@ -2,12 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_core::policy::name_port;
+use mainstay_core::{
+    client::{list_config_maps, list_containers},
+    policy::name_port,
+};
 use mainstay_resources::policy::PortName;
 use serde_json::Value;
 
 use super::{
-    container::{Container, Port, list_config_maps, list_containers, list_ports},
+    container::{Container, Port, list_ports},
     items,
     selector::{Labels, contains_all, keep_stable, read_labels},
     text,

@@ -9,6 +9,7 @@ mod answers;
 mod chains;
 mod clients;
 mod container;
+mod ephemeral_data;
 mod examine;
 mod inventory;
 mod membership;
@@ -18,7 +19,6 @@ mod ports;
 mod proposal;
 mod roles;
 mod selector;
-mod settings;
 mod software;
 mod table;
 mod yaml;
@@ -26,6 +26,7 @@ mod yaml;
 pub use answers::{Ports, Question, Reply, Silence};
 pub use examine::{Examined, examine, examine_without_ports};
 pub use inventory::{Inventory, Pod, Workload};
+use mainstay_core::client::{has_words, items, slug, text};
 pub use proposal::{Proposal, propose};
 
 /// Something about a workload, and how sure it is.
@@ -44,23 +45,4 @@ impl<T> Fact<T> {
     fn guessed(value: T, from: impl Into<String>) -> Self {
         Self { value, guess: Some(from.into()) }
     }
-}
-
-/// The words of a name in lower case, joined by dashes: `--http.port` and `HTTP_PORT` are the same.
-fn slug(text: &str) -> String {
-    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    words.collect::<Vec<_>>().join("-").to_ascii_lowercase()
-}
-
-/// Whether a slug contains these whole words.
-fn has_words(slug: &str, words: &str) -> bool {
-    format!("-{slug}-").contains(&format!("-{words}-"))
-}
-
-fn text(value: &serde_json::Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn items(value: &serde_json::Value) -> &[serde_json::Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }

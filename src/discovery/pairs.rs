@@ -1,5 +1,6 @@
 //! Which components need which: the settings of one name the Service of another.
 
+use mainstay_core::client::Setting;
 use mainstay_resources::policy::{Matching, Role};
 
 use super::{
@@ -7,7 +8,6 @@ use super::{
     examine::Component,
     has_words,
     inventory::strip_ordinal,
-    settings::Setting,
     software::Software::{self, Beacon, CometBft, CometBftSigner, Execution, OpNode, ValidatorClient, Web3Signer},
     text,
 };

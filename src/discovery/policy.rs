@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_core::policy::preset;
+use mainstay_core::{client::CONTAINER_RESTART_ADVICE, policy::preset};
 use mainstay_resources::policy::{Matching, Role};
 use serde_json::{Value, json};
 
@@ -26,6 +26,21 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
     policy.set("role", json!(role), component.role.guess.as_deref());
     policy.set("selector", selector, None);
     policy.set("mode", "Observe".into(), None);
+    let data = component.list_ephemeral_data();
+    if !data.disposable.is_empty() {
+        let names = data.disposable.iter().map(|volume| volume.name.as_str());
+        policy.set(
+            "disposableVolumes",
+            names.collect(),
+            Some("it fetches its data at every start, so a step may drop them"),
+        );
+    }
+    for volume in &data.kept {
+        policy.remark(&format!("its pods are not removed, because {}", volume.explain_loss()));
+    }
+    if !data.kept.is_empty() {
+        policy.remark(CONTAINER_RESTART_ADVICE);
+    }
     // By this name it replaces the source of the preset.
     let main =
         preset(software.family(), role).sources.first().map_or_else(|| "metrics".into(), |of| of.name.clone());

@@ -1,12 +1,12 @@
 //! Which ports of a container may be asked, and which one the policy gets if none answers.
 
+use mainstay_core::client::Setting;
 use mainstay_core::policy::{is_api_name, is_metrics_name};
 use mainstay_resources::policy::Role;
 
 use super::{
     clients::Guess,
     container::{Container, Port},
-    settings::Setting,
     software::Software,
 };
 

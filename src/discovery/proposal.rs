@@ -14,6 +14,7 @@ use super::{
     membership::{Chain, UNKNOWN_CHAIN, settle_chains},
     pairs::{find_pairs, is_client_of_many},
     policy::{MOST_PARTNERS, write_needs, write_policy},
+    roles::note_remote_signers,
     selector::{choose_selector, selects},
     slug,
     software::Software,
@@ -56,6 +57,7 @@ pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existin
     let notes = describe_others(&examined).into_iter().collect();
     let mut components: Vec<_> = examined.into_iter().flat_map(|of| of.components).collect();
     let pairs = find_pairs(inventory, &components);
+    note_remote_signers(&mut components, &pairs);
     let existing = |kind, namespace: &str| if keeps_existing { inventory.list(kind, namespace) } else { &[] };
     let known = existing("Network", "");
     let find_policy = |of: &Component<'_>| {

@@ -1,10 +1,13 @@
 //! Whether a node signs. A full node gets bolder steps than a validator, so that role needs evidence.
 
-use mainstay_core::fleet::PodView;
+use mainstay_core::fleet::is_labelled_as_signer;
 use mainstay_resources::policy::Role;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::{Fact, Workload, clients::Guess, container::Container, has_words, items, slug, software::Software};
+use super::{
+    Fact, Workload, clients::Guess, container::Container, examine::Component, has_words, items, pairs::Pair, slug,
+    software::Software,
+};
 
 /// Words in the name and the labels of a workload.
 const VALIDATOR_WORDS: [&str; 9] =
@@ -16,40 +19,6 @@ const FULL_NODE_WORDS: [&str; 8] =
 const ROLE_LABELS: [&str; 6] = ["role", "type", "node-type", "mode", "component", "group"];
 /// These make no blocks without a flag or a consensus client. Besu and Nethermind may, on a chain of authorities.
 const FOLLOWING_CLIENTS: [&str; 7] = ["geth", "reth", "erigon", "op-geth", "bsc", "bor", "nitro"];
-
-/// No file makes these sign: they have a validator client of their own, or a consensus client that decides.
-const WITHOUT_KEYS: [&str; 7] = ["geth", "reth", "erigon", "op-geth", "lighthouse", "beacon-chain", "lodestar"];
-
-const fn list_signing_settings(software: Software) -> &'static [&'static str] {
-    match software {
-        Software::CometBft => &["priv-validator-laddr"],
-        Software::Substrate => {
-            &["validator", "collator", "dev", "alice", "bob", "charlie", "dave", "eve", "ferdie"]
-        }
-        Software::Solana => &["vote-account"],
-        Software::OpNode => &["sequencer-enabled"],
-        Software::Beacon => &[
-            "validator-keys",
-            "validators-dir",
-            "keystore-dir",
-            "validators-external-signer-url",
-            "web3-signer-url",
-            "validator-api-enabled",
-            "keymanager",
-        ],
-        _ => &[
-            "mine",
-            "miner-enabled",
-            "miner-mine",
-            "init-ismining",
-            "keystore-blockauthoraccount",
-            "mining-enabled",
-            "dev",
-            "node-sequencer",
-            "node-staker-enable",
-        ],
-    }
-}
 
 /// What is known of a node besides its manifest.
 #[derive(Clone, Copy, Debug)]
@@ -78,20 +47,21 @@ pub(crate) fn choose_role(
         return Fact::guessed(Role::FullNode, flag.describe());
     }
     // A jailed validator and a standby have no voting power either, so these count against such an answer.
-    if let Some(setting) = settings.find_enabled(list_signing_settings(software)) {
-        return Fact::guessed(Role::Validator, setting.describe());
+    if let Some(evidence) = workload.containers.iter().find_map(|container| container.signing.as_ref()) {
+        return Fact::guessed(Role::Validator, evidence);
     }
-    if let Some(volume) = container.key_volume.as_ref().filter(|_| software != Software::Execution) {
-        return Fact::guessed(Role::Validator, format!("its volume {volume} seems to hold keys"));
+    if is_labelled_as_signer(&workload.labels) {
+        return Fact::guessed(Role::Validator, "it has the label of a member of a failover group");
     }
-    if shows_keys(workload) {
-        return Fact::guessed(Role::Validator, "its pod has the arguments or mounts of one that signs");
-    }
-    let cannot_sign = WITHOUT_KEYS.iter().any(|name| guess.is_client(name));
-    if container.has_unread_settings && !cannot_sign && heard.signs.is_none() && software != Software::CometBft {
+    let cannot_sign = container.signs_only_by_flag;
+    if let Some(place) = &container.unread
+        && !cannot_sign
+        && heard.signs.is_none()
+        && software != Software::CometBft
+    {
         return Fact::guessed(
             Role::Validator,
-            "one of its ConfigMaps was not read, and in doubt a node is a validator",
+            format!("{place} was not read, and in doubt a node is a validator"),
         );
     }
     let never_signs = match software {
@@ -158,12 +128,15 @@ fn read_role_from_names(workload: &Workload) -> Option<Fact<Role>> {
     by_label.filter(|fact| !(is_named_validator && fact.value == Role::FullNode)).or(by_name)
 }
 
-/// As the operator sees it, which moves and resyncs no such pod whatever its role.
-fn shows_keys(workload: &Workload) -> bool {
-    let metadata =
-        json!({"name": workload.name, "namespace": workload.namespace, "uid": "", "labels": workload.labels});
-    let pod = json!({"metadata": metadata, "spec": workload.pod_spec, "status": {}});
-    serde_json::from_value(pod).is_ok_and(|pod: PodView| pod.details.shows_keys)
+/// A node that a remote signer works for signs, whatever its name and its own settings say.
+pub(crate) fn note_remote_signers(components: &mut [Component<'_>], pairs: &[Pair]) {
+    for pair in pairs {
+        let signer = &components[pair.needed];
+        if signer.role.value == Role::Signer && components[pair.user].role.value == Role::FullNode {
+            components[pair.user].role =
+                Fact::guessed(Role::Validator, format!("{} signs for it", signer.workload.name));
+        }
+    }
 }
 
 fn can_get_keys(workload: &Workload) -> bool {

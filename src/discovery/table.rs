@@ -4,7 +4,11 @@ use std::fmt::Write as _;
 
 use mainstay_core::signal::text::line;
 
-use super::{Proposal, Silence, advice::Advice, examine::Component};
+use super::{
+    Proposal, Silence,
+    advice::{Advice, HAS_POLICY},
+    examine::Component,
+};
 
 const HEADINGS: [&str; 9] =
     ["NAMESPACE", "WORKLOAD", "PODS", "SOFTWARE", "NETWORK", "ROLE", "PORT", "FOUND BY", "MAINSTAY CAN"];
@@ -12,7 +16,7 @@ const HEADINGS: [&str; 9] =
 #[derive(Debug)]
 pub(crate) struct Row {
     cells: [String; HEADINGS.len()],
-    change: String,
+    changes: Vec<String>,
 }
 
 impl Row {
@@ -34,7 +38,13 @@ impl Row {
             found_by.into(),
             advice.can.into(),
         ];
-        Self { cells: cells.map(|cell| line(&cell)), change: advice.change }
+        // No other obstacle may hide a loss of data.
+        let losses = component.list_ephemeral_data().kept.into_iter().filter(|_| advice.can != HAS_POLICY);
+        let changes = losses.map(|volume| volume.explain_loss()).chain([advice.change]);
+        Self {
+            cells: cells.map(|cell| line(&cell)),
+            changes: changes.filter(|change| !change.is_empty()).collect(),
+        }
     }
 }
 
@@ -57,7 +67,8 @@ impl Proposal {
             let _ = writeln!(table, "{}", padded.join("  ").trim_end());
         }
         let mut changes = Vec::<(&str, Vec<String>)>::new();
-        for Row { cells: [namespace, name, ..], change } in self.rows.iter().filter(|row| !row.change.is_empty()) {
+        let advised = self.rows.iter().flat_map(|row| row.changes.iter().map(|change| (&row.cells, change)));
+        for ([namespace, name, ..], change) in advised {
             let workload = format!("{namespace}/{name}");
             match changes.iter_mut().find(|(known, _)| known == change) {
                 Some((_, workloads)) => {

@@ -69,6 +69,7 @@ mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
+mod unread_settings;
 mod upgrade_stops;
 #[cfg(test)]
 mod upgrade_tests;
@@ -108,6 +109,7 @@ pub use signatures::{
     CommitRequest, GroupView, Votes,
     vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
 };
+pub use signers::is_labelled_as_signer;
 use sizes::Sizes;
 pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
 use upgrade_stops::UnexecutedBlock;

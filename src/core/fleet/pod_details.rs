@@ -3,22 +3,19 @@
 use mainstay_resources::{ResyncReport, Size};
 
 use super::PodView;
-use crate::{policy::Policy, signal::Server};
+use crate::{client::PodSetup, policy::Policy, signal::Server};
 
 /// The names that public charts give the volume of a chain.
 const USUAL_VOLUMES: [&str; 5] = ["data", "storage", "chain-data", "ledger", "datadir"];
 
-// The flags are independent of each other.
-#[expect(clippy::struct_excessive_bools)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodDetails {
     pub containers: Vec<ContainerView>,
     /// The name of each volume that is a claim, and that of the claim.
     pub claims: Vec<(String, String)>,
-    /// Whether its arguments, mounts or labels are those of a pod with a signing key.
+    /// Whether its settings, files or labels are those of a pod with a signing key.
     pub shows_keys: bool,
-    /// Whether its arguments keep the state of every height.
-    pub is_archive: bool,
+    pub setup: PodSetup,
     /// What ties it to its machine, other than a claim.
     pub tie_to_machine: Option<&'static str>,
     /// Whether a `VerticalPodAutoscaler` sets its resources.
@@ -28,7 +25,6 @@ pub struct PodDetails {
     /// Whether it has the init container `mainstay-prepare`.
     pub prepares: bool,
     pub resync_report: Option<Box<ResyncReport>>,
-    pub is_under_cosmovisor: bool,
     /// The images that Mainstay has asked its machine to pull.
     pub pulls: Box<[(String, PullState)]>,
 }
@@ -88,7 +84,7 @@ impl PodView {
     pub fn find_upgrade_manager(&self) -> Option<&str> {
         let kind = self.owner.as_ref().map(|owner| owner.kind.as_str());
         let operator = kind.filter(|kind| !matches!(*kind, "StatefulSet" | "ReplicaSet" | "DaemonSet"));
-        self.details.is_under_cosmovisor.then_some("Cosmovisor").or(operator)
+        self.details.setup.is_under_cosmovisor.then_some("Cosmovisor").or(operator)
     }
 }
 

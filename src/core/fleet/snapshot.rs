@@ -408,6 +408,7 @@ fn target_facts(
         if syncing { values.peak(Signal::Head).map(|(_, at)| at) } else { values.last_rise(Signal::Head) };
     let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
     let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
+    let asks_for_keys = policy.escalation.r#move.is_some() || policy.escalation.resync.is_some();
     TargetFacts {
         pace,
         pod: target.pod.name.clone(),
@@ -432,8 +433,8 @@ fn target_facts(
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),
-        has_signed: (policy.escalation.r#move.is_some() || policy.escalation.resync.is_some())
-            && fleet.has_signed(&Key::of(policy), &target.pod),
+        has_signed: asks_for_keys && fleet.has_signed(&Key::of(policy), &target.pod),
+        possible_key: asks_for_keys.then(|| policy.explain_possible_key(&target.pod)).flatten(),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         bad_release: None,
         by_hand: false,

@@ -45,6 +45,9 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Move | Right::Resync | Right::Snapshots if target.facts.has_signed => {
             Some("it has shown a signing key".into())
         }
+        Right::Move | Right::Resync | Right::Snapshots if target.facts.possible_key.is_some() => {
+            target.facts.possible_key.clone()
+        }
         Right::Resync | Right::Snapshots if !pod.has_ordinal() => {
             Some("its successor would have another name".into())
         }

@@ -84,6 +84,9 @@ pub struct TargetFacts {
     /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_signed: bool,
+    /// Why it may have one that it has not shown. Only for the same policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub possible_key: Option<String>,
     /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,

@@ -78,6 +78,7 @@ pub fn facts() -> Given {
             health_before: 0,
             healthy_since: Mono(0),
             has_signed: false,
+            possible_key: None,
             logged_fault: None,
             bad_release: None,
             by_hand: false,
@@ -144,6 +145,8 @@ pub fn policy() -> Policy {
     let preset = preset(Family::CometBFT, Role::FullNode);
     Policy {
         volume: None,
+        disposable_volumes: Vec::new(),
+        without_keys: false,
         log_lines: Vec::new(),
         anomalies: mainstay_resources::policy::Anomalies::Notify,
         id: PolicyRef { namespace: "cosmos".into(), name: "rpc".into(), uid: "policy-1".into() },

@@ -62,6 +62,10 @@ pub struct Policy {
     /// The name of the volume that holds the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disposable_volumes: Vec<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_keys: bool,
     /// They only lead to the cause, which is recorded.
     #[serde(skip)]
     pub log_lines: Vec<OwnLine>,

@@ -80,6 +80,8 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         sources,
         rules,
         volume: spec.volume.clone(),
+        disposable_volumes: spec.disposable_volumes.clone(),
+        without_keys: spec.without_keys.unwrap_or_default(),
         log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
         anomalies: spec.anomalies.unwrap_or_default(),
         escalation,

@@ -120,6 +120,7 @@ pub(super) fn signing_key(facts: &Facts<'_>) -> Option<Blocked> {
          keep its signing state",
     )
     .filter(|_| facts.target.has_signed)
+    .or_else(|| Blocked::because(facts.target.possible_key.as_ref()?))
 }
 
 pub(super) fn resize_is_locked(facts: &Facts<'_>, step: Step) -> Option<Blocked> {

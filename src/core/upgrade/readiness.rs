@@ -106,7 +106,7 @@ fn find_outlook(
         Activation::Height(_) => None,
     };
     // Cosmovisor may get its next binary from an init container.
-    let copies_release = pod.details.is_under_cosmovisor
+    let copies_release = pod.details.setup.is_under_cosmovisor
         && network.images_of(&upgrade.name).any(|image| pod.images.iter().any(|own| own == image));
     let is_held_back = matches!(target.facts.plan_of(Step::Upgrade), Some(Plan::Waits(_)));
     let is_stuck = target.upgrade.stop.as_ref().is_some_and(|of| of.lasted > SWITCHED_WITHIN) && !is_held_back;

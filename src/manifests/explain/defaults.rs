@@ -23,6 +23,8 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         sources,
         rules,
         volume,
+        disposable_volumes,
+        without_keys,
         log_lines: _,
         anomalies,
         escalation,
@@ -61,6 +63,12 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     }
     if let Some(volume) = volume {
         spec["volume"] = json!(volume);
+    }
+    if !disposable_volumes.is_empty() {
+        spec["disposableVolumes"] = json!(disposable_volumes);
+    }
+    if *without_keys {
+        spec["withoutKeys"] = json!(true);
     }
     if !object.spec.log_lines.is_empty() {
         spec["logLines"] = json!(object.spec.log_lines);

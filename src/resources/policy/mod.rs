@@ -111,6 +111,15 @@ pub struct NodeHealthPolicySpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub volume: Option<String>,
+    /// Names of ephemeral volumes, such as an `emptyDir`, whose data a step may drop. No step removes a pod that has chain data or
+    /// slashing protection on another one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 1, max = 63)))]
+    pub disposable_volumes: Vec<String>,
+    /// States that settings which Mainstay cannot read, in a `ConfigMap`, a Secret or a file, do not make these pods sign, so that
+    /// `move` and `resync` may act. It does not count against a key that a pod shows. Default: false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub without_keys: Option<bool>,
     /// Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
     /// chart's `logs.enabled`, in the end of its log.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -1,65 +1,27 @@
-//! Reads [`PodDetails`]. Arguments are searched for a few words, and not kept: they may contain secrets.
+//! Reads [`PodDetails`].
 
-use mainstay_resources::{PREPARE_CONTAINER, PULL_CONTAINER, SIGNING, Size};
+use mainstay_resources::{PREPARE_CONTAINER, PULL_CONTAINER, ResyncReport, Size};
 use serde_json::Value;
 
 use super::raw;
 use crate::{
-    fleet::{ContainerView, PodDetails, PullState, pod_details::is_pull_failure},
+    fleet::{ContainerView, PodDetails, PullState, is_labelled_as_signer, pod_details::is_pull_failure},
     signal::{Server, text},
 };
 
-/// The label of the members of failover groups.
-const SIGNER: &str = "mainstay.dev/signer";
 /// Set by the admission controller of the `VerticalPodAutoscaler`.
 const AUTOSCALED: &str = "vpaUpdates";
-/// Arguments of processes that sign: Substrate, Ethereum's validator clients, Agave, CometBFT, and sequencers.
-const KEY_ARGUMENTS: [&str; 14] = [
-    "--validator",
-    "--collator",
-    "vc",
-    "validator_client",
-    "validator-client",
-    "--validators-dir",
-    "--validator-keys",
-    "--wallet-dir",
-    "--importkeystores",
-    "--vote-account",
-    "--priv_validator_laddr",
-    "--mine",
-    "--sequencer.enabled",
-    "--node.sequencer",
-];
-/// Parts of the paths at which signing keys are mounted.
-const KEY_PATHS: [&str; 3] = ["priv_validator_key", "validator-keypair", "validator_keys"];
-/// Flags, and the beginning of their value in an archive node.
-const ARCHIVE_ARGUMENTS: [(&str, &str); 6] = [
-    ("--gcmode", "archive"),
-    ("--pruning", "nothing"),
-    ("--pruning", "archive"),
-    ("--state-pruning", "archive"),
-    ("--prune.mode", "archive"),
-    ("--data-storage-mode", "archive"),
-];
 
 pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     let raw::Pod { metadata, spec, status } = pod;
     let sidecars = spec.init_containers.iter().filter(|container| container.restart_policy == "Always");
     let running = || spec.containers.iter().chain(sidecars.clone());
-    let arguments: Vec<String> = running().flat_map(words).collect();
-    let followed_by = |index: usize| arguments.get(index + 1).map_or("", String::as_str);
-    let has_key_argument = arguments
-        .iter()
-        .enumerate()
-        .any(|(at, word)| KEY_ARGUMENTS.contains(&&**word) && followed_by(at) != "false");
     let mounts = || running().flat_map(|container| &container.volume_mounts);
-    let mounts_key = mounts().any(|mount| KEY_PATHS.iter().any(|part| mount.path.contains(part)));
-    let is_archive = arguments.iter().enumerate().any(|(at, word)| {
-        ARCHIVE_ARGUMENTS.iter().any(|(flag, value)| word == flag && followed_by(at).starts_with(value))
-    });
     let writes_to = |volume: &raw::Volume| mounts().any(|mount| mount.name == volume.name && !mount.read_only);
     let tie_to_machine = if spec.node_selector.contains_key("kubernetes.io/hostname") {
         Some("its nodeSelector names the machine")
+    } else if spec.volumes.iter().any(|volume| volume.shared.is_some() && writes_to(volume)) {
+        Some("it writes to a volume that several machines can mount, and its former process may still run")
     } else {
         let is_local = spec.volumes.iter().any(|volume| volume.host_path.is_some() && writes_to(volume));
         is_local.then_some("it writes to a hostPath volume, which stays on the machine")
@@ -68,6 +30,8 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
         Some((volume.name.clone(), volume.persistent_volume_claim.as_ref()?.claim_name.clone()))
     };
     let prepared = status.init_container_statuses.iter().find(|of| of.name == PREPARE_CONTAINER);
+    let report: Option<Box<ResyncReport>> =
+        prepared.and_then(|init| serde_json::from_str(&init.state.terminated.as_ref()?.message).ok());
     let refusal = status.condition("PodResizePending").filter(|of| of.status == "True");
     let pulls = spec.ephemeral_containers.iter().filter(|container| container.name.starts_with(PULL_CONTAINER));
     // A collected list has room for four, and most pods have one or two.
@@ -76,19 +40,15 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     PodDetails {
         containers,
         claims: spec.volumes.iter().filter_map(claim).collect(),
-        shows_keys: has_key_argument
-            || mounts_key
-            || [SIGNER, SIGNING].iter().any(|label| metadata.labels.contains_key(*label)),
-        is_archive,
+        shows_keys: spec.setup.signing.is_some()
+            || report.as_ref().is_some_and(|report| report.signs.is_some())
+            || is_labelled_as_signer(&metadata.labels),
+        setup: spec.setup.clone(),
         tie_to_machine,
         is_autoscaled: metadata.annotations.contains_key(AUTOSCALED),
         resize_refusal: refusal.map(|of| text::line(text::first_chars(&of.message, 200))),
         prepares: spec.init_containers.iter().any(|container| container.name == PREPARE_CONTAINER),
-        resync_report: prepared.and_then(|of| serde_json::from_str(&of.state.terminated.as_ref()?.message).ok()),
-        is_under_cosmovisor: arguments
-            .iter()
-            .chain(running().map(|of| &of.image))
-            .any(|of| of.contains("cosmovisor")),
+        resync_report: report,
         pulls: pulls.map(|container| (container.image.clone(), pull_state(container, status))).collect(),
     }
 }
@@ -103,13 +63,6 @@ fn pull_state(container: &raw::Container, status: &raw::Status) -> PullState {
         Some("" | "ContainerCreating" | "PodInitializing") => PullState::Pulling,
         _ => PullState::Pulled,
     }
-}
-
-/// In lower case. Many charts start the node from a script, which is one argument.
-fn words(container: &raw::Container) -> impl Iterator<Item = String> {
-    let is_separator = |of: char| of.is_whitespace() || matches!(of, '=' | '"' | '\'' | '\\');
-    let words = container.command.iter().chain(&container.args).flat_map(move |text| text.split(is_separator));
-    words.filter(|word| !word.is_empty()).map(str::to_lowercase)
 }
 
 fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, de::IgnoredAny};
 
-use crate::fleet::Owner;
+use crate::{client::PodSetup, fleet::Owner};
 
 #[derive(Deserialize)]
 pub(super) struct Pod {
     #[serde(default)]
     pub metadata: Metadata,
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "read_spec")]
     pub spec: Spec,
     #[serde(default, deserialize_with = "or_default")]
     pub status: Status,
@@ -64,6 +64,8 @@ pub(super) struct Spec {
     pub node_selector: BTreeMap<String, String>,
     #[serde(deserialize_with = "or_default")]
     pub volumes: Vec<Volume>,
+    #[serde(skip)]
+    pub setup: PodSetup,
 }
 
 #[derive(Default, Deserialize)]
@@ -72,6 +74,16 @@ pub(super) struct Volume {
     pub name: String,
     pub persistent_volume_claim: Option<ClaimSource>,
     pub host_path: Option<IgnoredAny>,
+    /// A source that no attachment keeps a second machine from.
+    #[serde(
+        rename = "nfs",
+        alias = "cephfs",
+        alias = "glusterfs",
+        alias = "azureFile",
+        alias = "iscsi",
+        alias = "fc"
+    )]
+    pub shared: Option<IgnoredAny>,
 }
 
 #[derive(Default, Deserialize)]
@@ -84,8 +96,6 @@ pub(super) struct ClaimSource {
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Mount {
     pub name: String,
-    #[serde(rename = "mountPath")]
-    pub path: String,
     #[serde(deserialize_with = "or_default")]
     pub read_only: bool,
 }
@@ -122,10 +132,6 @@ pub(super) struct Container {
     pub image: String,
     #[serde(deserialize_with = "or_default")]
     pub name: String,
-    #[serde(deserialize_with = "or_default")]
-    pub command: Vec<String>,
-    #[serde(deserialize_with = "or_default")]
-    pub args: Vec<String>,
     #[serde(deserialize_with = "or_default")]
     pub volume_mounts: Vec<Mount>,
     #[serde(deserialize_with = "or_default")]
@@ -240,6 +246,12 @@ impl OwnerReference {
         let Self { kind, name, uid, controller } = self;
         (controller == Some(true) && kind != "Node").then_some(Owner { kind, name, uid })
     }
+}
+
+fn read_spec<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Spec, D::Error> {
+    let written = serde_json::Value::deserialize(deserializer)?;
+    let setup = PodSetup::read(&written);
+    Ok(Spec { setup, ..or_default(written).map_err(serde::de::Error::custom)? })
 }
 
 fn or_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>

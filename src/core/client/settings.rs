@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::slug;
+use super::{config_file, slug};
 
 /// After these words, the next one is the program.
 const BEFORE_A_PROGRAM: [&str; 14] =
@@ -19,16 +19,18 @@ enum Origin {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Setting {
-    /// As a slug.
+pub struct Setting {
+    /// As a slug. In a file, it begins with the sections or objects that it is in.
     pub name: String,
+    /// Where its last key begins in `name`.
+    key_at: usize,
     /// Empty for a flag without one.
     pub value: String,
     origin: Origin,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Settings {
+pub struct Settings {
     /// In lower case and without their folders.
     pub programs: Vec<String>,
     /// The words that follow a program, and are no flags or their values.
@@ -57,12 +59,16 @@ impl Settings {
                 let is_started = line.iter().any(|word| word.ends_with(name));
                 settings.read_command(&split_words(text), variables, is_started);
             } else {
-                settings.read_file(name, text);
+                settings.read_file(text);
+                // A file may be nothing but an address.
+                if text.contains("://") && !text.trim().contains([' ', '\n', '"']) {
+                    settings.add(name, text.trim(), Origin::File);
+                }
             }
         }
         for (name, value) in variables {
             settings.add(name, value, Origin::Variable);
-            if value.starts_with("--") {
+            if value.trim_start().starts_with("--") {
                 settings.read_command(&split_words(value), variables, false);
             }
         }
@@ -70,7 +76,7 @@ impl Settings {
     }
 
     fn add(&mut self, name: &str, value: &str, origin: Origin) {
-        self.all.push(Setting { name: slug(name), value: value.to_owned(), origin });
+        self.all.push(Setting { name: slug(name), key_at: 0, value: value.to_owned(), origin });
     }
 
     fn read_command(&mut self, words: &[String], variables: &BTreeMap<&str, &str>, has_programs: bool) {
@@ -91,8 +97,19 @@ impl Settings {
                 let (name, value) = word.split_once('=').unwrap_or((word, next.map_or("", String::as_str)));
                 self.add(&format!("{prefix}{name}"), &expand(value, variables), Origin::Flag);
                 (is_program, is_subcommand) = (false, false);
-            } else if word.starts_with('-') || word.contains('=') || !has_programs {
-                // An option of the shell, or a variable that is set for the program.
+            } else if let Some((name, value)) = word.split_once('=') {
+                if !follows_flag
+                    && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+                {
+                    self.add(name, &expand(value, variables), Origin::Variable);
+                }
+                // A script may collect its flags in a variable.
+                if let Some(flag) = value.trim_start_matches('(').strip_prefix("--") {
+                    let (name, value) = flag.split_once('=').unwrap_or((flag, ""));
+                    self.add(name, &expand(value, variables), Origin::Flag);
+                }
+            } else if word.starts_with('-') || !has_programs {
+                // An option of the shell.
             } else if is_program || (word.starts_with("./") && !follows_flag) {
                 self.programs.push(name.to_ascii_lowercase());
                 (is_program, is_subcommand) = (false, true);
@@ -102,29 +119,23 @@ impl Settings {
         }
     }
 
-    /// Reads the lines `name = value` of TOML and `name: value` of YAML and JSON. A section of TOML is part of the name.
-    fn read_file(&mut self, file: &str, text: &str) {
-        let (mut section, mut last) = ("", file);
-        for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#') && line.len() < 2048) {
-            if line.starts_with('[') {
-                section = line;
-            } else if let Some((name, value)) = line.split_once(['=', ':']) {
-                // An address alone on its line is an item of the list before it.
-                let (name, value) = if value.starts_with("//") { (last, line) } else { (name, value) };
-                last = name;
-                let value = value.split(" #").next().unwrap_or(value);
-                self.add(&format!("{section}-{name}"), value.trim_matches([' ', '"', '\'', ',']), Origin::File);
-            }
-        }
+    /// Adds the entries of a file in TOML, YAML or JSON.
+    pub fn read_file(&mut self, text: &str) {
+        config_file::read_entries(text, &mut |path, value| {
+            let name = slug(&path.join("-"));
+            // In a section of TOML, a key alone says too little.
+            let key = path.last().filter(|_| !path[0].starts_with('['));
+            let key_at = key.map_or(0, |key| name.len() - slug(key).len());
+            self.all.push(Setting { name, key_at, value: value.to_owned(), origin: Origin::File });
+        });
     }
 
-    /// The settings with one of these names, flags first. A variable may have a prefix.
+    /// The settings with one of these names, flags first. A variable may have a prefix, and a key may be in any object.
     pub fn find_all<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = &'a Setting> {
         self.all.iter().filter(|setting| {
-            let has_prefix = |name| setting.name.strip_suffix(name).is_some_and(|prefix| prefix.ends_with('-'));
-            names.iter().any(|name| {
-                setting.name == *name
-                    || (setting.origin == Origin::Variable && name.contains('-') && has_prefix(*name))
+            names.iter().any(|name| match setting.origin {
+                Origin::Variable => setting.has_full_name(name),
+                Origin::Flag | Origin::File => setting.name == *name || setting.name[setting.key_at..] == **name,
             })
         })
     }
@@ -137,10 +148,7 @@ impl Settings {
 
     /// The first one that is present and not switched off.
     pub fn find_enabled<'a>(&'a self, names: &'a [&str]) -> Option<&'a Setting> {
-        self.find_all(names).find(|setting| {
-            let is_off = ["false", "0", "no", "[]"].contains(&setting.value.to_ascii_lowercase().as_str());
-            !is_off && (setting.origin == Origin::Flag || !setting.value.is_empty())
-        })
+        self.find_all(names).find(|setting| setting.is_enabled())
     }
 
     pub fn has_any(&self, names: &[&str]) -> bool {
@@ -157,6 +165,29 @@ impl Settings {
 }
 
 impl Setting {
+    pub(super) fn is_flag(&self) -> bool {
+        self.origin == Origin::Flag
+    }
+
+    pub(super) fn is_in_file(&self) -> bool {
+        self.origin == Origin::File
+    }
+
+    pub(super) fn ends_with(&self, words: &str) -> bool {
+        self.name.strip_suffix(words).is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('-'))
+    }
+
+    /// A single word means too many things to be recognised after a prefix.
+    pub(super) fn has_full_name(&self, name: &str) -> bool {
+        self.name == name || (name.contains('-') && self.ends_with(name))
+    }
+
+    pub(super) fn is_enabled(&self) -> bool {
+        let is_off =
+            ["false", "0", "no", "off", "null", "[]"].iter().any(|off| self.value.eq_ignore_ascii_case(off));
+        !is_off && (self.is_flag() || !self.value.is_empty())
+    }
+
     /// Of `8545`, `:8545` and `tcp://0.0.0.0:8545`.
     pub fn port(&self) -> Option<u16> {
         self.value.rsplit(':').next()?.parse().ok().filter(|port| *port > 0)
@@ -167,7 +198,7 @@ impl Setting {
         match self.origin {
             Origin::Flag => format!("the flag {}", self.name),
             Origin::Variable => format!("the variable {}", self.name.replace('-', "_").to_ascii_uppercase()),
-            Origin::File => format!("{} in a ConfigMap", self.name),
+            Origin::File => format!("{} in its configuration", self.name),
         }
     }
 }

@@ -1,0 +1,35 @@
+//! What a pod may be although nothing shows it: settings that Mainstay cannot read may make it sign or keep an archive.
+
+use mainstay_resources::{Family, policy::Role};
+
+use super::PodView;
+use crate::{client::UnreadSettings, policy::Policy};
+
+impl Policy {
+    /// Why the pod may have a signing key that it has not shown.
+    pub fn explain_possible_key(&self, pod: &PodView) -> Option<String> {
+        // A CometBFT node shows its key in its answers, and two copies of a relayer or an oracle are not slashed.
+        let is_open = !self.without_keys
+            && self.family != Family::CometBFT
+            && matches!(self.role, Role::FullNode | Role::Sentry);
+        let unread = self.find_unread(pod).filter(|unread| unread.may_make_it_sign && is_open)?;
+        Some(format!(
+            "Mainstay cannot read {}, which may make it sign: if it does not, write withoutKeys: true in the policy",
+            unread.place
+        ))
+    }
+
+    /// Why the pod is an archive, or may be one.
+    pub fn explain_archive(&self, pod: &PodView) -> Option<String> {
+        let by_files = pod.details.resync_report.as_ref().and_then(|report| report.archive.as_ref());
+        if let Some(evidence) = pod.details.setup.archive.as_ref().or(by_files) {
+            return Some(format!("an archive node would lose its history ({evidence})"));
+        }
+        Some(format!("Mainstay cannot read {}, which may make it an archive node", self.find_unread(pod)?.place))
+    }
+
+    fn find_unread<'a>(&self, pod: &'a PodView) -> Option<&'a UnreadSettings> {
+        let node = self.node_container(pod)?;
+        pod.details.setup.unread.iter().find(|unread| unread.container == node.name)
+    }
+}
