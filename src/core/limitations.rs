@@ -16,7 +16,7 @@ use mainstay_resources::{
 
 use crate::{
     fleet::{DecisionContext, TargetSnapshot},
-    plan::{Guard, Place, PodFacts, Services, Step, all},
+    plan::{Guard, Place, PodFacts, Services, Step, all, guards_of},
     policy::{NetworkPlan, Policy, Rule, SourceKind, required_healthy},
     signal::{Mono, Signal},
     steps::Right,
@@ -213,12 +213,23 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
             &format!("it requires more healthy pods than the other {}", count - 1),
         );
     }
+    let removes = |step: &Step| *step != Step::Restart && guards_of(*step).contains(&Guard::EphemeralData);
+    if let Some((pod, data)) =
+        targets.iter().find_map(|target| Some((&target.facts.pod, target.facts.ephemeral_data.as_ref()?)))
+    {
+        let steps: Vec<_> = policy.escalation.steps().filter(removes).map(Step::name).collect();
+        if !steps.is_empty() {
+            add(Guarded, "spec.remediation", &format!("no {} of {pod}: {}", steps.join(" or "), data.loss));
+        }
+    }
     // Pods that the guards cannot tell apart are asked about once.
     let mut kinds = BTreeMap::<_, Vec<&TargetSnapshot>>::new();
     for target in targets {
         let PodFacts::Present(pod) = &target.live.pod else { continue };
         let takes_part = pod.rotation.place != Place::Nowhere;
-        let kind = (pod.ignored, pod.controlled, pod.host_network, takes_part, pod.grace, &target.facts.rivals);
+        let restart = target.facts.ephemeral_data.as_ref().map(|data| (&data.loss, &data.container));
+        let kind =
+            (restart, pod.ignored, pod.controlled, pod.host_network, takes_part, pod.grace, &target.facts.rivals);
         kinds.entry(kind).or_default().push(target);
     }
     for (reason, step) in [(Guarded, Step::Restart), (NoRerouting, Step::Reroute)] {
@@ -252,7 +263,14 @@ fn standing_obstacle(
         if pod.grace.saturating_mul(1000) >= policy.escalation.restart?.within {
             return Some(format!("restart.within must be longer than the pod's grace period of {} s", pod.grace));
         }
-        &[Guard::OldSchema, Guard::Conflict, Guard::Outranked, Guard::Approval, Guard::NeverTouched]
+        &[
+            Guard::OldSchema,
+            Guard::Conflict,
+            Guard::Outranked,
+            Guard::Approval,
+            Guard::NeverTouched,
+            Guard::EphemeralData,
+        ]
     } else {
         // The requests of a single pod have nowhere else to go.
         policy.escalation.reroute.filter(|_| cluster.decisions.snapshot().targets.len() > 1)?;

@@ -112,6 +112,9 @@ pub const ALERT_ENDED: &str = "mainstay.dev/alert-ended";
 /// Annotation on a `NodeRemediation` whose old volume is no longer kept: time at which it got its reclaim policy back.
 pub const OLD_VOLUME_RELEASED: &str = "mainstay.dev/old-volume-released";
 
+/// Annotation on a pod whose containers Mainstay has restarted alone: their images before and after, as JSON.
+pub const PINNED_IMAGES: &str = "mainstay.dev/pinned-images";
+
 /// Label of a `Network` with the name of the shard that manages it, and of the operator's pods in that shard.
 pub const SHARD: &str = "mainstay.dev/shard";
 

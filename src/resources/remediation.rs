@@ -160,6 +160,10 @@ pub struct RotationAction {
 pub struct RestartAction {
     /// How the pod is removed.
     pub method: RestartMethod,
+    /// The container that is restarted instead, because the pod has data that would end with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 63))]
+    pub container: Option<String>,
     /// Time from the removal of the pod to a healthy target.
     pub within: Duration,
     /// How long the new pod must be healthy without interruption.

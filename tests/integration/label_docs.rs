@@ -124,6 +124,12 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "the operator",
                 "the uid of the policy that last changed its rotation",
             ],
+            [
+                "pinned-images",
+                "annotation of a pod",
+                "the operator",
+                "the images of containers that were [restarted alone](data.md#restart-only-the-container), before and after",
+            ],
             ["rotated-at", "annotation of a pod", "the operator", "when that was (Unix milliseconds)"],
             [
                 "serving-since",

@@ -72,6 +72,20 @@ pub fn load(folder: &StateDir, state: &State, tar: &Path) -> Result<()> {
             tar.display(),
             node::name(n)
         ))?;
+        add_digests(folder, n)?;
+    }
+    Ok(())
+}
+
+/// Names each image by its digest too, as the pull from a registry does.
+fn add_digests(folder: &StateDir, n: u32) -> Result<()> {
+    let images = output(ctr(folder, n)?.args(["images", "list"]))?;
+    for line in images.lines().skip(1).filter(|line| !line.starts_with("sha256:") && !line.contains('@')) {
+        let [name, _, digest, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { continue };
+        let pinned = format!("{}@{digest}", name.rsplit_once(':').map_or(name, |(repository, _)| repository));
+        if !images.contains(&pinned) {
+            output(ctr(folder, n)?.args(["images", "tag", "--force", name, &pinned]))?;
+        }
     }
     Ok(())
 }

@@ -81,5 +81,5 @@ fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot
     let step = Step::of(&only.spec.action);
     only.phase() == Phase::Verifying
         && (step.changes_the_image()
-            || step.spec().replaces_the_pod && (only.spec.target.uid != target.facts.uid || step == Step::Resync))
+            || step.spec().replaces_the_pod && (target.pod.has_started_since(only) || step == Step::Resync))
 }

@@ -56,7 +56,7 @@ pub struct PodView {
     pub grace: u64,
     /// When the kubelet accepted it, by the node's clock, which is expected to be close to that of the API server.
     pub started: Option<Server>,
-    /// When the oldest of its running containers started, init containers aside.
+    /// When the oldest of its running containers started, init containers aside; or the one that Mainstay has restarted alone.
     pub running_since: Option<Server>,
     /// Whether the kubelet reports it ready, or would without Mainstay's own gate: otherwise a rule on `ready` would keep a
     /// pod out of rotation for ever.

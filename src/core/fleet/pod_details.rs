@@ -1,6 +1,6 @@
 //! What the steps `grow`, `memory`, `move`, `resync` and `upgrade` need to know of a pod.
 
-use mainstay_resources::{ResyncReport, Size};
+use mainstay_resources::{NodeRemediation, ResyncReport, Size};
 
 use super::PodView;
 use crate::{client::PodSetup, policy::Policy, signal::Server};
@@ -48,6 +48,8 @@ pub struct ContainerView {
     pub image: String,
     /// What it runs or last ran according to its status: with the digest, if the runtime reports one. Empty without a status.
     pub running_image: String,
+    /// The remediation (uid) that has last restarted it alone.
+    pub restarted_by: Option<String>,
     /// Whether it is an init container that keeps running.
     pub is_sidecar: bool,
     pub ports: Vec<u16>,
@@ -82,9 +84,24 @@ impl PodView {
 
     /// What upgrades the pod, if that is not its owner or Mainstay. Another operator would undo a change of its image.
     pub fn find_upgrade_manager(&self) -> Option<&str> {
+        self.details.setup.is_under_cosmovisor.then_some("Cosmovisor").or_else(|| self.find_other_operator())
+    }
+
+    /// The kind of its owner, if that is none of Kubernetes' own.
+    pub fn find_other_operator(&self) -> Option<&str> {
         let kind = self.owner.as_ref().map(|owner| owner.kind.as_str());
-        let operator = kind.filter(|kind| !matches!(*kind, "StatefulSet" | "ReplicaSet" | "DaemonSet"));
-        self.details.setup.is_under_cosmovisor.then_some("Cosmovisor").or(operator)
+        kind.filter(|kind| !matches!(*kind, "StatefulSet" | "ReplicaSet" | "DaemonSet"))
+    }
+
+    /// Whether this remediation (uid) has restarted one of its containers.
+    pub fn was_restarted_by(&self, remediation: &str) -> bool {
+        self.details.containers.iter().any(|container| container.restarted_by.as_deref() == Some(remediation))
+    }
+
+    /// For a pod of the remediation's replica: whether it has another process than the one that the step was taken for.
+    pub fn has_started_since(&self, entry: &NodeRemediation) -> bool {
+        self.uid != entry.spec.target.uid
+            || entry.metadata.uid.as_ref().is_some_and(|uid| self.was_restarted_by(uid))
     }
 }
 

@@ -157,6 +157,9 @@ impl Fleet {
         if !entry.targets.contains_key(&pod.uid) {
             return RolloutState::Waits(format!("{} goes first", pod.name));
         }
+        if let Some(loss) = entry.policy.explain_data_loss(pod) {
+            return RolloutState::Stopped(format!("{} is next, and {loss}", pod.name));
+        }
         let image = entry.policy.node_container(pod).and_then(|container| images.get(&container.name));
         RolloutState::Next {
             uid: pod.uid.clone(),

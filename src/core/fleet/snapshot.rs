@@ -435,6 +435,7 @@ fn target_facts(
         health_before: health.map_or(0, |health| health.until.since(health.since)),
         has_signed: asks_for_keys && fleet.has_signed(&Key::of(policy), &target.pod),
         possible_key: asks_for_keys.then(|| policy.explain_possible_key(&target.pod)).flatten(),
+        ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         bad_release: None,
         by_hand: false,

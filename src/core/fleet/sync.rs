@@ -138,6 +138,15 @@ impl Fleet {
                 former_releases.note(policy, gone, now);
             }
             targets.retain(|uid, _| uids.contains(uid.as_str()));
+            // The new process has to show by itself that it works, as that of a new pod does.
+            for pod in mine.iter().filter(|pod| !pod.details.setup.ephemeral_volumes.is_empty()) {
+                let find_restart = |pod: &PodView| policy.node_container(pod)?.restarted_by.clone();
+                if let Some(restart) = find_restart(pod)
+                    && targets.get(&pod.uid).is_some_and(|known| find_restart(&known.pod) != Some(restart))
+                {
+                    targets.remove(&pod.uid);
+                }
+            }
             former_releases.forget_old(now);
             entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
             // Its copies share the rules.

@@ -33,3 +33,41 @@ impl Policy {
         pod.details.setup.unread.iter().find(|unread| unread.container == node.name)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{
+        fleet::{Fleet, Key, testing},
+        plan::{Guard, Step, all, testing::facts},
+        signal::{Mono, Server},
+    };
+
+    fn is_move_refused(container: &Value, without_keys: bool) -> bool {
+        let spec = json!({"remediation": {"move": {}}, "withoutKeys": without_keys});
+        let policy = testing::policy("p", Family::EthereumExecution, &spec);
+        let read: PodView = serde_json::from_value(json!({"spec": {"containers": [container]}})).unwrap();
+        let pod = PodView { details: read.details, ..(*testing::pod("n", "u", "x")).clone() };
+        let (mut fleet, network) = (Fleet::default(), testing::network("net", "EthereumExecution", &["n"]));
+        fleet.sync(vec![network], vec![policy.clone()], &[pod.into()], Mono(0), Mono(0));
+        let mut given = facts();
+        given.target = fleet.snapshot(&Key::of(&policy), Mono(0), Server(0)).unwrap().targets.remove(0).facts;
+        all(&given.as_facts(), Step::Move)
+            .iter()
+            .any(|result| result.guard == Guard::SigningKey && result.held.is_some())
+    }
+
+    #[test]
+    fn owner_can_end_a_doubt_but_not_overrule_a_setting() {
+        for (container, expected) in [
+            (json!({"env": [{"name": "OP_NODE_SEQUENCER_ENABLED", "value": "true"}]}), [true, true]),
+            (json!({"args": ["--miner-enabled"]}), [true, true]),
+            (json!({"envFrom": [{"configMapRef": {"name": "op-node"}}]}), [true, false]),
+            (json!({"image": "ethereum/client-go:v1", "args": ["--config", "/a.toml"]}), [false, false]),
+        ] {
+            assert_eq!([false, true].map(|stated| is_move_refused(&container, stated)), expected, "{container}");
+        }
+    }
+}

@@ -55,6 +55,6 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Memory => has_no_limit().then(|| "it has no such container with a memory limit".into()),
         Right::Move => explain_tie(pod).map(Into::into),
         Right::Resync => (!pod.details.prepares).then(|| format!("it has no init container {PREPARE_CONTAINER}")),
-        Right::Logs | Right::Upgrade => None,
+        Right::Logs | Right::Upgrade | Right::ContainerRestart => None,
     }
 }

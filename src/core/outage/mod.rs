@@ -454,6 +454,8 @@ fn cannot_pass_in_time(refusal: &Refusal, cause: Cause, deadline: Mono) -> bool 
         | Guard::Precondition
         | Guard::Standby
         | Guard::Exhausted => true,
+        // Behind another guard, such as that of a sync, the pod may need no step at all.
+        Guard::EphemeralData => refusal.guard == guard,
         // A machine may come back, while a cordon stays.
         Guard::NodeUnfit => !matches!(cause, Cause::MachineLost | Cause::Starting),
         Guard::Window | Guard::Cooldown | Guard::Budget | Guard::Storm => {

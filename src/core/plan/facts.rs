@@ -9,6 +9,7 @@ use super::{
     ledger::budget::Spending,
 };
 use crate::{
+    fleet::EphemeralData,
     health::{Finding, TargetHealth},
     outage::OutageFacts,
     policy::{NetworkPlan, Policy},
@@ -87,6 +88,9 @@ pub struct TargetFacts {
     /// Why it may have one that it has not shown. Only for the same policies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_key: Option<String>,
+    /// What a removal of the pod would drop without the consent of its policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ephemeral_data: Option<Box<EphemeralData>>,
     /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,

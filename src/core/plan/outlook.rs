@@ -15,7 +15,9 @@ impl Outlook {
         let (record, escalation) = (current_record(facts), &facts.policy.escalation);
         let can_help = |step: &Step| {
             let results = all(facts, *step);
-            !results.iter().any(|of| of.held.is_some() && matches!(of.guard, Guard::Exhausted | Guard::Cause))
+            !results.iter().any(|of| {
+                of.held.is_some() && matches!(of.guard, Guard::Exhausted | Guard::Cause | Guard::EphemeralData)
+            })
         };
         let mut steps: Vec<_> = facts.target.triggers.iter().map(|trigger| trigger.step).collect();
         let mut escalating: Vec<_> = next_steps(facts).into_iter().filter(|step| !steps.contains(step)).collect();

@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             healthy_since: Mono(0),
             has_signed: false,
             possible_key: None,
+            ephemeral_data: None,
             logged_fault: None,
             bad_release: None,
             by_hand: false,

@@ -71,11 +71,15 @@ pub fn entry(
         Some(Plan::Ready(action)) => Some(Action::clone(action)),
         _ => None,
     };
+    let mut action = planned.or_else(|| action(policy, proposal.step, &facts.slot, about)).unwrap_or_else(page);
+    if let Some((restart, data)) = action.restart.as_mut().zip(facts.ephemeral_data.as_ref()) {
+        restart.container = data.container.clone().ok();
+    }
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
         target: TargetIdentity { slot: facts.slot.clone(), pod: facts.pod.clone(), uid: facts.uid.clone() },
-        action: planned.or_else(|| action(policy, proposal.step, &facts.slot, about)).unwrap_or_else(page),
+        action,
         attempt,
         breach_at: server_of(breach),
         detected_at: server_of(if is_triggered { now.mono } else { health.since }),

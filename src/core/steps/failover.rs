@@ -110,7 +110,10 @@ fn find_failing_signer(situation: &Situation<'_>) -> Vec<Due> {
 pub(super) fn find_former_signer(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
     let signer =
         situation.snapshot.group.as_ref()?.signer.as_ref().filter(|signer| **signer != target.facts.uid)?;
-    let is_recent = |at: i64| situation.now.server.since(Server(at)) < RESTART_WITHIN;
+    let restarted = target.pod.details.containers.iter().filter(|container| container.restarted_by.is_some());
+    let restarted_at = restarted.filter_map(|container| container.running_since).max();
+    let is_recent =
+        |at: i64| situation.now.server.since(Server(at)) < RESTART_WITHIN && restarted_at < Some(Server(at));
     let mut own = situation.journal.iter().filter(|entry| entry.spec.target.uid == target.facts.uid);
     own.any(|entry| {
         entry.spec.action.failover.is_some()

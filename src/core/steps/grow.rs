@@ -174,6 +174,9 @@ fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapsh
 pub(super) fn find_pending_file_system(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
     let claim = situation.inspected(target, |inspection| &inspection.claim).ok()?;
     let since = claim.file_system_pending_since.filter(|_| is_under_way(situation, target))?;
-    let is_due = situation.now.server.since(since) >= ONLINE_WITHIN && target.pod.created < Some(since);
+    // The restart of a container alone unmounts nothing.
+    let is_due = target.facts.ephemeral_data.is_none()
+        && situation.now.server.since(since) >= ONLINE_WITHIN
+        && target.pod.created < Some(since);
     is_due.then(|| format!("the file system of claim {} grows only when a new pod mounts it", claim.name))
 }

@@ -52,6 +52,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         EXEMPT
     },
     checks: &[
+        (Guard::EphemeralData, checks::ephemeral_data),
         (Guard::Moved, |facts| {
             let is_stuck = matches!(&facts.live.pod, PodFacts::Present(pod) if pod.uid == facts.target.uid);
             checks::moved(facts).filter(|_| !is_stuck)

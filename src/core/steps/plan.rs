@@ -26,6 +26,7 @@ pub enum Right {
     Resync,
     Snapshots,
     Upgrade,
+    ContainerRestart,
 }
 
 /// What a due step would do, or why it does not.
@@ -54,8 +55,16 @@ pub(super) fn impossible<T>(why: impl Into<String>) -> Result<T, Obstacle> {
 }
 
 impl Right {
-    pub const ALL: [Self; 7] =
-        [Self::Logs, Self::Grow, Self::Memory, Self::Move, Self::Resync, Self::Snapshots, Self::Upgrade];
+    pub const ALL: [Self; 8] = [
+        Self::Logs,
+        Self::Grow,
+        Self::Memory,
+        Self::Move,
+        Self::Resync,
+        Self::Snapshots,
+        Self::Upgrade,
+        Self::ContainerRestart,
+    ];
 
     /// As `--granted` has it.
     pub const fn name(self) -> &'static str {
@@ -67,6 +76,7 @@ impl Right {
             Self::Resync => "resync",
             Self::Snapshots => "snapshots",
             Self::Upgrade => "upgrade",
+            Self::ContainerRestart => "containerRestart",
         }
     }
 

@@ -1,4 +1,5 @@
-//! `restart` removes a pod, so that its controller recreates it.
+//! `restart` removes a pod, so that its controller recreates it. If data would end with the pod, it restarts only the
+//! container.
 
 use mainstay_resources::{Action, Duration, RestartAction, SeatStep};
 use serde_json::{Value, json};
@@ -6,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Step, StepLimits, StepSpec, Timing, Words, failover, grow};
 use crate::{
     fleet::TargetSnapshot,
-    plan::{Guard, escalation, guards::trial},
+    plan::{Blocked, Guard, escalation, guards::trial},
     policy::{Escalation, RestartStep, words::duration},
 };
 
@@ -18,10 +19,14 @@ pub(super) const SPEC: StepSpec = StepSpec {
         to_do: "Restart",
         done: "restarted",
         letter: "R",
-        accepted: "the removal was accepted; waiting for a healthy replacement",
+        accepted: "the restart was accepted; waiting for a healthy replacement",
     },
     lock: Some(SeatStep::Restart),
     checks: &[
+        (Guard::EphemeralData, |facts| {
+            let data = facts.target.ephemeral_data.as_ref()?;
+            Blocked::because(format!("{}; {}", data.loss, data.container.as_ref().err()?))
+        }),
         (Guard::TelemetryLost, trial::telemetry_lost),
         (Guard::NetworkStalled, trial::network_stalled),
         (Guard::Exhausted, escalation::restarts_exhausted),
@@ -36,7 +41,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     gives_way: |guard, next| {
         guard == Guard::Exhausted
             || (next.spec().moves_the_work && escalation::is_a_detour(Step::Restart, guard))
-            || (matches!(guard, Guard::Cause | Guard::CrashLoop) && next != Step::Page)
+            || (matches!(guard, Guard::Cause | Guard::CrashLoop | Guard::EphemeralData) && next != Step::Page)
     },
     trigger: Some(|situation| {
         let is_due = |target: &&TargetSnapshot| !target.pod.terminating && !target.facts.health.quarantined();
@@ -50,14 +55,20 @@ pub(super) const SPEC: StepSpec = StepSpec {
     action: |policy, _, _| {
         let RestartStep { method, within, .. } = policy.escalation.restart?;
         let (within, clear) = (Duration::from_millis(within), Duration::from_millis(policy.clear_for()));
-        Some(Action { restart: Some(RestartAction { method, within, clear }), ..Action::default() })
+        Some(Action {
+            restart: Some(RestartAction { method, container: None, within, clear }),
+            ..Action::default()
+        })
     },
     timing: |action| {
         action.restart.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
     },
     describe: |action| {
-        let RestartAction { method, within, .. } = action.restart.as_ref()?;
-        Some(format!("by {method:?}, healthy again within {within}"))
+        let RestartAction { method, container, within, .. } = action.restart.as_ref()?;
+        let how = container
+            .as_ref()
+            .map_or_else(|| format!("by {method:?}"), |name| format!("only the container {name}"));
+        Some(format!("{how}, healthy again within {within}"))
     },
     write_settings,
     ..StepSpec::BASE

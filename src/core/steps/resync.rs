@@ -64,6 +64,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::Rollout, |facts| {
             checks::rollout(facts).filter(|_| !matches!(facts.live.workload, WorkloadFacts::Updated(_)))
         }),
+        (Guard::EphemeralData, checks::ephemeral_data),
         (Guard::SigningKey, plan::signing_key),
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Resync)),
         (Guard::Starting, start::pod_is_pending),

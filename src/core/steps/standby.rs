@@ -51,6 +51,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         &[Rollout, NodeUnfit, CrashLoop, Cause, Correlated, HeavyBlock, Progress, Duty, Rerouted, MinHealthy]
     },
     checks: &[
+        (Guard::EphemeralData, checks::ephemeral_data),
         (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),
         (Guard::WarmUp, |facts| start::pod_warms_up(facts).filter(|_| !is_triggered(facts))),
         (Guard::Starting, starts_in_time),

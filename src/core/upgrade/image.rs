@@ -1,7 +1,7 @@
 //! The names of container images.
 
 /// The name and the tag, without the digest.
-fn split(image: &str) -> (&str, &str) {
+pub(crate) fn split(image: &str) -> (&str, &str) {
     let tagged = image.split('@').next().unwrap_or(image);
     // A colon before the last slash belongs to the port of a registry.
     tagged.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((tagged, ""))

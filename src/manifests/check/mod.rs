@@ -1,5 +1,6 @@
 //! Finds what the API server or the operator process would refuse, without a cluster.
 
+mod ephemeral_data;
 mod object;
 mod shared_keys;
 mod warnings;
@@ -64,10 +65,12 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
     static KINDS: std::sync::LazyLock<Kinds> = std::sync::LazyLock::new(Kinds::new);
     let mut findings = Vec::new();
     let mut objects: Vec<Object> = Vec::new();
+    let mut pods = Vec::new();
     for (file, text) in files {
         let (documents, error) = documents(text);
         let (mut others, before) = (BTreeSet::new(), objects.len());
         for document in documents {
+            pods.extend(ephemeral_data::read_pod(&document.value));
             match Object::new(file, document) {
                 Ok(object) => objects.push(object),
                 Err(kind) => drop(others.insert(kind)),
@@ -107,6 +110,7 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
     }
     findings.extend(shared_keys::find(&objects));
     findings.extend(warnings::find(&objects));
+    findings.extend(ephemeral_data::find(&objects, &pods));
     let order = |finding: &Finding| files.iter().position(|(name, _)| *name == finding.file);
     findings.sort_by_key(|finding| (order(finding), finding.line, finding.weight));
     Report { objects: objects.len(), findings }

@@ -1,8 +1,13 @@
 //! Changes the images of a pod, and has its kubelet pull one ahead.
 
 use kube::{Client, api::Patch};
-use mainstay_core::encoding::to_hex;
-use mainstay_resources::{ImageAction, PULL_CONTAINER, TargetIdentity};
+use mainstay_core::{
+    client::text,
+    encoding::to_hex,
+    fleet::{PinnedImage, PinnedImages, PodView, respell_image},
+};
+use mainstay_resources::{ImageAction, PINNED_IMAGES, PULL_CONTAINER, TargetIdentity};
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -33,10 +38,13 @@ pub async fn switch_image(
         Err(outcome) => return outcome,
     };
     let (mut spec, mut has_new_image) = (serde_json::Map::new(), false);
+    let pins = read_pins(&pod);
+    let has =
+        |container: &Value, image: &str| pins.unpin(text(&container["name"]), text(&container["image"])) == image;
     for list in ["containers", "initContainers"] {
         let containers = || items(&pod["spec"][list]);
-        has_new_image |= containers().any(|container| container["image"] == action.to);
-        let old = containers().filter(|container| container["image"] == action.from);
+        has_new_image |= containers().any(|container| has(container, &action.to));
+        let old = containers().filter(|container| has(container, &action.from));
         let changes: Vec<_> =
             old.map(|container| json!({"name": container["name"], "image": action.to})).collect();
         spec.extend((!changes.is_empty()).then(|| (list.to_owned(), changes.into())));
@@ -51,6 +59,61 @@ pub async fn switch_image(
     let change = json!({"metadata": {"resourceVersion": pod["metadata"]["resourceVersion"]}, "spec": spec});
     let request = collection(namespace, "pods").patch(&target.pod, &patching(MANAGER), &Patch::Strategic(change));
     objects::send(actuator, Verb::Write, request).await
+}
+
+fn read_pins(pod: &Value) -> PinnedImages {
+    PinnedImages::parse(pod["metadata"]["annotations"][PINNED_IMAGES].as_str())
+}
+
+#[derive(Debug)]
+pub struct ContainerRestart<'a> {
+    pub namespace: &'a str,
+    pub target: &'a TargetIdentity,
+    /// That of the pod which the guards have seen.
+    pub resource_version: &'a str,
+    pub container: &'a str,
+    /// Its uid.
+    pub remediation: &'a str,
+    /// Whether it waits until the disruption budgets would allow an eviction.
+    pub respects_budgets: bool,
+}
+
+/// Pins the image to the digest that it runs. The same write records the remediation, so that a repetition changes nothing.
+pub async fn restart_container(actuator: &Client, restart: &ContainerRestart<'_>) -> Outcome {
+    let ContainerRestart { namespace, target, resource_version, container, remediation, respects_budgets } =
+        *restart;
+    let pod = match read_target(actuator, namespace, target).await {
+        Ok(pod) => pod,
+        Err(outcome) => return outcome,
+    };
+    let mut pins = read_pins(&pod);
+    if pins.0.get(container).is_some_and(|pin| pin.remediation == remediation) {
+        return Outcome::Done;
+    }
+    let [spec, status] = [&pod["spec"]["containers"], &pod["status"]["containerStatuses"]]
+        .map(|list| items(list).find(|entry| entry["name"] == container).unwrap_or(&Value::Null));
+    let current = text(&spec["image"]);
+    let (Some(pinned), Ok(view)) = (respell_image(current, text(&status["imageID"])), PodView::deserialize(&pod))
+    else {
+        return Outcome::Refused(format!("the kubelet reports no digest for the container {container}"));
+    };
+    let allowed = if respects_budgets { super::try_eviction(actuator, &view).await } else { Outcome::Done };
+    if allowed != Outcome::Done {
+        return allowed;
+    }
+    let spec = json!({"containers": [{"name": container, "image": pinned}]});
+    let (original, restarts) =
+        (pins.unpin(container, current).to_owned(), status["restartCount"].as_u64().unwrap_or(0));
+    pins.0.insert(container.into(), PinnedImage { original, pinned, remediation: remediation.into(), restarts });
+    let metadata =
+        json!({"resourceVersion": resource_version, "annotations": {PINNED_IMAGES: json!(pins).to_string()}});
+    let change = Patch::Strategic(json!({"metadata": metadata, "spec": spec}));
+    objects::send(
+        actuator,
+        Verb::Write,
+        collection(namespace, "pods").patch(&target.pod, &patching(MANAGER), &change),
+    )
+    .await
 }
 
 /// An ephemeral container is pulled on the pod's machine with the pod's credentials, and keeps the kubelet from collecting

@@ -50,7 +50,7 @@ pub mod watch;
 
 pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_claim_template};
 pub use failover::{Given, GroupRef, OrderState, order_failover, read_order};
-pub use images::{pull_image, switch_image};
+pub use images::{ContainerRestart, pull_image, restart_container, switch_image};
 pub use job::{JobOrder, JobState, Purpose, read_cron_job, read_job, run_job};
 pub use logs::{read_log, read_termination_message};
 pub use outage::{read_machine, read_machine_loss, read_pod_is_wanted};

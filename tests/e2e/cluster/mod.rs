@@ -6,6 +6,7 @@ mod beside_readiness_probe;
 mod chart_lifecycle;
 mod discover;
 mod dist;
+mod ephemeral_data;
 mod failover;
 mod jobs;
 mod permissions;

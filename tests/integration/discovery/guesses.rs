@@ -272,3 +272,58 @@ fn text_of_manifests_stays_text_and_secrets_are_not_printed() {
         "{printed}"
     );
 }
+
+/// A node with this volume at `/data`.
+fn with_volume(script: &str, port: u16, mut volume: Value) -> Value {
+    let mut node = stateful_set("rpc", &json!([container("own", script, &[("rpc", port)])]));
+    let spec = &mut node["spec"]["template"]["spec"];
+    volume["name"] = "storage".into();
+    spec["volumes"] = json!([volume]);
+    spec["containers"][0]["volumeMounts"] = json!([{"name": "storage", "mountPath": "/data"}]);
+    node
+}
+
+#[test]
+fn only_a_full_node_that_fetches_its_data_may_lose_them_and_check_names_the_others() {
+    for (script, port, is_disposable) in [
+        ("geth --datadir /data", 8545, false),
+        ("curl -o /data/genesis.json $URL; geth --datadir /data", 8545, false),
+        ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data", 8545, true),
+        ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data --gcmode archive", 8545, false),
+        ("teku --data-path /data --checkpoint-sync-url $URL", 5051, true),
+        ("teku --data-path /data --checkpoint-sync-url $URL --validator-keys a:b", 5051, false),
+    ] {
+        let manifest = with_volume(script, port, json!({"emptyDir": {}})).to_string();
+        let (proposal, warning) = (guess(&manifest), "would lose the emptyDir storage");
+        let consent = &proposal.to_list()["items"][1]["spec"]["disposableVolumes"];
+        assert_eq!(*consent == json!(["storage"]), is_disposable, "{script}");
+        let files = [("policies".to_owned(), proposal.format_yaml()), ("chart".to_owned(), manifest)];
+        let report = mainstay_manifests::check::check(&files, None);
+        assert_eq!(report.errors(), 0, "{report}");
+        for printed in [proposal.format_yaml(), proposal.format_table(), report.to_string()] {
+            assert_eq!(printed.contains(warning), !is_disposable, "{script}: {printed}");
+        }
+    }
+}
+
+#[test]
+fn nested_settings_a_secret_and_a_remote_signer_make_a_validator() {
+    let nitro = with_volume("nitro --conf.file /data/a.json", 8547, json!({"configMap": {"name": "a"}}));
+    for (sequences, role) in [(true, "Validator"), (false, "FullNode")] {
+        let file = json!({"chain": {"id": 7}, "parent-chain": {"id": 1}, "node": {"sequencer": sequences}});
+        let settings =
+            json!({"kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"a.json": file.to_string()}});
+        assert_eq!(
+            summarise(&guess(&join(&[nitro.clone(), settings]))),
+            [format!("rpc EthereumExecution 7 {role} execution:rpc")]
+        );
+    }
+    let teku = [with_volume("teku --config-file /data/a.yaml", 5051, json!({"secret": {}}))];
+    let dialled = [
+        stateful_set("rpc", &json!([container("own", "gaiad start", &[("rpc", 26657)])])),
+        stateful_set("signer", &json!([container("a/horcrux", "horcrux start --node tcp://rpc:1234", &[])])),
+    ];
+    for objects in [&teku[..], &dialled] {
+        assert_eq!(summarise(&guess(&join(objects)))[0].split(' ').nth(3), Some("Validator"));
+    }
+}

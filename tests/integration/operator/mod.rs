@@ -5,6 +5,7 @@ mod api_faults;
 mod approvals;
 mod catching_up;
 mod edits;
+mod ephemeral_data;
 mod escalation;
 mod fleet_hour;
 mod former_signer;

@@ -68,6 +68,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::Rerouted => Test("a_re_routed_target_has_time_to_recover_before_a_restart"),
         Guard::Rotation => Test("the_last_pod_of_a_service_is_restarted_instead"),
         Guard::SigningKey => Test("a_pod_that_has_shown_voting_power_is_neither_moved_nor_resynced"),
+        Guard::EphemeralData => Test("pod_with_data_on_an_empty_dir_is_paged_and_removed_only_with_consent"),
         Guard::Precondition => Test("a_volume_at_its_largest_size_is_paged"),
         Guard::Failover => Test("an_alert_is_sent_once_when_a_failover_cannot_help"),
         Guard::Standby => Test("manifests_that_are_applied_again_stop_the_failover_and_are_paged"),

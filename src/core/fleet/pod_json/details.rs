@@ -77,6 +77,7 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
         running_image: own
             .map(|own| if own.image_id.is_empty() { own.image.clone() } else { own.image_id.clone() })
             .unwrap_or_default(),
+        restarted_by: own.and_then(|own| own.restarted_by.clone()),
         is_sidecar: container.restart_policy == "Always",
         ports: container.ports.iter().map(|port| port.number).take(super::MOST_PORTS).collect(),
         memory_limit: size(&container.resources.limits.memory),

@@ -2,11 +2,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use mainstay_resources::{IGNORE, IN_ROTATION, ROTATED_AT, ROTATED_BY, SERVING_SINCE, SERVING_UNTIL};
+use mainstay_resources::{
+    IGNORE, IN_ROTATION, PINNED_IMAGES, ROTATED_AT, ROTATED_BY, SERVING_SINCE, SERVING_UNTIL,
+};
 use serde::{Deserialize, Deserializer};
 
 use crate::{
-    fleet::{Gate, PodView, readiness},
+    fleet::{Gate, PinnedImages, PodView, readiness},
     signal::{
         Server,
         kubernetes::{Ending, KnownExit, recognise},
@@ -32,7 +34,8 @@ impl<'de> Deserialize<'de> for PodView {
 }
 
 impl From<raw::Pod> for PodView {
-    fn from(pod: raw::Pod) -> Self {
+    fn from(mut pod: raw::Pod) -> Self {
+        note_pinned_images(&mut pod);
         let details = details::read(&pod);
         let raw::Pod { metadata, spec, status } = pod;
         let says_ignore = |map: &BTreeMap<String, String>| map.get(IGNORE).is_some_and(|value| value == "true");
@@ -85,6 +88,17 @@ impl From<raw::Pod> for PodView {
             phase: status.phase,
             details,
         }
+    }
+}
+
+fn note_pinned_images(pod: &mut raw::Pod) {
+    let Some(annotation) = pod.metadata.annotations.get(PINNED_IMAGES) else { return };
+    let pins = PinnedImages::parse(Some(annotation));
+    for container in &mut pod.spec.containers {
+        container.image = pins.unpin(&container.name, &container.image).into();
+    }
+    for status in &mut pod.status.container_statuses {
+        status.restarted_by = pins.find_restart(&status.name, status.restart_count).map(Into::into);
     }
 }
 
@@ -152,9 +166,11 @@ fn ports(spec: &raw::Spec) -> Vec<(Option<String>, u16)> {
 }
 
 fn running_since(status: &raw::Status) -> Option<Server> {
-    let starts =
-        status.container_statuses.iter().filter_map(|container| container.state.running.as_ref()?.started_at);
-    starts.min().map(|time| Server(time.as_millisecond()))
+    let start = |container: &raw::ContainerStatus| container.state.running.as_ref()?.started_at;
+    let restarted = status.container_statuses.iter().filter(|container| container.restarted_by.is_some());
+    let since =
+        restarted.filter_map(start).max().or_else(|| status.container_statuses.iter().filter_map(start).min());
+    since.map(|time| Server(time.as_millisecond()))
 }
 
 /// The most informative waiting reason: almost every container waits briefly before it starts.

@@ -184,6 +184,8 @@ pub(super) struct Condition {
 pub(super) struct ContainerStatus {
     pub name: String,
     pub restart_count: u64,
+    #[serde(skip)]
+    pub restarted_by: Option<String>,
     pub image: String,
     #[serde(rename = "imageID", deserialize_with = "or_default")]
     pub image_id: String,

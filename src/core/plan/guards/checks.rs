@@ -269,6 +269,10 @@ pub(crate) fn evidence(facts: &Facts<'_>) -> Option<Blocked> {
     None
 }
 
+pub(crate) fn ephemeral_data(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because(&facts.target.ephemeral_data.as_ref()?.loss)
+}
+
 pub(crate) fn stale_cache(facts: &Facts<'_>) -> Option<Blocked> {
     let age = facts.own.cache_age;
     if age <= CACHE_MAX_AGE {

@@ -123,6 +123,8 @@ guards! {
     Duty { _ => |facts| facts.target.duty.clone().filter(|_| !facts.target.by_hand) }
     /// The pod left its Services a short time ago, and may recover by itself.
     Rerouted { _ => rotation::settling }
+    /// Chain data or slashing protection would end with the pod.
+    EphemeralData {}
     /// No Service selects the pod, it is the last ready pod of one, or it was moved a short time ago.
     Rotation {}
     /// Another signer would not help, or no other member may sign.

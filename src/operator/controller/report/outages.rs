@@ -255,7 +255,7 @@ fn handling<'a>(
             // A validator that has caught up and still misses blocks will not recover by more waiting.
             let is_idle = snapshot.targets.iter().any(|target| {
                 target.facts.slot == entry.spec.target.slot
-                    && target.facts.uid != entry.spec.target.uid
+                    && target.pod.has_started_since(entry)
                     && target.facts.pace == Some(Pace::InStepWithoutSigning)
             });
             let patience = if is_idle { outage::patience(snapshot.policy.role) } else { patience };

@@ -1,18 +1,67 @@
-//! Removes the pod.
+//! Removes the pod, or restarts only its container if the pod has data that would end with it.
 
 use mainstay_core::remediation::{Observation, Outcome};
+use mainstay_resources::RestartMethod;
 
 use super::{Perform, RunningRemediation, no_action};
+use crate::cluster;
 
 pub(super) struct Restart;
 
 impl Perform for Restart {
     async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
         let Some(action) = &running.object.spec.action.restart else { return no_action() };
-        running.remove_target(action.method, resource_version).await
+        // A request, and an entry of an earlier release, name no container.
+        match action.container.clone().map_or_else(|| choose_container(running), |name| Ok(Some(name))) {
+            Ok(Some(name)) => {
+                running.answered(restart_container(running, &name, action.method, resource_version).await)
+            }
+            Ok(None) => running.remove_target(action.method, resource_version).await,
+            Err(why) => Outcome::Moved(why),
+        }
     }
 
     async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        running.observe_health(false)
+        let pod = running.cached_pod().filter(|pod| !pod.terminating);
+        let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
+        match (pod, container) {
+            (Some(pod), _) if pod.was_restarted_by(&running.uid) => {
+                let (ctx, key) = (running.ctx, running.policy_key());
+                ctx.fleet().observe_pod(&key, &|pod| pod.was_restarted_by(&running.uid), ctx.clock.mono())
+            }
+            (Some(_), Some(name)) => {
+                Observation::NotYet(format!("the kubelet has not restarted the container {name} yet"))
+            }
+            _ => running.observe_health(false),
+        }
     }
+}
+
+/// `None` if the pod may be removed.
+fn choose_container(running: &RunningRemediation<'_>) -> Result<Option<String>, String> {
+    if running.cached_pod().is_some_and(|pod| pod.details.setup.ephemeral_volumes.is_empty()) {
+        return Ok(None);
+    }
+    let mut targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
+    let target =
+        targets.find(|target| target.facts.uid == running.order.uid).ok_or("the pod is no longer a target")?;
+    target.facts.ephemeral_data.map(|data| data.container).transpose()
+}
+
+async fn restart_container(
+    running: &RunningRemediation<'_>,
+    container: &str,
+    method: RestartMethod,
+    resource_version: &str,
+) -> cluster::Outcome {
+    let (actuator, target) = (&running.ctx.clients.actuator, &running.object.spec.target);
+    let restart = cluster::ContainerRestart {
+        namespace: &running.key.namespace,
+        target,
+        resource_version,
+        container,
+        remediation: &running.uid,
+        respects_budgets: method == RestartMethod::Eviction,
+    };
+    cluster::restart_container(actuator, &restart).await
 }
