@@ -61,7 +61,7 @@ pub fn describe_chain(
             Diverged => explain_split(evidence, network.split.as_ref().is_some_and(|split| split.decided)),
             UpgradeAtRisk if due_at.is_none() => Words {
                 evidence,
-                next: "nothing: these nodes stay behind, and a restart will not help them",
+                next: "nothing: these nodes lack the new release, and a restart will not help them",
                 attention: Attention::Now,
                 advice: "make the change that the cause names",
             },

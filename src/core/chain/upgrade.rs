@@ -40,6 +40,12 @@ impl Upgrades {
         self.declared = by_height.collect();
     }
 
+    /// Whether the next one is only declared, and no plan of the chain.
+    pub fn is_next_unplanned(&self) -> bool {
+        let planned = self.reported.as_ref().map(|(plan, _)| plan.height);
+        self.next.as_ref().is_some_and(|next| planned != Some(next.height))
+    }
+
     /// Takes over what an earlier process knew, once.
     pub fn restore(&mut self, next: Option<Upgrade>, passed: Option<Upgrade>, now: Mono) {
         if !std::mem::replace(&mut self.is_restored, true) {

@@ -64,6 +64,7 @@ mod seen;
 mod signatures;
 mod signers;
 mod sizes;
+mod skipped_upgrades;
 mod snapshot;
 mod standby;
 mod symptoms;

@@ -24,6 +24,8 @@ pub struct UpgradeFacts {
     pub is_halted: bool,
     /// For how long it has failed to execute its last block (milliseconds).
     pub unexecuted_for: u64,
+    /// If no source reports the next upgrade as a plan of the chain: for how long they have been asked (milliseconds).
+    pub unplanned_for: Option<u64>,
     /// The last height that it has reported.
     pub last_height: Option<u64>,
     /// For how long it has not answered (milliseconds).
@@ -69,6 +71,7 @@ impl Fleet {
         UpgradeFacts {
             last_height: search.last_block().map(|(height, _)| height),
             silent_for: silence.filter(|of| !of.clearing).map_or(0, |of| now.mono.since(of.breach_since)),
+            unplanned_for: network.chain.is_upgrade_unplanned().then(|| now.mono.since(entry.since)),
             is_halted: search.is_halted(),
             unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
             is_untried: target.former_release.is_some() && is_never_healthy(entry, target, now.mono),

@@ -15,6 +15,8 @@ use crate::{
 
 /// A pod that has stood at an upgrade for this long (milliseconds) is not being switched.
 const SWITCHED_WITHIN: u64 = 120_000;
+/// A new process of Mainstay has read the plan of the chain after this long (milliseconds).
+const PLAN_READ_WITHIN: u64 = 20_000;
 /// Pods that are named for each problem.
 const NAMED: usize = 6;
 
@@ -101,6 +103,14 @@ fn find_outlook(
     if let Some(fault) = find_fault(upgrade, snapshot, target, current) {
         return Some(Outlook::AtRisk(fault));
     }
+    if let (Activation::Height(height), Some(halt)) = (upgrade.activation, pod.details.setup.halt_height)
+        && halt <= height.saturating_add(1)
+    {
+        return Some(Outlook::AtRisk(format!(
+            "halt-height {halt} stops the new release too, and Mainstay changes only the image: at the halt, remove that \
+             setting and commit the new image"
+        )));
+    }
     let knows_fork = match upgrade.activation {
         Activation::Time(time) => target.upgrade.last_fork.map(|fork| fork >= time),
         Activation::Height(_) => None,
@@ -131,6 +141,16 @@ fn find_outlook(
     }
     let is_committed =
         matches!(rollout, Some(RolloutState::Next { image, .. }) if network.is_release_of(&upgrade.name, image));
+    let has_halted = target.upgrade.unexecuted_for > 0 || target.upgrade.stop.is_some();
+    if let Some(asked_for) =
+        target.upgrade.unplanned_for.filter(|_| upgrade.halts && !has_halted && obstacle.is_none())
+    {
+        let why = format!(
+            "no source reports a plan on the chain, so it may pass the height with {current}: switch to {image} yourself, or \
+             give a reference `rest` if there is a plan"
+        );
+        return Some(if asked_for < PLAN_READ_WITHIN { Outlook::Doubtful(why) } else { Outlook::AtRisk(why) });
+    }
     Some(match obstacle {
         None if upgrade.halts && is_committed => Outlook::Doubtful(
             "its template has the new image already: a pod that is created before the height would fail".into(),
@@ -165,7 +185,9 @@ fn find_fault(
     Some(if let Some(failure) = &facts.bad_release {
         format!("{failure}: read its log, and declare an image that works")
     } else if has_release && facts.unexecuted_for > SWITCHED_WITHIN {
-        format!("it has halted, so {current} is not the new release: declare that")
+        format!(
+            "it has halted, so {current} is not the new release, or it has a halt-height: declare that, or remove the setting"
+        )
     } else if has_release && is_early {
         format!(
             "{current} runs ahead of the height, and counts as the new release: correct the declared image, or the pod's"

@@ -4,6 +4,7 @@ mod accounts;
 mod api_faults;
 mod approvals;
 mod catching_up;
+mod declared_heights;
 mod edits;
 mod ephemeral_data;
 mod escalation;

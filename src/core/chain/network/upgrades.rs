@@ -58,6 +58,10 @@ impl Chain {
         self.upgrades.next.as_ref()
     }
 
+    pub fn is_upgrade_unplanned(&self) -> bool {
+        self.upgrades.is_next_unplanned()
+    }
+
     pub fn passed_upgrade(&self) -> Option<&Upgrade> {
         self.upgrades.passed.as_ref()
     }

@@ -34,7 +34,12 @@ pub(super) async fn conditions(
     now: Now,
 ) -> Vec<NewCondition> {
     let mut conditions = vec![upgrading(network.upgrade.as_ref())];
-    let Some((upgrade, left)) = network.next_upgrade(now.wall) else { return conditions };
+    let skipped = listed(ctx.fleet().explain_skipped_upgrades(&network.plan.name).into_iter());
+    let at_risk = |message| (ConditionType::UpgradeAtRisk, ConditionReason::DeadlineNear, message);
+    let Some((upgrade, left)) = network.next_upgrade(now.wall) else {
+        conditions.extend(present([at_risk(skipped)]));
+        return conditions;
+    };
     let readiness = assess(ctx, network, &upgrade, left, now).await;
     // The estimate wavers, and an alert must not.
     let is_within = |ahead: u64, kind: ConditionType| {
@@ -55,7 +60,7 @@ pub(super) async fn conditions(
     conditions.extend(present([
         (ConditionType::UpgradePlanned, ConditionReason::ChainPlan, message_if(!is_unprepared)),
         (ConditionType::UpgradeUnprepared, ConditionReason::ImageMissing, message_if(is_unprepared)),
-        (ConditionType::UpgradeAtRisk, ConditionReason::DeadlineNear, message_if(is_at_risk)),
+        at_risk(message_if(is_at_risk).or(skipped)),
     ]));
     conditions
 }
