@@ -144,7 +144,7 @@ impl Fleet {
         };
         let why = match report {
             Some(report) => report.doubt.as_deref()?,
-            None if has_answered => return None,
+            None if has_answered || policy.without_keys => return None,
             None => "Mainstay has never had an answer from it",
         };
         Some(format!("it is unknown whether it signs ({why}): repair it yourself"))

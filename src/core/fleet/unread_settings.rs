@@ -5,6 +5,13 @@ use mainstay_resources::{Family, policy::Role};
 use super::PodView;
 use crate::{client::UnreadSettings, policy::Policy};
 
+impl PodView {
+    /// The setting or file that shows it to be an archive.
+    pub fn find_archive(&self) -> Option<&str> {
+        self.details.setup.archive.as_deref().or_else(|| self.details.resync_report.as_ref()?.archive.as_deref())
+    }
+}
+
 impl Policy {
     /// Why the pod may have a signing key that it has not shown.
     pub fn explain_possible_key(&self, pod: &PodView) -> Option<String> {
@@ -21,8 +28,7 @@ impl Policy {
 
     /// Why the pod is an archive, or may be one.
     pub fn explain_archive(&self, pod: &PodView) -> Option<String> {
-        let by_files = pod.details.resync_report.as_ref().and_then(|report| report.archive.as_ref());
-        if let Some(evidence) = pod.details.setup.archive.as_ref().or(by_files) {
+        if let Some(evidence) = pod.find_archive() {
             return Some(format!("an archive node would lose its history ({evidence})"));
         }
         Some(format!("Mainstay cannot read {}, which may make it an archive node", self.find_unread(pod)?.place))

@@ -147,6 +147,7 @@ fn rules(scenario: &Scenario, miner: SocketAddr) {
         "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy", "metadata": {"name": "follower"},
         "spec": {
             "network": namespace, "role": "FullNode", "mode": "Enforce", "notify": ["test"],
+            "disposableVolumes": ["data"],
             "selector": {"matchLabels": {"app": "ethereumjs", "role": "follower"}},
             "telemetry": [{"name": "rpc", "execution": {"port": "rpc"}, "every": "2s", "timeout": "2s"}],
             // After its start the node was seen to import no block for half a minute.

@@ -24,11 +24,14 @@ pub(super) fn check(
 ) -> Result<(), Obstacle> {
     // In other families, pruned nodes keep all blocks too.
     let reports_it = situation.snapshot.policy.family == Family::CometBFT;
-    let why = match has_first_block(situation, &target.pod) {
+    let archive = situation.snapshot.policy.explain_archive(&target.pod);
+    let why = match (&archive, has_first_block(situation, &target.pod)) {
         _ if step.discard_history => return Ok(()),
-        _ if target.pod.details.is_archive => "an archive node would lose its history",
-        Some(true) => "it has every block of its chain, and would lose that history",
-        None if reports_it && !found.lacks_data => "its earliest block is unknown, so it may lose its history",
+        (Some(why), _) => why.as_str(),
+        (_, Some(true)) => "it has every block of its chain, and would lose that history",
+        (_, None) if reports_it && !found.lacks_data => {
+            "its earliest block is unknown, so it may lose its history"
+        }
         _ => return Ok(()),
     };
     impossible(format!("{why}: use a copy of an archive, or write discardHistory: true"))
@@ -40,7 +43,7 @@ pub(super) fn is_kept_by(situation: &Situation<'_>, target: &TargetSnapshot, cla
     let mut pods = situation.snapshot.targets.iter().map(|other| &other.pod);
     pods.find(|pod| policy.chain_claim(pod) == Ok(claim)).is_some_and(|pod| {
         let needs_all_blocks = policy.family == Family::CometBFT && has_first_block(situation, own) != Some(false);
-        (pod.details.is_archive || !own.details.is_archive)
+        (pod.find_archive().is_some() || policy.explain_archive(own).is_none())
             && (!needs_all_blocks || has_first_block(situation, pod) == Some(true))
     })
 }
