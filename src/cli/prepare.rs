@@ -1,21 +1,32 @@
 //! `mainstay prepare`: the init container that replaces the data of a node when the step `resync` orders it.
 //!
-//! Whatever goes wrong with an order, it lets the node start, and says why in its termination message.
+//! It lets the node start unless its data are half moved. Its termination message says how an order has ended, and
+//! whether the next would work.
 
+mod assessment;
+mod begin;
+mod checkpoint;
+mod copies;
 mod files;
-mod keys;
+mod names;
+mod old_data;
 mod record;
 mod replacement;
+mod report;
+mod room;
+mod signing;
+mod sqlite;
 mod state_sync;
+mod survey;
 
 use std::{
-    fs, io,
+    io,
     path::{Component, Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
 
-use mainstay_resources::{RESET, ResyncOrder, ResyncReport};
+use mainstay_resources::{RESET, ResyncOrder, ResyncReport, Size};
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::{
@@ -27,7 +38,7 @@ use super::terminal::{CliError, block_on, print, warn};
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
 
 /// Arguments of `mainstay prepare`.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct Args {
     /// Where the volume of the chain is mounted. Its folder `.mainstay` gets the old data
     #[arg(long, value_name = "FOLDER")]
@@ -41,13 +52,22 @@ pub struct Args {
     /// A folder with data, relative to `--home`, that `reset` and `--restore` empty; repeatable
     #[arg(long, value_name = "FOLDER", value_parser = parse_relative)]
     reset: Vec<PathBuf>,
-    /// The name of a file or folder that stays as it is, besides the keys of known clients; repeatable
+    /// The name of a file or folder that stays as it is, besides the keys and settings of known clients; repeatable
     #[arg(long, value_name = "NAME", value_parser = parse_file_name)]
     keep: Vec<String>,
+    /// A configuration of the node that is not on the volume, to see whether it signs or is an archive; repeatable
+    #[arg(long, value_name = "FILE")]
+    config: Vec<PathBuf>,
+    /// The free space that new data need, such as 80Gi; defaults to a tenth more than the old data take
+    #[arg(long, value_name = "SIZE")]
+    new_size: Option<Size>,
+    /// If there is no room to keep the old data, give them up at once instead of refusing the order
+    #[arg(long)]
+    delete_if_full: bool,
     /// The `config.toml` of `CometBFT`, relative to `--home`: `reset` turns state sync on in it, with a fresh trusted block
     #[arg(long, value_name = "FILE", value_parser = parse_relative)]
     state_sync: Option<PathBuf>,
-    /// A command that changes the data, such as `rollback=gaiad rollback`. It never runs twice for one order; repeatable
+    /// A command that changes the data, such as `rollback=gaiad rollback`. It runs once, after they were copied; repeatable
     #[arg(long, value_name = "NAME=COMMAND", value_parser = parse_command)]
     run: Vec<NamedCommand>,
     /// A command that fills the emptied folders. If it fails, the old data return; repeatable
@@ -56,7 +76,7 @@ pub struct Args {
     /// Where the result is written
     #[arg(long, value_name = "FILE", default_value = "/dev/termination-log")]
     report: PathBuf,
-    /// Take no orders, keep running, and delete old data when their time is over; for a second container
+    /// Take no orders, keep running, and delete confirmed old data when their time is over; for a second container
     #[arg(long)]
     sweep: bool,
 }
@@ -65,6 +85,20 @@ pub struct Args {
 struct NamedCommand {
     name: String,
     words: Vec<String>,
+}
+
+impl Args {
+    /// Each with its first stage.
+    fn methods(&self) -> impl Iterator<Item = (&str, Stage)> {
+        let reset = (!self.reset.is_empty()).then_some((RESET, Stage::SettingAside { restores: false }));
+        let run = self.run.iter().map(|command| (&*command.name, Stage::Running { begun: false }));
+        let restore = self.restore.iter().map(|command| (&*command.name, Stage::SettingAside { restores: true }));
+        reset.into_iter().chain(run).chain(restore)
+    }
+
+    fn state_sync_file(&self, method: &str) -> Option<PathBuf> {
+        self.state_sync.as_ref().filter(|_| method == RESET).map(|file| self.home.join(file))
+    }
 }
 
 fn parse_relative(text: &str) -> Result<PathBuf, &'static str> {
@@ -90,117 +124,95 @@ fn parse_command(text: &str) -> Result<NamedCommand, &'static str> {
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if args.sweep {
-        block_on(keep_sweeping(&args.home))??;
+        block_on(keep_sweeping(args))??;
         return Ok(ExitCode::SUCCESS);
     }
-    let pod = args.pod.as_deref().ok_or("the name of this pod is unknown: set --pod")?;
-    let order = read_order(&args.orders.join(pod)).unwrap_or_else(|error| {
-        warn(&format!("the order {} is ignored: {error}", args.orders.join(pod).display()));
-        None
-    });
-    sweep(&args.home);
-    // An error from here on leaves data half moved. The node must not start on them, and the kubelet tries again.
-    for record in Record::list(&args.home)? {
-        if record.stage != Stage::Done && order.as_ref().is_none_or(|order| order.id != record.id) {
-            Replacement { home: &args.home, record, command: None }.give_up("the order was withdrawn")?;
-        }
+    let (_lock, order) = (record::lock(&args.home), find_order(args));
+    let id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
+    let ended = change_volume(args, order.as_ref());
+    let failure =
+        ended.as_ref().map_or_else(|error| Some(format!("the data are half moved: {error}")), Clone::clone);
+    match (&order, &failure) {
+        (Some(order), Some(why)) => warn(&format!("{} has failed: {why}", order.method)),
+        (Some(order), None) => drop(print(&format!("{} is done\n", order.method))),
+        (None, _) => {}
     }
-    let Some(order) = order else { return Ok(ExitCode::SUCCESS) };
-    let report =
-        ResyncReport { id: order.id.clone(), failure: carry_out(args, &order)?, ..ResyncReport::default() };
-    if let Err(error) = fs::write(&args.report, serde_json::to_string(&report)?) {
-        warn(&format!("failed to write {}: {error}", args.report.display()));
-    }
-    match report.failure {
-        Some(why) => warn(&format!("{} has failed: {why}", order.method)),
-        None => print(&format!("{} is done\n", order.method))?,
-    }
+    report::write(args, ResyncReport { id, failure, ..report::assess(args) });
+    ended?;
     Ok(ExitCode::SUCCESS)
 }
 
+fn find_order(args: &Args) -> Option<ResyncOrder> {
+    let path = args.orders.join(args.pod.as_ref()?);
+    read_order(&path)
+        .inspect_err(|error| warn(&format!("the order {} is ignored: {error}", path.display())))
+        .ok()?
+}
+
 fn read_order(path: &Path) -> io::Result<Option<ResyncOrder>> {
-    let Some(bytes) = files::ignore_absence(fs::read(path))? else { return Ok(None) };
-    let order: ResyncOrder = serde_json::from_slice(&bytes)?;
-    // It becomes the name of a folder.
-    let is_uid =
-        (1..=64).contains(&order.id.len()) && order.id.chars().all(|of| of.is_ascii_alphanumeric() || of == '-');
-    is_uid.then_some(Some(order)).ok_or_else(|| io::Error::other("its id is not a uid"))
+    let Some(text) = files::ignore_absence(files::read_text(path))? else { return Ok(None) };
+    let order: ResyncOrder = serde_json::from_str(&text)?;
+    let has_uids = ResyncOrder::is_id(&order.id) && order.put_back.as_deref().is_none_or(ResyncOrder::is_id);
+    has_uids.then_some(Some(order)).ok_or_else(|| io::Error::other("its id is not a uid"))
+}
+
+/// Returns why the order has failed. An error leaves data half moved: the node must not start on them, and the kubelet
+/// tries again.
+fn change_volume(args: &Args, order: Option<&ResyncOrder>) -> io::Result<Option<String>> {
+    // A record that cannot be read is in the report, and leads to the refusal of every resync.
+    let records: Vec<_> = Record::read_each(&args.home).into_iter().flatten().flatten().collect();
+    if records.iter().any(|record| record.stage != Stage::Done) {
+        old_data::set_shielded(&args.home, &records, false)?;
+    }
+    for record in records {
+        if record.stage != Stage::Done && order.is_none_or(|order| order.id != record.id) {
+            Replacement { home: &args.home, record, command: None }.give_up("the order was withdrawn")?;
+        }
+    }
+    sweep(args, order);
+    order.map_or(Ok(None), |order| carry_out(args, order))
 }
 
 /// Returns why the data were not replaced.
 fn carry_out(args: &Args, order: &ResyncOrder) -> io::Result<Option<String>> {
-    let record = match Record::read(&args.home, &order.id)? {
-        Some(record) => record,
-        None => match begin(args, order) {
-            Ok(record) => record,
-            Err(why) => return Ok(Some(why.to_string())),
-        },
+    let record = match Record::read(&args.home, &order.id).transpose().unwrap_or_else(|| begin::begin(args, order))
+    {
+        Ok(record) => record,
+        Err(why) => return Ok(Some(why.to_string())),
     };
     let command = args.run.iter().chain(&args.restore).find(|command| command.name == order.method);
-    let failure = Replacement { home: &args.home, record, command: command.map(|of| &of.words[..]) }.finish()?;
+    let command = command.map(|command| &command.words[..]);
+    let failure = Replacement { home: &args.home, record, command }.finish()?;
     // Many charts write the configuration anew at each start.
     Ok(failure.or_else(|| configure_state_sync(args, order).err().map(|error| error.to_string())))
 }
 
-/// Checks all that can be checked before the data are touched.
-fn begin(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
-    let has = |commands: &[NamedCommand]| commands.iter().any(|command| command.name == order.method);
-    let refuse = |why: String| Err(io::Error::other(why));
-    if now() > order.expires {
-        return refuse("the order has expired".into());
-    }
-    let stage = match order.method.as_str() {
-        RESET if args.reset.is_empty() => return refuse("it knows no folder to empty: add --reset".into()),
-        RESET => Stage::SettingAside { restores: false },
-        _ if has(&args.run) => Stage::Running { begun: false },
-        _ if has(&args.restore) => Stage::SettingAside { restores: true },
-        name => return refuse(format!("it has no command {name}: add --run {name}=COMMAND")),
-    };
-    let found = keys::find(&args.home, &args.keep)?;
-    if let Some(file) = found.iter().find(|file| keys::shows_signing(&args.home.join(file))) {
-        return refuse(format!("{} shows that this node signs: repair it yourself", file.display()));
-    }
-    if matches!(stage, Stage::SettingAside { .. }) && !args.reset.iter().any(|of| args.home.join(of).is_dir()) {
-        return refuse(format!("no folder of --reset is in {}", args.home.display()));
-    }
-    for folder in args.reset.iter().filter(|folder| !args.home.join(folder).is_dir()) {
-        warn(&format!("--reset {}: there is no such folder", folder.display()));
-    }
-    configure_state_sync(args, order)?;
-    let record = Record {
-        id: order.id.clone(),
-        stage,
-        folders: args.reset.clone(),
-        kept: found,
-        keep_until: now().saturating_add(order.keep_old_seconds),
-        failure: None,
-    };
-    if stage.leads_to_command() {
-        keys::Copies::read(&args.home, &record.kept)?.write(&record.key_copies(&args.home))?;
-    }
-    record.write(&args.home)?;
-    Ok(record)
-}
-
 /// It has no effect while the node has data.
 fn configure_state_sync(args: &Args, order: &ResyncOrder) -> io::Result<()> {
-    let Some(file) = args.state_sync.as_ref().filter(|_| order.method == RESET) else { return Ok(()) };
-    let path = args.home.join(file);
-    state_sync::configure(&path, order.trusted_block.as_ref())
-        .map_err(|error| io::Error::other(format!("state sync cannot be set up in {}: {error}", path.display())))
+    let Some(file) = args.state_sync_file(&order.method) else { return Ok(()) };
+    state_sync::configure(&file, order.trusted_block.as_ref(), now())
 }
 
-fn sweep(home: &Path) {
-    if let Err(error) = record::delete_expired(home, now()) {
-        warn(&format!("failed to delete old data in {}: {error}", home.display()));
+fn sweep(args: &Args, order: Option<&ResyncOrder>) {
+    let wanted = order.and_then(|order| order.put_back.as_deref());
+    if let Err(error) = old_data::sweep(&args.home, &args.orders, wanted, now()) {
+        warn(&format!("no old data are deleted: {error}"));
     }
 }
 
-async fn keep_sweeping(home: &Path) -> io::Result<()> {
+async fn keep_sweeping(args: &Args) -> io::Result<()> {
+    if !args.orders.is_dir() {
+        warn(&format!(
+            "old data stay until the pod's next start: mount the ConfigMap at {}",
+            args.orders.display()
+        ));
+    }
     // The first process of a container gets no signal that it does not handle.
     let mut terminated = signal(SignalKind::terminate())?;
     loop {
-        sweep(home);
+        let lock = record::lock(&args.home);
+        sweep(args, find_order(args).as_ref());
+        drop(lock);
         if tokio::time::timeout(SWEEP_EVERY, terminated.recv()).await.is_ok() {
             return Ok(());
         }

@@ -114,9 +114,20 @@ pub struct MethodReport {
     pub refusal: Option<String>,
     /// The free space that is missing. It changes while the pod runs, so an order is still worth a try.
     pub lacks: Option<Size>,
+    /// A folder or file that is not there. That too may change: a node makes them at its first start.
+    pub missing: Option<String>,
     /// Whether it needs as much free space as the data take.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub doubles: bool,
+}
+
+impl MethodReport {
+    pub fn explain_lack(&self) -> Option<String> {
+        let help = "grow the volume, or see --new-size and --delete-if-full";
+        let room =
+            self.lacks.map(|size| format!("the disk lacks {size} of free space to keep the old data: {help}"));
+        self.missing.clone().or(room)
+    }
 }
 
 /// What one order has set aside.

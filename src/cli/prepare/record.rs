@@ -1,18 +1,21 @@
 //! What is on the volume about one order, in `.mainstay/ID`: how far it is, the old data, and copies of the keys.
+//!
+//! 0.2.0 must be able to read it after a rollback: it can get new fields, and no new stages.
 
 use std::{
-    fs, io,
+    fs::{self, File},
+    io,
     path::{Path, PathBuf},
 };
 
+use mainstay_resources::Size;
 use serde::{Deserialize, Serialize};
 
 use super::files;
 
 const FOLDER: &str = ".mainstay";
 const FILE: &str = "record.json";
-/// An order expires within a week, and until then its record shows that it was carried out (seconds).
-const REMEMBERED_FOR: i64 = 8 * 24 * 3_600;
+pub(super) const NEVER: i64 = i64::MAX;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -22,9 +25,35 @@ pub(super) struct Record {
     /// The folders that are emptied, and what stays in them. The arguments may change while an order is unfinished.
     pub folders: Vec<PathBuf>,
     pub kept: Vec<PathBuf>,
-    /// Unix seconds.
+    /// When 0.2.0 deletes the old data, even after a failure. So it is set to [`NEVER`].
     pub keep_until: i64,
     pub failure: Option<String>,
+    /// Those of the folders that are on another mount, and have a `.mainstay` of their own.
+    #[serde(default)]
+    pub mounts: Vec<PathBuf>,
+    #[serde(default)]
+    pub saving: Saving,
+    /// Unix seconds.
+    pub since: Option<i64>,
+    pub size: Option<Size>,
+    /// From its confirmation (Unix seconds).
+    pub delete_after: Option<i64>,
+    /// A healthy node is no proof that the new data have all history, so only a user can confirm.
+    #[serde(default)]
+    pub is_archive: bool,
+    /// The id of the order whose old data this one puts back.
+    pub returns: Option<String>,
+}
+
+/// How the old data are saved.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Saving {
+    #[default]
+    Moved,
+    Copied,
+    /// By `--delete-if-full`.
+    Nothing,
 }
 
 /// What is to be done next. Each can be begun again.
@@ -45,9 +74,13 @@ impl Stage {
     }
 }
 
-/// For a path relative to the volume.
+/// Keeps the init container and a sidecar that sweeps apart, where the file system has locks.
+pub(super) fn lock(home: &Path) -> Option<File> {
+    File::open(home.join(FOLDER)).ok().filter(|folder| folder.lock().is_ok())
+}
+
 pub(super) fn is_no_data(path: &Path) -> bool {
-    path == Path::new(FOLDER) || path.ends_with("lost+found")
+    path.ends_with(FOLDER) || path.ends_with("lost+found")
 }
 
 impl Record {
@@ -55,13 +88,20 @@ impl Record {
         let path = home.join(FOLDER).join(id).join(FILE);
         let found = files::ignore_absence(fs::read(&path))
             .and_then(|bytes| Ok(bytes.map(|bytes| serde_json::from_slice(&bytes)).transpose()?));
-        found.map_err(|error| io::Error::other(format!("failed to read {}: {error}", path.display())))
+        found.map_err(files::failed("read", &path))
     }
 
-    pub fn list(home: &Path) -> io::Result<Vec<Self>> {
+    pub fn read_each(home: &Path) -> io::Result<Vec<io::Result<Self>>> {
         let root = home.join(FOLDER);
         let ids = files::list(&root, Path::new(""))?.into_iter().filter(|id| files::is_folder(&root.join(id)));
-        ids.filter_map(|id| Self::read(home, &id.to_string_lossy()).transpose()).collect()
+        Ok(ids.filter_map(|id| Self::read(home, &id.to_string_lossy()).transpose()).collect())
+    }
+
+    /// The oldest first.
+    pub fn list(home: &Path) -> io::Result<Vec<Self>> {
+        let mut records = Self::read_each(home)?.into_iter().collect::<io::Result<Vec<_>>>()?;
+        records.sort_by_key(|record| (record.since, record.id.clone()));
+        Ok(records)
     }
 
     pub fn write(&self, home: &Path) -> io::Result<()> {
@@ -70,25 +110,15 @@ impl Record {
         files::sync(home)
     }
 
-    fn folder(&self, home: &Path) -> PathBuf {
-        home.join(FOLDER).join(&self.id)
-    }
-
-    pub fn old_data(&self, home: &Path) -> PathBuf {
-        self.folder(home).join("old")
+    pub fn folder(&self, mount: &Path) -> PathBuf {
+        mount.join(FOLDER).join(&self.id)
     }
 
     pub fn key_copies(&self, home: &Path) -> PathBuf {
         self.folder(home).join("keys")
     }
-}
 
-pub(super) fn delete_expired(home: &Path, now: i64) -> io::Result<()> {
-    for record in Record::list(home)?.iter().filter(|of| of.stage == Stage::Done && now >= of.keep_until) {
-        files::remove(&record.old_data(home))?;
-        if now - record.keep_until > REMEMBERED_FOR {
-            files::remove(&record.folder(home))?;
-        }
+    pub fn setting_copies(&self, home: &Path) -> PathBuf {
+        self.folder(home).join("settings")
     }
-    Ok(())
 }

@@ -1,15 +1,18 @@
 //! Takes an order from the stage of its record to its end: with new data, or with the old ones back in place.
 
 use std::{
-    io,
+    collections::BTreeSet,
+    fs, io,
     path::{Path, PathBuf},
     process::Command,
 };
 
 use super::{
+    checkpoint,
+    copies::Copies,
     files,
-    keys::Copies,
-    record::{self, Record, Stage},
+    old_data::{DISPLACED, OLD, set_shielded},
+    record::{self, Record, Saving, Stage},
 };
 
 /// A command that fills the folders is begun this often, if its container is killed each time.
@@ -27,28 +30,43 @@ impl Replacement<'_> {
         while self.record.stage != Stage::Done {
             match self.work() {
                 Ok(next) => self.enter(next)?,
-                Err(error) if self.record.failure.is_none() => self.fail(&error.to_string())?,
+                Err(error) if self.can_turn_back() => self.fail(&error.to_string())?,
                 Err(error) => return Err(error),
             }
         }
-        files::remove(&self.record.key_copies(self.home))?;
+        for copies in [self.record.key_copies(self.home), self.record.setting_copies(self.home)] {
+            if let Err(error) = files::remove(&copies) {
+                super::warn(&files::explain("delete", &copies, &error));
+            }
+        }
         Ok(self.record.failure)
     }
 
     pub fn give_up(mut self, why: &str) -> io::Result<()> {
-        if self.record.failure.is_none() {
+        if self.can_turn_back() {
             self.fail(why)?;
         }
         self.finish().map(drop)
     }
 
+    /// Once old data have begun to return, all of them have to.
+    fn can_turn_back(&self) -> bool {
+        self.record.failure.is_none() && self.record.stage != Stage::ReturningOldData
+    }
+
     /// Does what the stage is for, and returns the next.
     fn work(&mut self) -> io::Result<Stage> {
-        let old = self.record.old_data(self.home);
         Ok(match self.record.stage {
             Stage::SettingAside { restores } => {
-                self.move_data(self.home, &old)?;
-                if restores { Stage::Restoring { runs: 0 } } else { Stage::Done }
+                self.save_data(files::rename)?;
+                if self.record.saving == Saving::Nothing {
+                    self.record.delete_old_data(self.home)?;
+                }
+                match self.record.returns {
+                    Some(_) => Stage::ReturningOldData,
+                    None if restores => Stage::Restoring { runs: 0 },
+                    None => Stage::Done,
+                }
             }
             Stage::Restoring { runs: MOST_RUNS.. } => {
                 return Err(io::Error::other(format!("the command was interrupted {MOST_RUNS} times")));
@@ -57,7 +75,14 @@ impl Replacement<'_> {
                 self.delete_data()?;
                 self.run_command(Stage::Restoring { runs: runs + 1 })?
             }
-            Stage::Running { begun: false } => self.run_command(Stage::Running { begun: true })?,
+            Stage::Running { begun: false } => {
+                if self.record.saving == Saving::Copied {
+                    self.record.delete_old_data(self.home)?;
+                    self.record.reserve_room(self.home)?;
+                    self.save_data(checkpoint::copy)?;
+                }
+                self.run_command(Stage::Running { begun: true })?
+            }
             Stage::Running { begun: true } => {
                 return Err(io::Error::other("the command was interrupted, and a second run could do harm"));
             }
@@ -66,7 +91,7 @@ impl Replacement<'_> {
                 Stage::ReturningOldData
             }
             Stage::ReturningOldData | Stage::Done => {
-                self.move_data(&old, self.home)?;
+                self.return_old_data()?;
                 Stage::Done
             }
         })
@@ -74,14 +99,29 @@ impl Replacement<'_> {
 
     fn fail(&mut self, why: &str) -> io::Result<()> {
         self.record.failure = Some(why.to_owned());
-        // Until a command has run, what is left in the folders is old data.
-        let has_new_data = matches!(self.record.stage, Stage::Restoring { .. });
-        self.enter(if has_new_data { Stage::DeletingNewData } else { Stage::ReturningOldData })
+        let next = match (self.record.stage, self.record.saving) {
+            (Stage::Restoring { .. }, _) | (Stage::Running { begun: true }, Saving::Copied) => {
+                Stage::DeletingNewData
+            }
+            // The data are untouched, and their copy may be half made.
+            (Stage::Running { begun: false }, _) => {
+                self.record.delete_old_data(self.home).map(|()| Stage::Done)?
+            }
+            // What is left in the folders is old data.
+            _ => Stage::ReturningOldData,
+        };
+        self.record.release_room(self.home)?;
+        self.enter(next)
     }
 
     fn enter(&mut self, stage: Stage) -> io::Result<()> {
         if stage == Stage::Done {
             Copies::read(&self.record.key_copies(self.home), &self.record.kept)?.write(self.home)?;
+            let mut settings = Copies::read(&self.record.setting_copies(self.home), &self.record.kept)?;
+            if self.record.failure.is_none() {
+                settings.retain_missing(self.home);
+            }
+            settings.write(self.home)?;
         }
         let next = Record { stage, ..self.record.clone() };
         // A download that has filled the disk leaves no room for the record.
@@ -101,13 +141,19 @@ impl Replacement<'_> {
         self.enter(begun)?;
         let copies = self.record.key_copies(self.home);
         let keys = Copies::read(&copies, &self.record.kept)?;
-        let status = Command::new(program).args(arguments).current_dir(self.home).status();
-        if Record::read(self.home, &self.record.id)?.is_none() {
+        let records = Record::list(self.home)?;
+        let had_old_data = self.record.has_old_data(self.home);
+        let status = set_shielded(self.home, &records, true)
+            .and_then(|()| Command::new(program).args(arguments).current_dir(self.home).status());
+        set_shielded(self.home, &records, false)?;
+        if Record::read(self.home, &self.record.id)?.is_none()
+            || had_old_data != self.record.has_old_data(self.home)
+        {
             keys.write(&copies)?;
             self.record.failure = Some(format!("{program} has deleted the folder .mainstay, with any old data"));
             return Ok(Stage::Done);
         }
-        let is_empty = matches!(begun, Stage::Restoring { .. }) && self.list_data(self.home)?.is_empty();
+        let is_empty = matches!(begun, Stage::Restoring { .. }) && self.list_data()?.is_empty();
         match status.map_err(|error| io::Error::other(format!("failed to start {program}: {error}")))? {
             status if status.success() && is_empty => {
                 Err(io::Error::other(format!("{program} has written no data")))
@@ -119,41 +165,71 @@ impl Replacement<'_> {
         }
     }
 
-    /// What the folders have below `root`, without what is kept.
-    fn list_data(&self, root: &Path) -> io::Result<Vec<PathBuf>> {
-        let Record { folders, kept, .. } = &self.record;
-        let is_kept = |path: &PathBuf| kept.iter().any(|of| path.starts_with(of));
-        let (mut found, mut open): (_, Vec<_>) =
-            (Vec::new(), folders.iter().filter(|of| !is_kept(of)).cloned().collect());
+    /// Whether it is, or leads to, something that is kept or one of the folders.
+    fn must_stay(&self, path: &Path) -> bool {
+        self.record.kept.iter().chain(&self.record.folders).any(|staying| staying.starts_with(path))
+    }
+
+    /// What the folders have, without what is kept.
+    fn list_data(&self) -> io::Result<BTreeSet<PathBuf>> {
+        let is_data = |path: &PathBuf| {
+            !record::is_no_data(path) && !self.record.kept.iter().any(|kept| path.starts_with(kept))
+        };
+        let mut open: Vec<_> = self.record.folders.iter().filter(|folder| is_data(folder)).cloned().collect();
+        let mut found = BTreeSet::new();
         while let Some(folder) = open.pop() {
-            for path in
-                files::list(root, &folder)?.into_iter().filter(|of| !record::is_no_data(of) && !is_kept(of))
-            {
-                let must_stay = kept.iter().chain(folders).any(|of| of.starts_with(&path));
-                if !must_stay {
-                    found.push(path);
-                } else if files::is_folder(&root.join(&path)) {
+            for path in files::list(self.home, &folder)?.into_iter().filter(is_data) {
+                if !self.must_stay(&path) {
+                    found.insert(path);
+                } else if files::is_folder(&self.home.join(&path)) {
                     open.push(path);
                 }
             }
         }
-        found.sort();
-        found.dedup();
         Ok(found)
     }
 
-    fn move_data(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let mut changed = Vec::new();
-        for path in self.list_data(from)? {
-            files::rename(&from.join(&path), &to.join(&path))?;
-            changed.extend(path.parent().into_iter().flat_map(|folder| [from.join(folder), to.join(folder)]));
+    fn save_data(&self, save: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+        self.record.places(self.home).try_for_each(|(_, place)| fs::create_dir_all(place))?;
+        let mut changed = BTreeSet::new();
+        for path in self.list_data()? {
+            let (from, to) = (self.home.join(&path), self.record.aside(self.home, OLD, &path));
+            files::create_parent(&to)?;
+            save(&from, &to)?;
+            let above = to.ancestors().skip(1).take_while(|folder| *folder != self.home);
+            changed.extend(above.chain(from.parent()).map(Path::to_owned));
         }
-        changed.sort();
-        changed.dedup();
         changed.iter().try_for_each(|folder| files::sync(folder))
     }
 
+    fn return_old_data(&self) -> io::Result<()> {
+        let id = self.record.returns.as_ref().filter(|_| self.record.failure.is_none()).unwrap_or(&self.record.id);
+        let source =
+            Record::read(self.home, id)?.ok_or_else(|| io::Error::other(format!("the record {id} is gone")))?;
+        for (mount, place) in source.places(self.home).filter(|(_, place)| place.join(OLD).exists()) {
+            self.move_back(&place.join(OLD), mount)?;
+        }
+        Ok(())
+    }
+
+    fn move_back(&self, old: &Path, folder: &Path) -> io::Result<()> {
+        for name in files::list(old, Path::new(""))? {
+            let (from, path) = (old.join(&name), folder.join(&name));
+            let to = self.home.join(&path);
+            if files::is_folder(&from) && to.is_dir() && self.must_stay(&path) {
+                self.move_back(&from, &path)?;
+                continue;
+            }
+            if to.symlink_metadata().is_ok() {
+                files::rename(&to, &self.record.aside(self.home, DISPLACED, &path))?;
+            }
+            files::rename(&from, &to)?;
+        }
+        files::sync(&self.home.join(folder))?;
+        fs::remove_dir(old)
+    }
+
     fn delete_data(&self) -> io::Result<()> {
-        self.list_data(self.home)?.iter().try_for_each(|path| files::remove(&self.home.join(path)))
+        self.list_data()?.iter().try_for_each(|path| files::remove(&self.home.join(path)))
     }
 }

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use mainstay_net::Client;
 use serde::Deserialize;
 
-use super::status::{status, status_at};
+use super::status::status;
 use crate::number::Decimal;
 
 #[derive(Deserialize)]
@@ -22,9 +22,4 @@ struct SyncInfo {
 pub async fn height(client: &Client, ip: IpAddr, port: u16) -> Option<u64> {
     let Status { sync_info } = status(client, ip, port).await?;
     Some(sync_info.latest_block_height.0)
-}
-
-/// The same from the address of its RPC.
-pub(super) async fn height_at(client: &Client, base: &str) -> Option<u64> {
-    status_at::<Status>(client, base).await.map(|status| status.sync_info.latest_block_height.0)
 }

@@ -50,7 +50,7 @@ impl Perform for Resync {
             None => in_place::check(running, &pod),
         };
         let crashes = pod.restarts >= CRASHES && pod.waiting_reason == "CrashLoopBackOff";
-        match unfinished {
+        let mut observation = match unfinished {
             Some(failed @ Observation::Failed(_)) => failed,
             _ if crashes => Observation::Failed(format!("{} still crashes: {}", pod.name, pod.last_exit)),
             _ if has_to_move(running) => Observation::Failed(format!("{} has to leave its machine", pod.name)),
@@ -59,13 +59,15 @@ impl Perform for Resync {
                 Observation::Failed(format!("{} fails with the new data too", pod.name))
             }
             None => running.observe_health(false),
-        }
+        };
+        in_place::mention_old_data(running, &pod, &mut observation);
+        observation
     }
 
     async fn clean_up(running: &RunningRemediation<'_>) -> cluster::Outcome {
         let cleaned = match running.object.spec.action.resync.as_ref().and_then(|of| of.snapshot.as_ref()) {
             Some(swap) => swap::clean_up(running, swap).await,
-            None => in_place::remove_order(running).await,
+            None => in_place::end_order(running).await,
         };
         cleaned.unwrap_or_else(|failed| failed.outcome)
     }
@@ -118,13 +120,13 @@ fn find_objection(running: &RunningRemediation<'_>) -> Option<Progress> {
         "the replica has shown a signing key"
     } else if target.facts.health.kind == HealthState::Healthy {
         "the node has recovered by itself"
-    } else if target.facts.health.kind == HealthState::Unknown
-        && target.facts.plan_of(running.order.step).is_none()
-    {
-        // This process may have just started.
-        return Some(retry(running, "the health of the node is unknown".into()));
     } else {
-        return None;
+        match target.facts.plan_of(running.order.step) {
+            // This process may have just started, or the owner has repaired the node.
+            None => return Some(retry(running, "nothing calls for the resync any more".into())),
+            Some(Plan::Impossible(why)) => why,
+            Some(_) => return None,
+        }
     };
     Some(Progress::Failed(format!("{why}: its data stay as they are")))
 }

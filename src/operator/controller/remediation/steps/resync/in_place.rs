@@ -4,27 +4,43 @@ use mainstay_core::{
     fleet::PodView,
     remediation::{Observation, Progress},
 };
-use mainstay_resources::{Family, PREPARE_CONTAINER, RESYNC_ORDERS, ResyncAction, ResyncOrder, TrustedBlock};
+use mainstay_resources::{
+    Confirmation, Duration, Family, PREPARE_CONTAINER, Phase, RESYNC_ORDERS, ResyncAction, ResyncOrder,
+    TrustedBlock,
+};
 use mainstay_telemetry::cometbft::common_block;
 
-use super::{RunningRemediation, evict, find_objection};
-use crate::cluster::{self, Failed, Outcome};
+use super::{RunningRemediation, current_pod, evict, find_objection, written};
+use crate::cluster::{self, Failed, Outcome, resync_orders::Orders};
 
 /// So many nodes are asked for the trusted block.
 const WITNESSES: usize = 3;
+/// An order is valid for so long until its pod is evicted. If Mainstay ends in between, the node may recover, and must not
+/// lose its data at some later start.
+const VALID_AT_FIRST: Duration = Duration::from_secs(10 * 60);
+
+async fn read_orders<'a>(running: &'a RunningRemediation<'_>) -> Result<Orders<'a>, Failed> {
+    Orders::read(&running.ctx.clients.actuator, &running.key.namespace).await
+}
+
+/// In Unix seconds.
+fn from_now(running: &RunningRemediation<'_>, time: Duration) -> i64 {
+    running.ctx.now().server.plus(time.as_millis()).0 / 1000
+}
 
 pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &ResyncAction) -> Outcome {
-    let seconds = |millis: u64| i64::try_from(millis / 1000).unwrap_or(0);
-    let order = ResyncOrder {
-        id: running.uid.clone(),
-        method: action.prepare.clone().unwrap_or_default(),
-        expires: running.ctx.now().server.0 / 1000 + seconds(action.within.as_millis()),
-        keep_old_seconds: seconds(action.keep_old.as_millis()),
-        trusted_block: find_trusted_block(running).await,
-        put_back: None,
-    };
-    let (actuator, pod) = (&running.ctx.clients.actuator, &running.object.spec.target.pod);
-    cluster::resync_orders::write_order(actuator, &running.key.namespace, pod, Some(&order)).await
+    let (pod, method) = (&running.object.spec.target.pod, action.prepare.clone().unwrap_or_default());
+    let mut order = ResyncOrder::new(running.uid.clone(), method, from_now(running, VALID_AT_FIRST));
+    order.trusted_block = find_trusted_block(running).await;
+    let is_of_a_user =
+        |order: ResyncOrder| order.put_back.is_some() && order.expires > running.ctx.now().server.0 / 1000;
+    match read_orders(running).await {
+        Ok(orders) if orders.find(pod).is_some_and(is_of_a_user) => {
+            Outcome::Refused(format!("a user has just put the old data of {pod} back"))
+        }
+        Ok(orders) => orders.give(pod, &order).await,
+        Err(failed) => failed.outcome,
+    }
 }
 
 /// From healthy pods, and else from the references. Their addresses may have a secret, so they are not passed on.
@@ -39,25 +55,40 @@ async fn find_trusted_block(running: &RunningRemediation<'_>) -> Option<TrustedB
         urls.take(WITNESSES).collect()
     };
     let references = snapshot.network.references.iter().map(|of| of.url.trim_end_matches('/').to_owned());
-    let asked = if servers.is_empty() { references.take(WITNESSES).collect() } else { servers.clone() };
-    let (height, hash) = common_block(&ctx.probes, &asked).await?;
-    Some(TrustedBlock { height, hash, servers, time: None, newer: Vec::new() })
+    if !servers.is_empty() {
+        return common_block(&ctx.probes, &servers).await;
+    }
+    let mut block = common_block(&ctx.probes, &references.take(WITNESSES).collect::<Vec<_>>()).await?;
+    block.servers.clear();
+    for newer in &mut block.newer {
+        newer.servers.clear();
+    }
+    Some(block)
 }
 
 pub(super) async fn evict_pod(running: &RunningRemediation<'_>) -> Result<Progress, Failed> {
-    let (actuator, name) = (&running.ctx.clients.actuator, &running.object.spec.target.pod);
-    if !cluster::resync_orders::has_order(actuator, &running.key.namespace, name, &running.uid).await? {
+    let (orders, name) = (read_orders(running).await?, &running.object.spec.target.pod);
+    let Some(order) = orders.find(name).filter(|order| order.id == running.uid) else {
         return Ok(running.await_first_change(format!("ConfigMap {RESYNC_ORDERS} lacks the order")));
-    }
+    };
     let Some(pod) = running.read_target().await?.filter(|pod| !pod.terminating) else {
         return Ok(Progress::Finished);
     };
-    Ok(match find_objection(running) {
-        Some(objection) => objection,
-        None => match evict(running, &pod).await {
-            Progress::Done => Progress::Finished,
-            progress => progress,
-        },
+    if let Some(objection) = find_objection(running) {
+        return Ok(objection);
+    }
+    let allowed = cluster::try_eviction(&running.ctx.clients.actuator, &pod).await;
+    if allowed != Outcome::Done {
+        return Ok(written(running, "the pod cannot be evicted", &allowed));
+    }
+    let expires = from_now(running, Duration::from_millis(running.order.within));
+    let renewed = orders.give(name, &ResyncOrder { expires, ..order }).await;
+    if renewed != Outcome::Done {
+        return Ok(written(running, "the order cannot be renewed", &renewed));
+    }
+    Ok(match evict(running, &pod).await {
+        Progress::Done => Progress::Finished,
+        progress => progress,
     })
 }
 
@@ -68,19 +99,36 @@ pub(super) fn check(running: &RunningRemediation<'_>, pod: &PodView) -> Option<O
             report.failure.as_ref().map(|why| Observation::Failed(format!("{PREPARE_CONTAINER}: {why}")))
         }
         None if pod.is_pending() => Some(Observation::NotYet(format!("{PREPARE_CONTAINER} has not ended yet"))),
+        None if pod.details.resync_report.as_ref().is_some_and(|report| !report.id.is_empty()) => {
+            Some(Observation::Failed(format!("{PREPARE_CONTAINER} has had another order, such as a user's")))
+        }
         None => Some(Observation::Failed(format!(
             "{PREPARE_CONTAINER} has not seen the order: check that it mounts ConfigMap {RESYNC_ORDERS}"
         ))),
     }
 }
 
-pub(super) async fn remove_order(running: &RunningRemediation<'_>) -> Result<Outcome, Failed> {
-    let (actuator, namespace) = (&running.ctx.clients.actuator, &running.key.namespace);
-    let pod = &running.object.spec.target.pod;
-    let is_there = cluster::resync_orders::has_order(actuator, namespace, pod, &running.uid).await?;
-    Ok(if is_there {
-        cluster::resync_orders::write_order(actuator, namespace, pod, None).await
-    } else {
-        Outcome::Done
-    })
+/// Adds the way back to what may become the last message of the remediation.
+pub(super) fn mention_old_data(running: &RunningRemediation<'_>, pod: &PodView, observation: &mut Observation) {
+    let mut kept = pod.details.resync_report.iter().flat_map(|report| &report.old_data);
+    if let Observation::Failed(why) | Observation::NotYet(why) | Observation::Unknown(why) = observation
+        && kept.any(|old| old.id == running.uid)
+    {
+        *why =
+            format!("{why}; its old data are kept: mainstay old-data restore {} -n {}", pod.name, pod.namespace);
+    }
+}
+
+/// The success is in the journal by now, and the finalizer stays until this is done.
+pub(super) async fn end_order(running: &RunningRemediation<'_>) -> Result<Outcome, Failed> {
+    // The init container of 0.2.0 has not looked whether it set an archive aside, and no command shows that it has
+    // brought all history back.
+    let needs_a_user = current_pod(running).is_none_or(|pod| {
+        pod.details.is_archive || pod.details.resync_report.as_ref().is_none_or(|report| report.methods.is_none())
+    });
+    let action = running.object.spec.action.resync.as_ref();
+    let confirmation = action
+        .filter(|_| running.phase() == Phase::Succeeded && !needs_a_user)
+        .map(|action| Confirmation { delete_after: from_now(running, action.keep_old), by_user: false });
+    Ok(read_orders(running).await?.end(&running.object.spec.target.pod, &running.uid, confirmation).await)
 }

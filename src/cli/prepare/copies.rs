@@ -1,0 +1,43 @@
+//! Copies of keys and settings, which a command may overwrite.
+
+use std::{
+    fs::{self, Metadata},
+    io,
+    path::{Path, PathBuf},
+};
+
+use super::files;
+
+/// In bytes.
+const LARGEST_KEY: u64 = 1 << 20;
+
+/// Files with their content, by their path below a folder.
+pub(super) struct Copies(Vec<(PathBuf, Vec<u8>, Metadata)>);
+
+impl Copies {
+    pub fn read(root: &Path, kept: &[PathBuf]) -> io::Result<Self> {
+        let (mut found, mut open) = (Vec::new(), kept.to_vec());
+        while let Some(path) = open.pop() {
+            let full = root.join(&path);
+            match files::ignore_absence(fs::metadata(&full))? {
+                Some(_) if files::is_folder(&full) => open.extend(files::list(root, &path)?),
+                Some(file) if file.is_file() && file.len() <= LARGEST_KEY => {
+                    found.push((path, fs::read(full)?, file));
+                }
+                _ => {}
+            }
+        }
+        Ok(Self(found))
+    }
+
+    pub fn retain_missing(&mut self, root: &Path) {
+        self.0.retain(|(path, ..)| !root.join(path).exists());
+    }
+
+    /// Writes those that differ.
+    pub fn write(&self, root: &Path) -> io::Result<()> {
+        let mut changed =
+            self.0.iter().filter(|(path, bytes, _)| fs::read(root.join(path)).ok().as_ref() != Some(bytes));
+        changed.try_for_each(|(path, bytes, like)| files::write(&root.join(path), bytes, Some(like)))
+    }
+}

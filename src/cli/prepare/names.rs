@@ -1,0 +1,84 @@
+//! What the name of a file or folder says about it.
+
+use std::path::Path;
+
+/// What a reset leaves in place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kept {
+    /// It also returns after a command that has overwritten it: public snapshots often have a signing state.
+    Key,
+    /// A command may change it on purpose.
+    Setting,
+}
+
+pub(super) const SIGNING_STATE: &str = "priv_validator_state.json";
+/// Of `CometBFT` and the Cosmos SDK, Ethereum's clients, op-node, Substrate and Agave.
+#[rustfmt::skip]
+pub(super) const IDENTITIES: [&str; 26] = [
+    "node_key.json", "priv_validator_key.json", "nodekey", "jwtsecret", "key", "enr.dat", "discovery-secret", "jwt.hex",
+    "node.key.plain", "jwt-secret", "network-keys", "secret_ed25519", "jwt.txt", "generated-node-key.dat",
+    "opnode_p2p_priv.txt", "validator-keypair.json", "keyring-file", "keyring-test", "keyring-os", "peer-id.json", "enr",
+    "protection_keys", "local-enr-seqno.dat", "metaData", "jwt", "api-token.txt",
+];
+/// Folders that are empty unless the node signs: of Teku and Lodestar.
+pub(super) const SIGNING_FOLDERS: [&str; 4] = ["slashprotection", "validator-db", "keystores", "remoteKeys"];
+/// Files that only a node which signs has: of Prysm, Lighthouse, Nimbus and NEAR.
+#[rustfmt::skip]
+const SIGNING_FILES: [&str; 5] = [
+    "validator.db", "all-accounts.keystore.json", "voting-keystore.json", "remote_keystore.json", "validator_key.json",
+];
+/// Substrate has its session keys in it, and geth the keys of accounts.
+pub(super) const KEYSTORE: &str = "keystore";
+/// They look like settings, and describe a database: of Teku, Erigon and Besu.
+const OF_DATABASES: [&str; 5] =
+    ["metadata.yml", "network.yml", "preverified.toml", "DATABASE_METADATA.json", "VERSION_METADATA.json"];
+/// Parts of the names of files that describe the chain or its peers.
+const OF_THE_CHAIN: [&str; 5] = ["genesis", "spec", "rollup", "addrbook", "-nodes"];
+
+pub(super) fn name_of(path: &Path) -> &str {
+    path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+}
+
+pub(super) fn extension_of(path: &Path) -> String {
+    name_of(path).rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).unwrap_or_default()
+}
+
+/// A tower is Solana's record of its votes.
+pub(super) fn is_signing_file(path: &Path) -> bool {
+    let name = name_of(path);
+    SIGNING_FILES.contains(&name) || (name.starts_with("tower-") && extension_of(path) == "bin")
+}
+
+fn describes_the_chain(path: &Path) -> bool {
+    OF_THE_CHAIN.iter().any(|part| name_of(path).contains(part))
+}
+
+/// Whether it may have the settings of a client. `path` is relative to the volume.
+pub(super) fn is_configuration(path: &Path) -> bool {
+    let name = name_of(path);
+    let is_at_the_top = path == Path::new(name);
+    match &*extension_of(path) {
+        "toml" | "yaml" | "yml" | "cfg" | "ini" | "env" => !OF_DATABASES.contains(&name),
+        "json" if OF_DATABASES.contains(&name) || describes_the_chain(path) => false,
+        // Deeper down, reth has a `.conf` beside each static file.
+        "json" | "conf" => is_at_the_top || path.to_string_lossy().contains("config") || name.contains("settings"),
+        _ => false,
+    }
+}
+
+/// `None` for data. `more`: the names of `--keep`.
+pub(super) fn classify(path: &Path, more: &[String]) -> Option<Kept> {
+    let (name, extension) = (name_of(path), extension_of(path));
+    let is_key = IDENTITIES.contains(&name)
+        || SIGNING_FOLDERS.contains(&name)
+        || [SIGNING_STATE, KEYSTORE, "key-manager", "secrets"].contains(&name)
+        || is_signing_file(path)
+        || name.starts_with("slashing_protection.")
+        || matches!(&*extension, "key" | "pem" | "crt" | "p12" | "hex")
+        || more.iter().any(|kept| kept == name);
+    let is_setting = is_configuration(path)
+        || matches!(name, "config" | "cosmovisor")
+        || extension == "sh"
+        || (matches!(&*extension, "json" | "ssz") && describes_the_chain(path));
+    is_key.then_some(Kept::Key).or(is_setting.then_some(Kept::Setting))
+}
