@@ -26,6 +26,7 @@ mod learn;
 mod namespaces;
 mod notify;
 mod object_name;
+mod old_data;
 pub mod order;
 mod output;
 mod prepare;
@@ -95,6 +96,8 @@ enum Command {
     /// Request one step on one target, whatever the mode of its policy; guards still apply
     #[command(alias = "ask")]
     Request(request::Args),
+    /// List, put back or delete the data that a resync in place has set aside
+    OldData(old_data::Args),
     /// Repeat a recorded decision offline, and compare the result
     Replay(replay::Args),
     /// Show what a policy would do with recorded or synthetic telemetry
@@ -194,6 +197,7 @@ fn run_command(Cli { command, color, cluster }: Cli) -> Result<ExitCode, CliErro
         Command::Explain(args) => explain::run(&args),
         Command::Request(args) => request::run(&args),
         Command::Approve(args) => approve::run(&args),
+        Command::OldData(args) => old_data::run(&args),
         Command::Replay(args) => replay::run(&args),
         Command::Simulate(args) => simulate::run(&args),
         Command::Drill(args) => drill::run(&args),

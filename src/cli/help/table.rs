@@ -158,6 +158,19 @@ pub const GROUPS: &[Group] = &[
                 ],
             },
             Topic {
+                name: "old-data",
+                examples: &[
+                    ("See what the volume of a pod keeps", "mainstay old-data list gaia-1 -n cosmos"),
+                    ("Undo a resync; this restarts the pod", "mainstay old-data restore gaia-1 -n cosmos"),
+                    ("Free the room after a resync that failed", "mainstay old-data delete gaia-1 -n cosmos"),
+                ],
+                exit_codes: [
+                    "they were listed, are back, or will be deleted",
+                    "the init container refused to put them back, or has not done so in time",
+                    ERROR,
+                ],
+            },
+            Topic {
                 name: "stop",
                 examples: &[
                     ("Touch no pod from now on", "mainstay stop --why 'chain halt'"),
