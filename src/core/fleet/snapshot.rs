@@ -58,6 +58,8 @@ pub struct TargetSnapshot {
     /// The blocks that its key has missed alone since its last signature.
     pub missed_blocks: u64,
     pub peers: Option<u64>,
+    /// In millionths.
+    pub disk_used: Option<i64>,
     /// Whether it is a beacon node that has not verified its blocks for more than a pause.
     pub is_optimistic: bool,
     /// Whether its process took the last connection, whatever it then answered.
@@ -218,6 +220,12 @@ impl Fleet {
                 },
                 pod: Arc::clone(&target.pod),
                 peers: target.state.latest_values.read(Signal::Peers, now).whole(),
+                disk_used: target
+                    .state
+                    .latest_values
+                    .read(Signal::DiskUsedRatio, now)
+                    .known()
+                    .and_then(|used| used.value.micros()?.try_into().ok()),
                 is_optimistic: target.optimism.is_lasting(),
                 accepts_connections: target.answers.accepts_connections(),
                 logged: target.logged_cause().cloned(),

@@ -4,9 +4,10 @@ use mainstay_resources::{PREPARE_CONTAINER, reported::ConditionReason};
 
 use super::{Add, Cluster};
 use crate::{
-    fleet::TargetSnapshot,
+    fleet::{PodView, TargetSnapshot},
     policy::Policy,
-    steps::{Right, Step, move_pod::explain_tie},
+    signal::text,
+    steps::{Right, Step, move_pod::explain_tie, resync::check_room},
 };
 
 pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
@@ -36,6 +37,45 @@ pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
             add(ConditionReason::Guarded, field, &format!("not possible for {}: {why}", pod.name));
         }
     }
+    if let Some(pod) = targets.iter().map(|target| &target.pod).find(|pod| keeps_unconfirmed_data(pod)) {
+        let message = format!(
+            "at its start, {0} had old data that stay until you delete them: mainstay old-data list {0} -n {1}",
+            pod.name, pod.namespace
+        );
+        add(ConditionReason::Guarded, "spec.remediation.resync", &message);
+    }
+    let is_outdated = |pod: &PodView| {
+        let report = pod.details.resync_report.as_ref();
+        pod.details.prepares && !pod.is_pending() && report.is_none_or(|report| report.methods.is_none())
+    };
+    if let Some(target) = targets.iter().find(|target| steps.resync.is_some() && is_outdated(&target.pod)) {
+        let message = format!(
+            "{PREPARE_CONTAINER} of {} does not report whether an order would work, and old data will stay: update its image",
+            target.pod.name
+        );
+        add(ConditionReason::Guarded, "spec.remediation.resync", &message);
+    }
+}
+
+/// Those of the order that the pod has started with may have been confirmed since.
+fn keeps_unconfirmed_data(pod: &PodView) -> bool {
+    let report = pod.details.resync_report.as_ref();
+    report
+        .is_some_and(|report| report.old_data.iter().any(|old| old.delete_after.is_none() && old.id != report.id))
+}
+
+/// What the init container has said, at the start of the pod, against a method of the policy. The disk may have filled
+/// since.
+fn find_refusal(policy: &Policy, target: &TargetSnapshot) -> Option<String> {
+    let report = target.pod.details.resync_report.as_ref()?;
+    let sources = policy.escalation.resync.iter().flat_map(|step| &step.from);
+    sources.filter_map(|source| source.prepare.as_deref()).find_map(|method| {
+        if let Err(why) = check_room(method, report.find_method(method), target.disk_used) {
+            return Some(format!("{method}: {why}"));
+        }
+        let why = report.find_refusal(method).or_else(|| report.find_method(method)?.explain_lack())?;
+        Some(format!("at its start, {PREPARE_CONTAINER} would have refused {method}: {}", text::line(&why)))
+    })
 }
 
 fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Option<String> {
@@ -54,7 +94,8 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Grow | Right::Snapshots => policy.chain_claim(pod).err(),
         Right::Memory => has_no_limit().then(|| "it has no such container with a memory limit".into()),
         Right::Move => explain_tie(pod).map(Into::into),
-        Right::Resync => (!pod.details.prepares).then(|| format!("it has no init container {PREPARE_CONTAINER}")),
+        Right::Resync if !pod.details.prepares => Some(format!("it has no init container {PREPARE_CONTAINER}")),
+        Right::Resync => find_refusal(policy, target),
         Right::Logs | Right::Upgrade | Right::ContainerRestart => None,
     }
 }
