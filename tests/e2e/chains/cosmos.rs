@@ -2,6 +2,7 @@
 
 mod chain;
 mod governance;
+mod state_sync;
 
 use std::fs;
 

@@ -1,5 +1,9 @@
 //! `mainstay prepare` on the home of a `CometBFT` node.
 
+mod old_data;
+mod volumes;
+mod with_operator;
+
 use std::{
     collections::BTreeMap,
     fs,
@@ -36,7 +40,10 @@ const ARGUMENTS: [&str; 8] = [
 
 type Files = BTreeMap<String, String>;
 
-struct Pod(TempDir);
+struct Pod {
+    folder: TempDir,
+    arguments: Vec<String>,
+}
 
 fn read_all(root: &Path, folder: &Path, found: &mut Files) {
     for path in fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path()) {
@@ -54,7 +61,7 @@ fn files(lists: &[&[(&str, &str)]]) -> Files {
 
 impl Pod {
     fn with_order(method: &str) -> Self {
-        let pod = Self(TempDir::new().unwrap());
+        let pod = Self { folder: TempDir::new().unwrap(), arguments: ARGUMENTS.map(Into::into).into() };
         for (name, text) in KEYS.into_iter().chain(DATA).chain([(CONFIG, SETTINGS)]) {
             pod.write(&format!("home/{name}"), text);
         }
@@ -63,12 +70,30 @@ impl Pod {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
+        self.folder.path().join(name)
     }
 
     fn write(&self, name: &str, text: &str) {
         fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
         fs::write(self.path(name), text).unwrap();
+    }
+
+    fn with_arguments(self, arguments: &[&str]) -> Self {
+        Self { arguments: arguments.iter().map(ToString::to_string).collect(), ..self }
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    fn add(&self, files: &[(&str, &str)]) {
+        for (name, text) in files {
+            self.write(&format!("home/{name}"), text);
+        }
+    }
+
+    fn order_back(&self, id: &str, old_data: &str) {
+        self.order(&json!({"id": id, "method": "putBack", "putBack": old_data}));
     }
 
     fn order(&self, fields: &Value) {
@@ -80,17 +105,31 @@ impl Pod {
 
     fn start_under(&self, wrapper: &[&str]) -> ExitStatus {
         let own = [env!("CARGO_BIN_EXE_mainstay"), "prepare", "--home=home", "--orders=orders", "--report=report"];
-        let words = [wrapper, &own, &ARGUMENTS].concat();
+        // As in a pod that does not run as root, the rights of files count.
+        let is_root = rustix::process::geteuid().is_root();
+        let unprivileged = if is_root { &["setpriv", "--bounding-set=-all", "--inh-caps=-all"][..] } else { &[] };
+        let words = [unprivileged, wrapper, &own].concat();
         let mut command = Command::new(words[0]);
-        command.args(&words[1..]).env("HOSTNAME", "node-0").current_dir(&self.0).output().unwrap().status
+        command.args(&words[1..]).args(&self.arguments).env("HOSTNAME", "node-0");
+        command.current_dir(&self.folder).output().unwrap().status
+    }
+
+    fn report(&self) -> Value {
+        serde_json::from_str(&self.read("report")).unwrap()
+    }
+
+    #[track_caller]
+    fn assert_refused(&self, words: &str) {
+        let (before, failure) = (self.files("home"), self.start());
+        assert!(failure.as_ref().is_some_and(|why| why.contains(words)), "{failure:?} lacks {words:?}");
+        assert!(self.files("home") == before);
     }
 
     /// Returns the failure in its report.
     fn start(&self) -> Option<String> {
         drop(fs::remove_file(self.path("report")));
         assert!(self.start_under(&[]).success());
-        let report: Value = serde_json::from_slice(&fs::read(self.path("report")).ok()?).unwrap();
-        report["failure"].as_str().map(Into::into)
+        self.report()["failure"].as_str().map(Into::into)
     }
 
     /// Without the configuration.
@@ -137,16 +176,6 @@ fn servers_of_the_owner_stay_and_those_of_an_earlier_reset_do_not() {
 }
 
 #[test]
-fn old_data_are_deleted_when_their_time_is_over_and_the_order_is_not_repeated() {
-    let pod = Pod::with_order("reset");
-    pod.order(&json!({"keepOldSeconds": 0}));
-    pod.start();
-    pod.write("home/data/new", "synced");
-    pod.start();
-    assert_eq!((pod.files("home"), pod.old_data()), (files(&[&KEYS, &[("data/new", "synced")]]), Files::new()));
-}
-
-#[test]
 fn order_that_cannot_be_carried_out_changes_nothing_and_says_why() {
     for (order, file, words) in [
         (json!({"expires": 1}), None, "expired"),
@@ -185,10 +214,19 @@ fn keys_and_signing_state_are_found_behind_links() {
 }
 
 #[test]
-fn keys_return_after_a_command_that_empties_the_volume() {
+fn command_that_empties_the_volume_costs_neither_keys_nor_old_data() {
     let pod = Pod::with_order("wipe");
+    assert_eq!(pod.start(), None);
+    assert_eq!((pod.files("home"), pod.old_data()), (files(&[&KEYS, &[("data/new", "new\n")]]), files(&[&DATA])));
+    assert_eq!(pod.read("home/config/config.toml"), SETTINGS);
+}
+
+#[test]
+fn keys_return_after_a_command_that_empties_the_volume_by_force() {
+    let wipe = "--restore=wipe=sh -c 'chmod -R u+rwx .; find . -mindepth 1 -delete'";
+    let pod = Pod::with_order("wipe").with_arguments(&["--reset=data", wipe]);
     assert!(pod.start().is_some_and(|failure| failure.contains("has deleted the folder .mainstay")));
-    assert_eq!(pod.files("home"), files(&[&KEYS, &[("data/new", "new\n")]]));
+    assert_eq!(pod.files("home"), files(&[&KEYS]));
 }
 
 #[test]
@@ -208,10 +246,25 @@ fn node_starts_as_it_is_without_a_readable_order() {
 
 /// Calls `check` with a pod whose init container was killed, once for each system call that changes anything.
 fn kill_at_every_change(method: &str, check: impl Fn(&Pod, &str)) {
+    kill_at_every_change_of(|| Pod::with_order(method), check);
+}
+
+fn kill_at_every_change_of(make: impl Fn() -> Pod, check: impl Fn(&Pod, &str)) {
     let mut kills = 0;
-    for calls in ["mkdir,mkdirat", "rename,renameat", "unlink", "unlinkat", "write", "fsync", "fchmod", "wait4"] {
+    for calls in [
+        "mkdir,mkdirat",
+        "rename,renameat",
+        "unlink",
+        "unlinkat",
+        "write",
+        "fsync",
+        "fchmod",
+        "chmod,fchmodat",
+        "rmdir",
+        "wait4",
+    ] {
         for number in 1.. {
-            let (pod, calls) = (Pod::with_order(method), format!("?{}", calls.replace(',', ",?")));
+            let (pod, calls) = (make(), format!("?{}", calls.replace(',', ",?")));
             let kill = format!("--inject={calls}:signal=KILL:when={number}");
             // `cat` ends once a command that has outlived its parent has ended too.
             let wrapper = ["bash", "-c", "set -o pipefail; \"$@\" | cat", "bash", "strace", "-o/dev/null", &kill];
@@ -224,7 +277,7 @@ fn kill_at_every_change(method: &str, check: impl Fn(&Pod, &str)) {
             kills += 1;
         }
     }
-    println!("{method}: killed at {kills} system calls");
+    println!("killed at {kills} system calls");
     assert!(kills > 20);
 }
 

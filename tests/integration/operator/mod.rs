@@ -29,7 +29,7 @@ mod removal;
 mod rerouting;
 mod rerouting_times;
 mod restarts;
-mod scenario;
+pub mod scenario;
 mod selectors;
 mod small_fleets;
 mod stages;

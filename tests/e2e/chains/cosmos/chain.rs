@@ -25,6 +25,15 @@ pub struct Chain {
 impl Chain {
     /// Starts a chain of validators with equal power. `edit` changes the genesis.
     pub async fn start(id: &'static str, validators: usize, edit: impl Fn(&mut Value)) -> Self {
+        Self::start_with_flags(id, validators, &[], edit).await
+    }
+
+    pub async fn start_with_flags(
+        id: &'static str,
+        validators: usize,
+        flags: &[&str],
+        edit: impl Fn(&mut Value),
+    ) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let count = validators.to_string();
         let init = [
@@ -78,7 +87,7 @@ impl Chain {
                 format!("--p2p.persistent_peers={}", peers.join(",")),
                 "--rpc.pprof_laddr=".into(),
             ];
-            let args: Vec<&str> = args.iter().map(String::as_str).collect();
+            let args: Vec<&str> = args.iter().map(String::as_str).chain(flags.iter().copied()).collect();
             node.process = Some(Process::start(&program("wasmd"), &args, chain.dir.path()));
             chain.nodes.push(node);
         }

@@ -5,10 +5,10 @@ mod fleet;
 mod prometheus;
 mod storage;
 
-use std::{fs, sync::mpsc, time::Duration};
+use std::{fs, process::Command, sync::mpsc, time::Duration};
 
 use mainstay_test_support::cluster::{
-    control::{all_healthy, block, component_pid, get, kubectl, pid, signal, wait_at_most, wait_for},
+    control::{all_healthy, block, component_pid, get, kubectl, pid, run, signal, state, wait_at_most, wait_for},
     scenario::{PRESET_PATIENCE, get_json},
 };
 use serde_json::{Value, json};
@@ -110,6 +110,10 @@ fn pod_leaves_a_machine_that_is_gone_and_stays_where_only_the_kubelet_died() {
 
 /// Damages the database of `full-1`, and waits until it serves again as the same node. Returns its remediation.
 fn damage_and_wait_for_resync(fleet: &Fleet) -> Value {
+    // Mainstay has to have seen it work, and after any snapshot.
+    for _ in 0..6 {
+        fleet.wait_for_new_blocks("full-1");
+    }
     let (node_id, keys) = (fleet.node_id("full-1"), fleet.read_keys("full-1"));
     let process = Frozen::process(pid(&fleet.scenario.namespace, "full-1").expect("a process"));
     let database = fleet.storage.folder_of("data-full-1").join("data/blockstore.db");
@@ -127,8 +131,8 @@ fn damage_and_wait_for_resync(fleet: &Fleet) -> Value {
 
 #[test]
 #[ignore = "needs the local cluster of two nodes"]
-fn damaged_database_is_reset_in_place() {
-    let steps = json!({"resync": {"from": [{"prepare": "reset"}]}});
+fn damaged_database_is_reset_in_place_and_can_be_put_back() {
+    let steps = json!({"resync": {"from": [{"prepare": "reset"}], "discardHistory": true}});
     let fleet = Fleet::start(Setup::new("reset", "logs.enabled=true,resync.enabled=true", steps), |pod| {
         let orders = json!({"name": "orders", "configMap": {"name": "mainstay-resync", "optional": true}});
         pod["volumes"].as_array_mut().expect("volumes").push(orders);
@@ -155,6 +159,21 @@ fn damaged_database_is_reset_in_place() {
     assert!(fleet.storage.folder_of("data-full-1").join(old).is_dir());
     let orders = || get(&["-n", &fleet.scenario.namespace, "configmap", "mainstay-resync"]);
     wait_for("the removal of the order", || orders()["data"]["full-1"].is_null().then_some(()));
+    let confirmation = format!("confirmed_{}", resync["metadata"]["uid"].as_str().expect("a uid"));
+    assert!(orders()["data"][&confirmation].is_string());
+
+    let restore = || {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
+        command.args(["old-data", "restore", "full-1", "-n", &fleet.scenario.namespace]);
+        run(command.env("KUBECONFIG", state().join("kubeconfig")), None).expect("the old data");
+    };
+    restore();
+    assert!(orders()["data"][&confirmation].is_null());
+    let restarts = || fleet.pod("full-1")["status"]["containerStatuses"][0]["restartCount"].as_u64();
+    wait_for("crashes on the damaged database", || restarts().filter(|count| *count >= 2));
+    // This time from a pod that crashes, and back to the synced data.
+    restore();
+    fleet.wait_for_new_blocks("full-1");
     fleet.finish(&["full-1"]);
 }
 
