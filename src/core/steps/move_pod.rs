@@ -15,7 +15,7 @@ use super::{
     plan::{self, Obstacle, impossible, waits},
 };
 use crate::{
-    fleet::TargetSnapshot,
+    fleet::{Key, TargetSnapshot},
     health::HealthState,
     plan::{Blocked, Facts, Guard, PodFacts, all, guards::checks},
     policy::Problem,
@@ -46,8 +46,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
         use Guard::*;
         #[rustfmt::skip]
         const EXEMPT: &[Guard] = &[
-            CrashLoop, Cause, Correlated, Dependency, Upgrading, Diverged, NetworkStalled, WarmUp, Starting, HeavyBlock,
-            Progress, Duty, Rerouted, MinHealthy,
+            CrashLoop, Cause, Correlated, Dependency, Upgrading, Diverged, NetworkStalled, WarmUp, NeverAnswered,
+            Starting, HeavyBlock, Progress, Duty, Rerouted, MinHealthy,
         ];
         EXEMPT
     },
@@ -167,6 +167,12 @@ fn plan_move(
         }
         if let Some(doubt) = situation.fleet.find_signing_doubt(&situation.snapshot.policy, &target.pod) {
             return impossible(doubt);
+        }
+        // Unlike the guard `NeverAnswered`, this needs no word of the kubelet, which is lost too.
+        if !situation.fleet.any_answered(&Key::of(&situation.snapshot.policy)) {
+            return impossible(
+                "no pod of the policy has ever answered, so its silence shows nothing: check the port",
+            );
         }
     }
     if is_zone_lost(situation, target) {

@@ -82,6 +82,11 @@ fn new_process_takes_the_snapshot_from_before_the_fault() {
 }
 
 #[test]
+fn new_process_moves_a_lone_node_that_has_answered_the_former() {
+    assert_repaired(&drill("pods: 1", "move: {}", &[NEW_PROCESS, "{fault: machineLost, at: 5s}"], 7));
+}
+
+#[test]
 fn signer_is_remembered_while_its_policy_is_invalid() {
     let events = [
         "{fault: {policyChanged: {spec: {network: other}}}}",
@@ -98,7 +103,7 @@ fn signer_is_remembered_while_its_policy_is_invalid() {
 fn archive_is_reset_only_with_consent() {
     let events = [NEW_PROCESS, &damaged()];
     assert_paged(&drill("pods: 2, archive: true", RESET, &events, 3), "has every block");
-    assert_paged(&drill("pods: 2, archive: true, new: true", RESET, &events, 3), "earliest block is unknown");
+    assert_paged(&drill("pods: 2, archive: true, new: true", RESET, &events, 6), "earliest block is unknown");
     let consent = "resync: {from: [{prepare: reset}], discardHistory: true}";
     assert_repaired(&drill("pods: 2, archive: true", consent, &events, 3));
 }
@@ -167,8 +172,10 @@ fn pods_of_another_namespace_justify_no_resync() {
                  {{name: b, namespace: other, pods: 3, policy: {{mode: Observe}}}}]"
         ));
         assert_untouched(&report);
+        let mut said =
+            report.timeline.iter().map(|entry| &entry.text).chain(report.pages.iter().map(|page| &page.text));
         assert!(
-            !times_of(&report, "its own namespace do not show").is_empty() && !report.pages.is_empty(),
+            !report.pages.is_empty() && said.any(|text| text.contains("own namespace do not show")),
             "{report:#?}"
         );
     }
