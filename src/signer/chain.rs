@@ -29,6 +29,9 @@ const RECENT: u64 = 100;
 const AT_ONCE: usize = 20;
 /// Shortest pause between two reads, also when the guard requests one early.
 const PAUSE: Duration = Duration::from_millis(10);
+/// The pause while a block is expected, so that its commit is read before the next height is signed: each height beside a twin
+/// can cost the key.
+const BEFORE_BLOCK: Duration = Duration::from_millis(100);
 
 /// The RPC of the member's own node.
 pub struct Chain {
@@ -87,7 +90,8 @@ impl Chain {
                 }
                 Some(Ok(())) | None => {}
             }
-            stop.run_until_cancelled(rest(PAUSE, every, &wanted)).await;
+            let pause = if lock(guard).expects_block() { BEFORE_BLOCK } else { every };
+            stop.run_until_cancelled(rest(PAUSE, pause, &wanted)).await;
         }
     }
 

@@ -30,6 +30,8 @@ use super::{
 const JUMP: u64 = 50;
 /// How many of this process's own precommits are remembered, to recognize those of another signer.
 const REMEMBERED: usize = 1000;
+/// A block follows its precommits within this time, unless the round fails (milliseconds).
+const BLOCK_WITHIN: u64 = 2_000;
 /// How often requests for heights beyond the chain are logged (milliseconds).
 const WARN_EVERY: u64 = 60_000;
 
@@ -53,6 +55,8 @@ pub struct DurableGuard<M> {
     clock: Instant,
     /// The last precommits of this process.
     made: VecDeque<Precommit>,
+    /// When it made the last of them.
+    precommitted_at: u64,
     counts: Counts,
     /// This machine's time for the signature log, in milliseconds since the Unix epoch.
     now: fn() -> i64,
@@ -108,6 +112,7 @@ impl<M: Medium> DurableGuard<M> {
             reported: None,
             clock: Instant::now(),
             made: VecDeque::new(),
+            precommitted_at: 0,
             counts,
             now,
             die,
@@ -152,6 +157,12 @@ impl<M: Medium> DurableGuard<M> {
     /// Whether all existing commits of this signing term were read.
     pub fn is_read(&self, term: Term) -> bool {
         self.first.is_none_or(|first| first.is_read(term))
+    }
+
+    /// Whether the node is about to store a block, and with it the commit of the height before.
+    pub(super) fn expects_block(&self) -> bool {
+        let is_ahead = self.made.back().zip(self.head).is_some_and(|(last, head)| last.height > head.height.0);
+        is_ahead && self.ticks().saturating_sub(self.precommitted_at) < BLOCK_WITHIN
     }
 
     /// Whether a signature has to wait until the chain's commits are read.
@@ -350,6 +361,8 @@ impl<M: Medium> DurableGuard<M> {
             }
             let (block, time) = (asked.block.hash.try_into().ok(), asked.time.in_nanos());
             self.made.push_back(Precommit { height, round, block, time });
+            self.precommitted_at = self.ticks();
+            self.wanted.notify_one();
         }
     }
 

@@ -21,6 +21,8 @@ use mainstay_signing::{
 use mainstay_test_support::signing_records::Records;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use tokio::time::{Duration, sleep};
+use tokio_util::sync::CancellationToken;
 
 use crate::signer::{
     CHAIN, key,
@@ -263,6 +265,25 @@ fn twin_that_votes_for_the_same_block_locks_signing_out() {
         rpc.show_blocking(&mut rpc.chain(), &signer, 111).unwrap();
         assert_eq!(lock(&signer.guard).gate().disk.locked_out, lockout);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn twin_is_found_in_the_pause_after_the_block_with_its_commit() {
+    let ((mut signer, ..), rpc) = (active_signer(), Rpc::default());
+    rpc.head.store(110, Ordering::Relaxed);
+    rpc.commits.lock().unwrap().push(commit(&key(), &BLOCK, BLOCK.block));
+    let (guard, counts, stop) = (Arc::clone(&signer.guard), signer.counts.clone(), CancellationToken::new());
+    let (mut chain, step) = (rpc.chain(), Duration::from_millis(200));
+    let node = async {
+        sleep(step).await;
+        assert_eq!(signer.vote(111, 0, PRECOMMIT, 7, 1_000), SigningDecision::Sign);
+        sleep(step).await;
+        rpc.head.store(111, Ordering::Relaxed);
+        sleep(step).await;
+        signer.assert_refuses(112, "locked out");
+        stop.cancel();
+    };
+    tokio::join!(chain.watch(&guard, Duration::from_secs(1), &counts, &stop), node);
 }
 
 #[test]
