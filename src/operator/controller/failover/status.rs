@@ -4,11 +4,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_resources::reported::{ConditionReason, ConditionType, GroupPhase};
 use mainstay_resources::{FailoverGroup, FailoverGroupStatus, MemberStatus, Way};
 use mainstay_signing::{
-    HandOver, Phase, Record,
+    HandOver, Phase, Record, Shut,
     candidates::Candidate,
     finalizer::LABEL,
     key_use::KeyUse,
-    status::{State, Status, needed},
+    status::{State, Status, disabled, needed},
     who_signs::after,
 };
 
@@ -46,7 +46,7 @@ pub async fn show(
     let known = group.status.clone().unwrap_or_default();
     let now = of.ctx.now();
     let mut reported = of_group(group, record, status, &memory.key);
-    reported.push(of_key(&memory.key));
+    reported.push(of_key(group, record, &memory.key));
     if status.is_ok() {
         reported.push(wide_window(seen.and_then(|seen| window(seen.identity.as_ref())), memory.misses));
     }
@@ -163,11 +163,15 @@ fn signing(record: &Record, state: State) -> (Option<bool>, ConditionReason) {
     }
 }
 
-fn of_key(key: &KeyUse) -> NewCondition {
-    let (holds, reason, message) = match key {
-        KeyUse::Unknown => (None, ConditionReason::NotTold, String::new()),
-        KeyUse::InGroup => (Some(false), ConditionReason::OnlyHere, String::new()),
-        KeyUse::Wrong { reason, why, .. } => (Some(true), *reason, why.clone()),
+fn of_key(group: &FailoverGroup, record: Option<&Record>, key: &KeyUse) -> NewCondition {
+    let (namespace, name) = own_name(group);
+    let (holds, reason, message) = match (key, record.filter(|record| record.shut == Some(Shut::Foreign))) {
+        (KeyUse::Wrong { reason, why, .. }, _) => (Some(true), *reason, why.clone()),
+        (_, Some(record)) => {
+            (Some(true), ConditionReason::Foreign, disabled(&namespace, &name, record, Shut::Foreign))
+        }
+        (KeyUse::Unknown, None) => (None, ConditionReason::NotTold, String::new()),
+        (KeyUse::InGroup, None) => (Some(false), ConditionReason::OnlyHere, String::new()),
     };
     NewCondition { kind: ConditionType::DuplicateKey, holds, reason, message }
 }

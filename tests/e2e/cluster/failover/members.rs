@@ -292,12 +292,17 @@ impl Members {
 
     /// Checks all signatures, and all writes of the signing record.
     pub fn check(&self) {
+        self.check_except(0);
+    }
+
+    /// The same with this number of lockouts, which count as illegal writes so that a false one fails every test.
+    pub fn check_except(&self, lockouts: usize) {
         let lines = self.lines();
         let writes = written(&self.identity);
         let violations = oracle::violations(&lines, &writes);
         assert!(violations.is_empty(), "{violations:#?}");
         let illegal = illegal_writes(&writes, &operator(&self.scenario.system), WINDOW);
-        assert!(illegal.is_empty(), "{illegal:#?}");
+        assert_eq!(illegal.len(), lockouts, "{illegal:#?}");
         println!(
             "{} signatures, no height signed by two processes, {} writes of the record: {:?}",
             lines.len(),

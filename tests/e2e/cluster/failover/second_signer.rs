@@ -93,5 +93,5 @@ fn old_validator_is_found_when_it_is_watched_when_it_is_not_and_when_it_starts_l
     let record = members.record();
     println!("the twin's first commit is {first}, and the signer has sealed at {}", record["sealed"]);
     assert_eq!(record["sealed"].as_u64(), lines.iter().map(|line| line.height).max());
-    members.check();
+    members.check_except(1);
 }

@@ -13,24 +13,31 @@ use crate::api_server::fixtures::{
     signing_group::SigningGroup,
 };
 
-#[tokio::test]
-async fn orders_are_refused_while_a_pod_of_any_network_of_the_chain_has_the_key() {
-    for role in ["Validator", "FullNode"] {
-        let group = SigningGroup::start().await;
-        watch_old_validator(&group, role, cometbft(), group.node.address).await;
-        // A new process finds the order before it has asked any pod.
-        let early = group.begin_order(&INIT).await;
-        let paging = Paging::start(&group).await;
-        assert_eq!(group.wait_for_outcome(&early).await.0, "Refused");
-        group.assert_refused(&["adopt", "--head", "5", "--assert", "it is off"], "the pod old/val-0").await;
-        paging.wait_for_page("the pod old/val-0").await;
-        assert_eq!(group.record().await, None);
+async fn assert_refused_beside(role: &str) {
+    let group = SigningGroup::start().await;
+    watch_old_validator(&group, role, cometbft(), group.node.address).await;
+    // A new process finds the order before it has asked any pod.
+    let early = group.begin_order(&INIT).await;
+    let paging = Paging::start(&group).await;
+    assert_eq!(group.wait_for_outcome(&early).await.0, "Refused");
+    group.assert_refused(&["adopt", "--head", "5", "--assert", "it is off"], "the pod old/val-0").await;
+    paging.wait_for_page("the pod old/val-0").await;
+    assert_eq!(group.record().await, None);
 
-        adopt(&group, group.chain.head(), &["--ignore-pod", "old/val-0"]).await;
-        group.wait_until_signing("a", 2).await;
-        let again = ["adopt", "--head", "9999", "--term", "2", "--assert", "it is off"];
-        group.assert_refused(&again, "the pod old/val-0").await;
-    }
+    adopt(&group, group.chain.head(), &["--ignore-pod", "old/val-0"]).await;
+    group.wait_until_signing("a", 2).await;
+    let again = ["adopt", "--head", "9999", "--term", "2", "--assert", "it is off"];
+    group.assert_refused(&again, "the pod old/val-0").await;
+}
+
+#[tokio::test]
+async fn orders_are_refused_while_a_validator_of_another_network_has_the_key() {
+    assert_refused_beside("Validator").await;
+}
+
+#[tokio::test]
+async fn orders_are_refused_while_a_declared_full_node_has_the_key() {
+    assert_refused_beside("FullNode").await;
 }
 
 #[tokio::test]
@@ -44,27 +51,34 @@ async fn first_term_waits_for_a_watched_validator_that_does_not_answer() {
     group.wait_until_signing("a", 1).await;
 }
 
-#[tokio::test]
-async fn one_signature_between_head_and_floor_disables_the_key_also_after_a_restart() {
-    for above_head in [1, 21] {
-        let group = SigningGroup::start().await;
-        let mut paging = Paging::start(&group).await;
-        let head = group.chain.head() + 10;
-        *group.chain.twin_signs.lock().unwrap() = head + above_head..head + above_head + 1;
-        *group.chain.refused_path.lock().unwrap() = "/commit";
-        until("the declared head", || group.chain.head() >= head).await;
-        adopt(&group, head, &[]).await;
-        group.wait_for_condition("Ready", "False KeyUnchecked").await;
-        paging.restart(&group).await;
-        *group.chain.refused_path.lock().unwrap() = "";
-        let page = paging.wait_for_page("has signed since the head").await;
-        assert!(page.contains("mainstay adopt val -n validator --term 1 --head HEIGHT"), "{page}");
-        assert_eq!(group.chain.signatures(), []);
+async fn assert_disabled_after_a_restart(above_head: u64) {
+    let group = SigningGroup::start().await;
+    let mut paging = Paging::start(&group).await;
+    let head = group.chain.head() + 10;
+    *group.chain.twin_signs.lock().unwrap() = head + above_head..head + above_head + 1;
+    *group.chain.refused_path.lock().unwrap() = "/commit";
+    until("the declared head", || group.chain.head() >= head).await;
+    adopt(&group, head, &[]).await;
+    group.wait_for_condition("Ready", "False KeyUnchecked").await;
+    paging.restart(&group).await;
+    *group.chain.refused_path.lock().unwrap() = "";
+    let page = paging.wait_for_page("has signed since the head").await;
+    assert!(page.contains("mainstay adopt val -n validator --term 1 --head HEIGHT"), "{page}");
+    assert_eq!(group.chain.signatures(), []);
 
-        // A signature at the declared head itself is expected.
-        adopt(&group, head + above_head, &["--term", "1"]).await;
-        group.wait_until_signing("a", 3).await;
-    }
+    // A signature at the declared head itself is expected.
+    adopt(&group, head + above_head, &["--term", "1"]).await;
+    group.wait_until_signing("a", 3).await;
+}
+
+#[tokio::test]
+async fn one_signature_right_above_the_declared_head_disables_the_key() {
+    assert_disabled_after_a_restart(1).await;
+}
+
+#[tokio::test]
+async fn one_signature_at_the_floor_disables_the_key() {
+    assert_disabled_after_a_restart(21).await;
 }
 
 #[tokio::test]
@@ -75,6 +89,7 @@ async fn no_handover_begins_beside_a_validator_that_is_not_watched() {
     let paging = Paging::start(&group).await;
     group.order(&INIT).await;
     paging.wait_for_page("declared it new").await;
+    group.wait_for_condition("DuplicateKey", "True Foreign").await;
     let ways = [
         ("gate", json!({})),
         ("launcher", json!({})),

@@ -87,28 +87,39 @@ fn client_with(key: &str) -> Value {
     json!({"scrape": {"port": "api", "reads": "EthereumValidator"}, "validators": [format!("0x{key}")]})
 }
 
-#[tokio::test]
-async fn old_validator_prevents_the_first_term_whether_it_is_watched_or_not() {
-    for (family, handover, key, source) in [
-        ("EthereumConsensus", "keymanager", "ab".repeat(48), client_with(&"ab".repeat(48))),
-        ("Solana", "solanaIdentity", "00".repeat(32), json!({"solana": {"port": "api"}})),
-    ] {
-        let (example, node, address) = install(family, handover, &key).await;
-        watch_old_validator(&example, "Validator", source, address).await;
-        let paging = Paging::start(&example).await;
-        example.assert_refused(&INIT, "the pod old/val-0").await;
-        example.delete_by_force(OLD_POD).await;
-        example.wait_for_condition("DuplicateKey", "Unknown NotTold").await;
+async fn assert_found_watched_or_not(family: &str, handover: &str, key: &str, source: Value) {
+    let (example, node, address) = install(family, handover, key).await;
+    watch_old_validator(&example, "Validator", source, address).await;
+    let paging = Paging::start(&example).await;
+    example.assert_refused(&INIT, "the pod old/val-0").await;
+    example.delete_by_force(OLD_POD).await;
+    example.wait_for_condition("DuplicateKey", "Unknown NotTold").await;
 
-        adopt(&example, 1_000, &[]).await;
-        example.wait_for_condition("Ready", "False CheckingKey").await;
-        node.set(1_030, 1_030);
-        paging.wait_for_page("has signed since the head").await;
-        adopt(&example, 1_030, &["--term", "1"]).await;
-        example.wait_for_condition("Ready", "False CheckingKey").await;
-        node.set(1_180, 1_030);
-        example.wait_for_condition("Ready", "False NotClaimed").await;
-    }
+    adopt(&example, 1_000, &[]).await;
+    example.wait_for_condition("Ready", "False CheckingKey").await;
+    node.set(1_030, 1_030);
+    paging.wait_for_page("has signed since the head").await;
+    adopt(&example, 1_030, &["--term", "1"]).await;
+    example.wait_for_condition("Ready", "False CheckingKey").await;
+    node.set(1_180, 1_030);
+    example.wait_for_condition("Ready", "False NotClaimed").await;
+}
+
+#[tokio::test]
+async fn old_ethereum_client_prevents_the_first_term() {
+    assert_found_watched_or_not(
+        "EthereumConsensus",
+        "keymanager",
+        &"ab".repeat(48),
+        client_with(&"ab".repeat(48)),
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn old_solana_validator_prevents_the_first_term() {
+    assert_found_watched_or_not("Solana", "solanaIdentity", &"00".repeat(32), json!({"solana": {"port": "api"}}))
+        .await;
 }
 
 #[tokio::test]
