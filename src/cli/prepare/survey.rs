@@ -116,7 +116,7 @@ impl Survey {
         let text = files::read_text(&home.join(path))?;
         let mut settings = Settings::default();
         settings.read_file(&text);
-        let place = |setting| format!("{setting} in {}", path.display());
+        let place = |setting| format!("{setting} ({})", path.display());
         self.signs = self.signs.take().or(settings.find_signing().map(place));
         self.archive = self.archive.take().or(settings.find_archive().map(place));
         self.has_app_toml |= name_of(path) == "app.toml";
