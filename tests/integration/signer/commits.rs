@@ -181,10 +181,10 @@ impl Rpc {
 fn active_signer() -> (SteppedSigner, Records, Signatures) {
     let record = Records::adopted(100);
     record.offer("a");
-    let (signer, mut signatures) = (SteppedSigner::new("a", 1), Signatures::default());
-    signatures.send(&prevote(101, 9).frame(), &mut Arc::clone(&signer.guard)).unwrap();
+    let mut signer = SteppedSigner::new("a", 1);
+    let _ = signer.prevote(101, 9);
     signer.read_record(&record).unwrap();
-    (signer, record, signatures)
+    (signer, record, Signatures::default())
 }
 
 #[test]
