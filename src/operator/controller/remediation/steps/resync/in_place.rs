@@ -124,7 +124,8 @@ pub(super) async fn end_order(running: &RunningRemediation<'_>) -> Result<Outcom
     // The init container of 0.2.0 has not looked whether it set an archive aside, and no command shows that it has
     // brought all history back.
     let needs_a_user = current_pod(running).is_none_or(|pod| {
-        pod.details.is_archive || pod.details.resync_report.as_ref().is_none_or(|report| report.methods.is_none())
+        running.snapshot().is_none_or(|snapshot| snapshot.policy.explain_archive(&pod).is_some())
+            || pod.details.resync_report.as_ref().is_none_or(|report| report.methods.is_none())
     });
     let action = running.object.spec.action.resync.as_ref();
     let confirmation = action
