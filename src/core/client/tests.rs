@@ -116,7 +116,7 @@ fn ephemeral_volume_counts_unless_something_shows_that_the_data_are_elsewhere() 
         ("geth --datadir /tmp/geth", &["tmp /tmp ephemeral", CLAIM], Some(ChainData)),
         ("geth --datadir=/data --datadir.ancient=/old", &["a /old csi", CLAIM], Some(ChainData)),
         ("geth --datadir=/data", &["a /data/geth emptyDir", CLAIM], Some(ChainData)),
-        ("geth", &["a /root/.ethereum emptyDir", "logs /logs hostPath"], Some(Unknown)),
+        ("geth", &["a /var/ethereum emptyDir", "logs /logs hostPath"], Some(Unknown)),
         ("lodestar validator --dataDir /v", &["a /v emptyDir"], Some(SlashingProtection)),
         ("lighthouse vc --datadir /data", &["keys /data/validators emptyDir", CLAIM], Some(SlashingProtection)),
         ("geth --datadir=/data", &["shared-data /shared emptyDir", "a /data/config emptyDir", CLAIM], None),

@@ -273,13 +273,13 @@ async fn twin_is_found_in_the_pause_after_the_block_with_its_commit() {
     rpc.head.store(110, Ordering::Relaxed);
     rpc.commits.lock().unwrap().push(commit(&key(), &BLOCK, BLOCK.block));
     let (guard, counts, stop) = (Arc::clone(&signer.guard), signer.counts.clone(), CancellationToken::new());
-    let (mut chain, step) = (rpc.chain(), Duration::from_millis(200));
+    let (mut chain, pause) = (rpc.chain(), Duration::from_millis(200));
     let node = async {
-        sleep(step).await;
+        sleep(pause).await;
         assert_eq!(signer.vote(111, 0, PRECOMMIT, 7, 1_000), SigningDecision::Sign);
-        sleep(step).await;
+        sleep(pause).await;
         rpc.head.store(111, Ordering::Relaxed);
-        sleep(step).await;
+        sleep(pause).await;
         signer.assert_refuses(112, "locked out");
         stop.cancel();
     };
