@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '9'
+    mainstay.dev/schema: '10'
   name: failovergroups.mainstay.dev
 spec:
   group: mainstay.dev
@@ -241,7 +241,7 @@ spec:
             description: 'Observed state of a group. For display only: decisions depend on the record of its identity.'
             properties:
               conditions:
-                description: '`Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `WideWindow`, `Unlabelled`, `Unlatched`.'
+                description: '`Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `WideWindow`, `Unlabelled`, `Unlatched`.'
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

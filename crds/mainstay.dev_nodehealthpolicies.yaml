@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '9'
+    mainstay.dev/schema: '10'
   name: nodehealthpolicies.mainstay.dev
 spec:
   group: mainstay.dev
@@ -65,6 +65,16 @@ spec:
                 - Report
                 - Disabled
                 type: string
+              disposableVolumes:
+                description: |-
+                  Names of ephemeral volumes, such as an `emptyDir`, whose data a step may drop. No step removes a pod that has chain data or
+                  slashing protection on another one.
+                items:
+                  maxLength: 63
+                  minLength: 1
+                  type: string
+                maxItems: 16
+                type: array
               guard:
                 default: {}
                 description: Guards and limits. Omitted fields have the preset's values.
@@ -794,6 +804,9 @@ spec:
                         x-kubernetes-validations:
                         - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      discardHistory:
+                        description: Also replace the data of a node that may be an archive by a source that may lack its history.
+                        type: boolean
                       from:
                         description: Where the data come from. If one does not help, the next is tried.
                         items:
@@ -1711,6 +1724,11 @@ spec:
                 maxLength: 63
                 minLength: 1
                 type: string
+              withoutKeys:
+                description: |-
+                  States that settings which Mainstay cannot read, in a `ConfigMap`, a Secret or a file, do not make these pods sign, so that
+                  `move` and `resync` may act. It does not count against a key that a pod shows. Default: false.
+                type: boolean
             required:
             - network
             - role
@@ -1750,7 +1768,7 @@ spec:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
                   `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
-                  `RunningOut`, `Forecast` and `Anomalous`.
+                  `VolumesLeft`, `RunningOut`, `Forecast` and `Anomalous`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1993,6 +2011,36 @@ spec:
                   - effect
                   - pagedAt
                   - since
+                  type: object
+                type: array
+              replicas:
+                description: |-
+                  What `move` and `resync` have to know of a node that is down, for at most 256 replicas. A policy without these steps
+                  lists only those that have failed.
+                items:
+                  description: A full node or sentry that has answered.
+                  properties:
+                    failed:
+                      description: Whether it has failed since with that revision, so that a later one is not the cause.
+                      type: boolean
+                    hasFirstBlock:
+                      description: Whether its earliest block is the first of the chain. Missing if it has not reported one.
+                      type: boolean
+                    image:
+                      description: The image that its container ran then.
+                      type: string
+                    name:
+                      description: The name of its pods.
+                      type: string
+                    revision:
+                      description: The revision of its `StatefulSet` that it had then.
+                      type: string
+                    workedAt:
+                      description: When it last worked. While it does, this is written every five minutes.
+                      format: date-time
+                      type: string
+                  required:
+                  - name
                   type: object
                 type: array
               signers:

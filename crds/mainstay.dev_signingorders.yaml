@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '9'
+    mainstay.dev/schema: '10'
   name: signingorders.mainstay.dev
 spec:
   group: mainstay.dev
@@ -58,6 +58,23 @@ spec:
                     format: int64
                     minimum: 1
                     type: integer
+                  head:
+                    description: |-
+                      The height (or slot) after which the key has signed nothing. If the chain has a later signature, no term begins and the
+                      key is disabled. Default: the block in progress when the order is executed, at most the floor.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  ignoredPods:
+                    description: |-
+                      Pods outside of the group (`namespace/name`) that report its key or do not answer, if the user confirms that they do
+                      not sign with it.
+                    items:
+                      maxLength: 317
+                      minLength: 3
+                      type: string
+                    maxItems: 16
+                    type: array
                   podUid:
                     description: |-
                       Uid of the active signer's pod by the record, if the user confirms that this pod has stopped for good. The floor is
@@ -65,6 +82,9 @@ spec:
                     maxLength: 36
                     minLength: 1
                     type: string
+                  skipChainCheck:
+                    description: Begin the first term without reading the chain for signatures of the key.
+                    type: boolean
                 required:
                 - assertion
                 - floor
@@ -115,6 +135,19 @@ spec:
                     maxLength: 1024
                     minLength: 1
                     type: string
+                  ignoredPods:
+                    description: |-
+                      Pods outside of the group (`namespace/name`) that report its key or do not answer, if the user confirms that they do
+                      not sign with it.
+                    items:
+                      maxLength: 317
+                      minLength: 3
+                      type: string
+                    maxItems: 16
+                    type: array
+                  skipChainCheck:
+                    description: Begin the first term without reading the chain for signatures of the key.
+                    type: boolean
                 required:
                 - assertion
                 type: object

@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '9'
+    mainstay.dev/schema: '10'
   name: noderemediations.mainstay.dev
 spec:
   group: mainstay.dev
@@ -331,6 +331,10 @@ spec:
                         x-kubernetes-validations:
                         - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      container:
+                        description: The container that is restarted instead, because the pod has data that would end with it.
+                        maxLength: 63
+                        type: string
                       method:
                         description: How the pod is removed.
                         enum:
