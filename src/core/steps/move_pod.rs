@@ -17,7 +17,10 @@ use super::{
 use crate::{
     fleet::{Key, TargetSnapshot},
     health::HealthState,
-    plan::{Blocked, Facts, Guard, PodFacts, all, guards::checks},
+    plan::{
+        Blocked, Facts, Guard, PodFacts, all,
+        guards::{checks, start},
+    },
     policy::Problem,
     signal::Signal,
 };
@@ -46,7 +49,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         use Guard::*;
         #[rustfmt::skip]
         const EXEMPT: &[Guard] = &[
-            CrashLoop, Cause, Correlated, Dependency, Upgrading, Diverged, NetworkStalled, WarmUp, NeverAnswered,
+            CrashLoop, Cause, Correlated, Dependency, Upgrading, Diverged, NetworkStalled, WarmUp,
             Starting, HeavyBlock, Progress, Duty, Rerouted, MinHealthy,
         ];
         EXEMPT
@@ -58,6 +61,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             checks::moved(facts).filter(|_| !is_stuck)
         }),
         (Guard::NodeUnfit, could_not_be_restarted),
+        (Guard::NeverAnswered, |facts| start::never_answered(facts).filter(|_| is_eviction(facts))),
         (Guard::SigningKey, plan::signing_key),
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Move)),
     ],
@@ -111,10 +115,16 @@ pub(crate) fn compile(written: &Move, role: Role) -> Result<MoveStep, Problem> {
     })
 }
 
+fn is_eviction(facts: &Facts<'_>) -> bool {
+    let Some(Plan::Ready(action)) = facts.target.plan_of(Step::Move) else { return false };
+    action.r#move.as_ref().is_some_and(|action| action.method == RestartMethod::Eviction)
+}
+
 /// On a cordoned machine, a move is a restart: all that forbids one forbids it too.
 fn could_not_be_restarted(facts: &Facts<'_>) -> Option<Blocked> {
-    let Some(Plan::Ready(action)) = facts.target.plan_of(Step::Move) else { return None };
-    action.r#move.as_ref().filter(|of| of.method == RestartMethod::Eviction)?;
+    if !is_eviction(facts) {
+        return None;
+    }
     let is_about_the_machine = |guard| matches!(guard, Guard::NodeUnfit | Guard::Correlated | Guard::Withdrawn);
     all(facts, Step::Restart).into_iter().filter(|of| !is_about_the_machine(of.guard)).find_map(|of| of.held)
 }
