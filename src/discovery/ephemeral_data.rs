@@ -1,6 +1,6 @@
 //! Which data a workload would lose with a pod, and which of them it is meant to lose.
 
-use mainstay_core::client::{EphemeralVolume, PodSetup};
+use mainstay_core::client::{Content, EphemeralVolume, PodSetup};
 use mainstay_resources::policy::Role;
 
 use super::examine::Component;
@@ -16,6 +16,9 @@ impl Component<'_> {
         let (setup, role, containers) =
             (PodSetup::read(&self.workload.pod_spec), self.role.value, &self.workload.containers);
         let may_lose = matches!(role, Role::FullNode | Role::Sentry)
+            // Nimbus signs with the keys in its folder, without any setting.
+            && !self.guess.is_client("nimbus_beacon_node")
+            && self.container.unread.is_none()
             && containers.iter().all(|container| !container.is_archive && container.signing.is_none());
         let is_fetched = |volume: &EphemeralVolume| {
             volume.is_restored
@@ -27,7 +30,13 @@ impl Component<'_> {
             may_lose && found.iter().all(|used| used.name != volume.name || is_fetched(used))
         };
         let volumes = found.chunk_by(|first, second| first.name == second.name).map(|uses| uses[0].clone());
-        let (disposable, kept) = volumes.partition(is_disposable);
+        let (disposable, mut kept): (_, Vec<_>) = volumes.partition(is_disposable);
+        for volume in &mut kept {
+            // A `ConfigMap` may show what the pod's spec does not.
+            if containers.iter().any(|user| user.name == volume.container && user.signing.is_some()) {
+                volume.content = Content::SlashingProtection;
+            }
+        }
         EphemeralData { disposable, kept }
     }
 }

@@ -12,13 +12,14 @@ pub(super) enum Kept {
 }
 
 pub(super) const SIGNING_STATE: &str = "priv_validator_state.json";
-/// Of `CometBFT` and the Cosmos SDK, Ethereum's clients, op-node, Substrate and Agave.
+/// Of `CometBFT` and the Cosmos SDK, Ethereum's clients, op-node, Substrate, Agave and Bitcoin Core.
 #[rustfmt::skip]
-pub(super) const IDENTITIES: [&str; 26] = [
+pub(super) const IDENTITIES: [&str; 29] = [
     "node_key.json", "priv_validator_key.json", "nodekey", "jwtsecret", "key", "enr.dat", "discovery-secret", "jwt.hex",
     "node.key.plain", "jwt-secret", "network-keys", "secret_ed25519", "jwt.txt", "generated-node-key.dat",
     "opnode_p2p_priv.txt", "validator-keypair.json", "keyring-file", "keyring-test", "keyring-os", "peer-id.json", "enr",
-    "protection_keys", "local-enr-seqno.dat", "metaData", "jwt", "api-token.txt",
+    "protection_keys", "local-enr-seqno.dat", "metaData", "jwt", "api-token.txt", "wallets", "wallet.dat",
+    "onion_v3_private_key",
 ];
 /// Folders that are empty unless the node signs: of Teku and Lodestar.
 pub(super) const SIGNING_FOLDERS: [&str; 4] = ["slashprotection", "validator-db", "keystores", "remoteKeys"];

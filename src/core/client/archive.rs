@@ -3,7 +3,7 @@
 use super::{ContainerSetup, Setting, Settings, has_any_word, slug};
 
 /// The end of the name of a setting, and the words of its value in an archive.
-const VALUES: [(&str, &[&str]); 10] = [
+const VALUES: [(&str, &[&str]); 11] = [
     // The Cosmos SDK and Substrate.
     ("pruning", &["nothing", "archive"]),
     // geth and Erigon.
@@ -14,7 +14,8 @@ const VALUES: [(&str, &[&str]); 10] = [
     ("pruning-mode", &["none"]),
     ("pruningconfig-mode", &["none"]),
     ("config", &["archive"]),
-    // Besu, Teku and Nimbus.
+    // Lighthouse, Besu, Teku and Nimbus.
+    ("prune-blobs", &["false"]),
     ("data-storage-format", &["forest", "archive"]),
     ("data-storage-mode", &["archive"]),
     ("history", &["archive"]),

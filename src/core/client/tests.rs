@@ -122,6 +122,7 @@ fn ephemeral_volume_counts_unless_something_shows_that_the_data_are_elsewhere() 
         ("geth --datadir=/data", &["shared-data /shared emptyDir", "a /data/config emptyDir", CLAIM], None),
         ("gaiad start --home /h", &["home /h emptyDir", "a /h/data persistentVolumeClaim"], None),
         ("geth", &["tmp /tmp emptyDir", "jwt /jwt emptyDir"], None),
+        ("lighthouse vc", &["config /var/.lighthouse emptyDir"], Some(SlashingProtection)),
         ("op-node", &["data /data emptyDir"], None),
     ] {
         let setup = PodSetup::read(&pod(script, mounts));

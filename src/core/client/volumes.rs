@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{
     ContainerSetup, PodSetup, Settings,
     container::{Mount, is_within},
-    has_any_word, items, list_command, list_containers, slug, text,
+    has_any_word, has_words, items, list_command, list_containers, slug, text,
 };
 
 pub const CONTAINER_RESTART_ADVICE: &str =
@@ -40,10 +40,10 @@ const SCRATCH_WORDS: [&str; 33] = [
 ];
 /// These have their state in another process.
 const WITHOUT_DATA: [&str; 3] = ["op-node", "rpcdaemon", "web3signer"];
-/// Of beacon nodes, `CometBFT`, Nitro and Agave.
+/// Of beacon nodes, Nitro and Agave.
 #[rustfmt::skip]
-const FETCHING: [&str; 8] = [
-    "checkpoint-sync-url", "checkpointsyncurl", "initial-state", "external-beacon-api-url", "statesync-enable", "init-url",
+const FETCHING: [&str; 6] = [
+    "checkpoint-sync-url", "checkpointsyncurl", "initial-state", "init-url",
     "init-latest", "known-validator",
 ];
 
@@ -94,7 +94,8 @@ impl PodSetup {
 impl Settings {
     /// Whether a node that finds no data fetches recent ones by itself.
     pub fn fetches_data(&self) -> bool {
-        self.find_enabled(&FETCHING).is_some() && !self.has_any(&["no-snapshot-fetch"])
+        let has_source = self.find_all(&FETCHING).any(|source| !source.value.is_empty());
+        (has_source || self.find_enabled(&["statesync-enable"]).is_some()) && !self.has_any(&["no-snapshot-fetch"])
     }
 }
 
@@ -140,8 +141,15 @@ impl Mount<'_> {
         has_any_word(&slug(self.name), words) || has_any_word(&slug(self.folder_name()), words)
     }
 
+    /// By default, clients use a hidden folder in the home of their user, whatever the volume there is named.
+    fn is_named_like_data(self) -> bool {
+        let (folder, parent) = (self.folder_name(), self.path.rsplit('/').nth(1));
+        let is_default = folder.starts_with('.') || folder == "root" || parent == Some("home");
+        self.is_named(&DATA_WORDS) || (is_default && !has_any_word(&slug(folder), &SCRATCH_WORDS))
+    }
+
     fn may_have_data(self) -> bool {
-        self.is_named(&DATA_WORDS) || !self.is_named(&SCRATCH_WORDS)
+        self.is_named_like_data() || !self.is_named(&SCRATCH_WORDS)
     }
 }
 
@@ -207,7 +215,8 @@ fn find_content(mount: Mount<'_>, mounts: &[Mount<'_>], setup: &ContainerSetup) 
     }
     let is_elsewhere = list_folders(&HOMES).any(|home| Mount::find(mounts, home).is_some())
         || has_persistent_database(mount.path)
-        || (persistent().any(|other| other.may_have_data()) && !mount.is_named(&DATA_WORDS));
+        || persistent().any(|other| is_within(other.path, mount.path) && other.folder_name().starts_with('.'))
+        || (persistent().any(|other| other.may_have_data()) && !mount.is_named_like_data());
     if is_elsewhere || !mount.may_have_data() { Content::Scratch } else { Content::Unknown }
 }
 
@@ -219,6 +228,9 @@ fn restores_snapshot(container: &Value, volume: &str) -> bool {
     let is_named = has_any_word(&name, &["snapshot"])
         && (downloads || has_any_word(&name, &["download", "restore", "fetch"]));
     let unpacks = has_any_word(&script, &["snapshot", "snapshots", "lz4"]) && has_any_word(&script, &["tar"]);
-    items(&container["volumeMounts"]).iter().any(|mount| mount["name"] == volume)
+    // As a chart renders an option that is switched off.
+    let is_off = has_words(&script, "if-false");
+    !is_off
+        && items(&container["volumeMounts"]).iter().any(|mount| mount["name"] == volume)
         && (is_named || (downloads && unpacks))
 }

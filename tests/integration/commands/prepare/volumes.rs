@@ -53,6 +53,7 @@ fn settings_peer_ids_and_empty_key_stores_stay() {
     let staying = [
         ("reth.toml", "[prune]\nblock_interval = 5\n[prune.segments]\nsender_recovery = \"full\""),
         ("peer-id.json", "{}"),
+        ("wallets/a/wallet.dat", "a"),
         ("enr", "enr:-"),
         ("geth/static-nodes.json", "[]"),
         ("config/genesis.json", "{}"),
