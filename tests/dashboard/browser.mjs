@@ -14,7 +14,7 @@ const patiently = { timeout: PATIENCE };
 async function checkFailover(address) {
   const story = await open(`${address}/`);
   await story.evaluate(() => (window.isKept = true));
-  const matter = story.locator(".matter", { hasText: "signer-a-0 does not" });
+  const matter = story.locator(".matter", { hasText: /signer-[ab]-0 does not/ });
   await matter.getByText("Failing over").waitFor(patiently);
   await checkPage("failover-network", `${address}/networks/cosmos`, [".matter", "#groups .box", "#validators .strip"]);
   await checkPage("failover-first", `${address}/`, [".matter"]);

@@ -16,13 +16,17 @@ const FORMER: &str = "signer-a-0";
 async fn fail_over(steps: &Value, budget: u32) -> Scenario {
     let mut scenario = Scenario::empty();
     add_failover_group(&scenario);
-    scenario.add_observed_validators();
     scenario.patch(GROUP, &json!({"spec": {"notify": [SINK]}})).await;
     let mut fields =
         json!({"mode": "Enforce", "remediation": steps, "guard": {"budget": [{"actions": budget, "per": "24h"}]}});
     fields["remediation"]["failover"] = json!({"group": "signer", "first": true});
     scenario.edit_policy("signer", &fields).await;
     scenario.start_operator();
+    // The first term would wait for the keys of other validators, and then go to the member that has caught up first.
+    scenario
+        .wait_until("member a to sign", || scenario.get("failovergroups", "signer")["status"]["holder"] == "a")
+        .await;
+    scenario.add_observed_validators();
     scenario.wait_until_healthy(4).await;
     sleep(WARM_UP).await;
     scenario.hang(FORMER);
