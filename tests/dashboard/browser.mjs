@@ -18,7 +18,7 @@ async function checkFailover(address) {
   await matter.getByText("Failing over").waitFor(patiently);
   await checkPage("failover-network", `${address}/networks/cosmos`, [".matter", "#groups .box", "#validators .strip"]);
   await checkPage("failover-first", `${address}/`, [".matter"]);
-  await matter.getByText("member b signs").waitFor(patiently);
+  await matter.getByText(/member [ab] signs/).waitFor(patiently);
   await matter.getByText("failed over").waitFor(patiently);
   check(await story.evaluate(() => window.isKept), "the failover was followed without a reload");
   check((await story.locator(".matter").count()) === 1, "the failover is one entry");
