@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Deserializer, de::IgnoredAny};
+use serde::{
+    Deserialize, Deserializer,
+    de::{DeserializeOwned, Error, IgnoredAny},
+};
 
 use crate::{client::PodSetup, fleet::Owner};
 
@@ -52,9 +55,9 @@ pub(super) struct Spec {
     #[serde(deserialize_with = "or_default")]
     pub host_network: bool,
     pub termination_grace_period_seconds: Option<i64>,
-    #[serde(deserialize_with = "or_default")]
+    #[serde(skip)]
     pub containers: Vec<Container>,
-    #[serde(deserialize_with = "or_default")]
+    #[serde(skip)]
     pub init_containers: Vec<Container>,
     #[serde(deserialize_with = "or_default")]
     pub ephemeral_containers: Vec<Container>,
@@ -62,10 +65,17 @@ pub(super) struct Spec {
     pub readiness_gates: Vec<ReadinessGate>,
     #[serde(deserialize_with = "or_default")]
     pub node_selector: BTreeMap<String, String>,
-    #[serde(deserialize_with = "or_default")]
+    #[serde(skip)]
     pub volumes: Vec<Volume>,
     #[serde(skip)]
     pub setup: PodSetup,
+    /// `read_spec` fills the skipped fields from these three.
+    #[serde(rename = "containers")]
+    written_containers: serde_json::Value,
+    #[serde(rename = "initContainers")]
+    written_init_containers: serde_json::Value,
+    #[serde(rename = "volumes")]
+    written_volumes: serde_json::Value,
 }
 
 #[derive(Default, Deserialize)]
@@ -251,9 +261,23 @@ impl OwnerReference {
 }
 
 fn read_spec<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Spec, D::Error> {
-    let written = serde_json::Value::deserialize(deserializer)?;
-    let setup = PodSetup::read(&written);
-    Ok(Spec { setup, ..or_default(written).map_err(serde::de::Error::custom)? })
+    let mut spec: Spec = or_default(deserializer)?;
+    let written = serde_json::Value::from_iter([
+        ("containers", spec.written_containers.take()),
+        ("initContainers", spec.written_init_containers.take()),
+        ("volumes", spec.written_volumes.take()),
+    ]);
+    Ok(Spec {
+        setup: PodSetup::read(&written),
+        containers: read_list::<_, D::Error>(&written, "containers")?,
+        init_containers: read_list::<_, D::Error>(&written, "initContainers")?,
+        volumes: read_list::<_, D::Error>(&written, "volumes")?,
+        ..spec
+    })
+}
+
+fn read_list<T: DeserializeOwned, E: Error>(spec: &serde_json::Value, field: &str) -> Result<Vec<T>, E> {
+    or_default(&spec[field]).map_err(|error| E::custom(format!("{field}: {error}")))
 }
 
 fn or_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>
