@@ -50,7 +50,7 @@ pub struct Args {
     #[arg(long, value_name = "NAME", env = "HOSTNAME", hide_env_values = true)]
     pod: Option<String>,
     /// A folder with data, relative to `--home`, that `reset` and `--restore` empty; repeatable
-    #[arg(long, value_name = "FOLDER", value_parser = parse_relative)]
+    #[arg(long, value_name = "FOLDER", value_parser = parse_path)]
     reset: Vec<PathBuf>,
     /// The name of a file or folder that stays as it is, besides the keys and settings of known clients; repeatable
     #[arg(long, value_name = "NAME", value_parser = parse_file_name)]
@@ -65,7 +65,7 @@ pub struct Args {
     #[arg(long)]
     delete_if_full: bool,
     /// The `config.toml` of `CometBFT`, relative to `--home`: `reset` turns state sync on in it, with a fresh trusted block
-    #[arg(long, value_name = "FILE", value_parser = parse_relative)]
+    #[arg(long, value_name = "FILE", value_parser = parse_path)]
     state_sync: Option<PathBuf>,
     /// A command that changes the data, such as `rollback=gaiad rollback`. It runs once, after they were copied; repeatable
     #[arg(long, value_name = "NAME=COMMAND", value_parser = parse_command)]
@@ -88,6 +88,16 @@ struct NamedCommand {
 }
 
 impl Args {
+    fn with_relative_paths(&self) -> Result<Self, CliError> {
+        let (mut args, home) =
+            (self.clone(), std::path::absolute(&self.home).unwrap_or_else(|_| self.home.clone()));
+        for path in args.reset.iter_mut().chain(&mut args.state_sync).filter(|path| path.is_absolute()) {
+            let outside = |_| format!("{} is not on the volume: write a path below --home", path.display());
+            *path = path.strip_prefix(&home).map_err(outside)?.to_owned();
+        }
+        Ok(args)
+    }
+
     /// Each with its first stage.
     fn methods(&self) -> impl Iterator<Item = (&str, Stage)> {
         let reset = (!self.reset.is_empty()).then_some((RESET, Stage::SettingAside { restores: false }));
@@ -101,10 +111,10 @@ impl Args {
     }
 }
 
-fn parse_relative(text: &str) -> Result<PathBuf, &'static str> {
+fn parse_path(text: &str) -> Result<PathBuf, &'static str> {
     let parts = Path::new(text).components().filter(|part| *part != Component::CurDir);
-    let is_inside = !text.is_empty() && parts.clone().all(|part| matches!(part, Component::Normal(_)));
-    is_inside.then(|| parts.collect()).ok_or("write a path below --home, without / at the start and without ..")
+    let is_inside = !text.is_empty() && parts.clone().all(|part| part != Component::ParentDir);
+    is_inside.then(|| parts.collect()).ok_or("write a path below --home, without ..")
 }
 
 fn parse_file_name(text: &str) -> Result<String, &'static str> {
@@ -123,6 +133,7 @@ fn parse_command(text: &str) -> Result<NamedCommand, &'static str> {
 }
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    let args = &args.with_relative_paths()?;
     if args.sweep {
         block_on(keep_sweeping(args))??;
         return Ok(ExitCode::SUCCESS);

@@ -11,6 +11,7 @@ use super::{
     checkpoint,
     copies::Copies,
     files,
+    names::{IDENTITIES, name_of},
     old_data::{DISPLACED, OLD, set_shielded},
     record::{self, Record, Saving, Stage},
 };
@@ -73,7 +74,9 @@ impl Replacement<'_> {
             }
             Stage::Restoring { runs } => {
                 self.delete_data()?;
-                self.run_command(Stage::Restoring { runs: runs + 1 })?
+                let next = self.run_command(Stage::Restoring { runs: runs + 1 })?;
+                self.delete_foreign_identities()?;
+                next
             }
             Stage::Running { begun: false } => {
                 if self.record.saving == Saving::Copied {
@@ -227,6 +230,23 @@ impl Replacement<'_> {
         }
         files::sync(&self.home.join(folder))?;
         fs::remove_dir(old)
+    }
+
+    /// A snapshot may have the keys of the node that it was taken from. The node's own are kept, and so no data.
+    fn delete_foreign_identities(&self) -> io::Result<()> {
+        let mut open = Vec::from_iter(self.list_data()?);
+        while let Some(path) = open.pop() {
+            if files::is_folder(&self.home.join(&path)) {
+                open.extend(files::list(self.home, &path)?);
+            } else if IDENTITIES.contains(&name_of(&path)) {
+                super::warn(&format!(
+                    "{} came with the new data, and is deleted: it is another node's",
+                    path.display()
+                ));
+                files::remove(&self.home.join(path))?;
+            }
+        }
+        Ok(())
     }
 
     fn delete_data(&self) -> io::Result<()> {

@@ -123,6 +123,8 @@ fn ephemeral_volume_counts_unless_something_shows_that_the_data_are_elsewhere() 
         ("gaiad start --home /h", &["home /h emptyDir", "a /h/data persistentVolumeClaim"], None),
         ("geth", &["tmp /tmp emptyDir", "jwt /jwt emptyDir"], None),
         ("lighthouse vc", &["config /var/.lighthouse emptyDir"], Some(SlashingProtection)),
+        ("geth --config /c/geth.toml", &["tmp /tmp emptyDir", "c /c secret"], Some(Unknown)),
+        ("geth --config /c/geth.toml", &["tmp /tmp emptyDir", "c /c secret", CLAIM], None),
         ("op-node", &["data /data emptyDir"], None),
     ] {
         let setup = PodSetup::read(&pod(script, mounts));

@@ -217,7 +217,10 @@ fn find_content(mount: Mount<'_>, mounts: &[Mount<'_>], setup: &ContainerSetup) 
         || has_persistent_database(mount.path)
         || persistent().any(|other| is_within(other.path, mount.path) && other.folder_name().starts_with('.'))
         || (persistent().any(|other| other.may_have_data()) && !mount.is_named_like_data());
-    if is_elsewhere || !mount.may_have_data() { Content::Scratch } else { Content::Unknown }
+    // Settings that were not read can put the data anywhere, and no other volume is there to take them.
+    let is_last_place = setup.unread.is_some()
+        && !mounts.iter().any(|other| (other.is_persistent() || other.is_ephemeral()) && other.may_have_data());
+    if is_elsewhere || !(mount.may_have_data() || is_last_place) { Content::Scratch } else { Content::Unknown }
 }
 
 /// The download of a genesis file or a program is none.

@@ -45,7 +45,9 @@ impl Volume {
         let mut rules = terms.flat_map(|term| items(&term["matchExpressions"]).chain(items(&term["matchFields"])));
         let names_one =
             |rule: &Value| rule["key"] == "kubernetes.io/hostname" && items(&rule["values"]).count() == 1;
-        self.0["spec"]["local"].is_object() || rules.any(|rule| names_one(rule) || rule["values"] == json!([node]))
+        // A `hostPath` needs no affinity, and would be another folder on the next machine.
+        ["local", "hostPath"].iter().any(|kind| self.0["spec"][kind].is_object())
+            || rules.any(|rule| names_one(rule) || rule["values"] == json!([node]))
     }
 
     pub fn admits_several_writers(&self) -> bool {
@@ -139,6 +141,12 @@ impl Volume {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn folder_of_a_machine_is_local_also_without_an_affinity() {
+        let is_local = |kind: &str| Volume(json!({"spec": {kind: {}}})).is_local_to("machine");
+        assert_eq!(["hostPath", "local", "csi"].map(is_local), [true, true, false]);
+    }
 
     #[test]
     fn network_file_systems_admit_several_writers_whatever_their_access_mode() {

@@ -164,6 +164,22 @@ fn reset_keeps_keys_and_old_data_and_sets_up_state_sync_once() {
 }
 
 #[test]
+fn folder_may_be_named_by_its_absolute_path() {
+    let pod = Pod::with_order("reset");
+    let home = pod.path("home").canonicalize().unwrap();
+    let pod = pod.with_arguments(&[&format!("--reset={}/data", home.display()), "--reset=wasm"]);
+    assert_eq!((pod.start(), pod.old_data()), (None, files(&[&DATA])));
+    assert_eq!(pod.with_arguments(&["--reset=/elsewhere"]).start_under(&[]).code(), Some(2));
+}
+
+#[test]
+fn node_does_not_take_the_identity_that_comes_with_a_snapshot() {
+    let download = "--restore=download=sh -c 'mkdir data/geth; echo new | tee data/geth/nodekey data/geth/blocks'";
+    let pod = Pod::with_order("download").with_arguments(&["--reset=data", "--reset=wasm", download]);
+    assert_eq!((pod.start(), pod.files("home")), (None, files(&[&KEYS, &[("data/geth/blocks", "new\n")]])));
+}
+
+#[test]
 fn servers_of_the_owner_stay_and_those_of_an_earlier_reset_do_not() {
     for (line, stays) in
         [("rpc_servers = \"a,b\"", true), ("rpc_servers = \"a,b\" # set by mainstay prepare", false)]
