@@ -21,6 +21,8 @@ pub(super) mod vote_accounts;
 const READ_EVERY: u64 = 4_000;
 /// No commit counts as more time without a signature, so that one slow block is not a long outage.
 const LONGEST_BLOCK: u64 = 20_000;
+/// A key that has missed this many blocks and milliseconds alone has a fault of its own, whichever others stop later.
+const OWN_FAULT_FROM: (u64, u64) = (3, 15_000);
 /// For how long the key of a replica without a pod is remembered.
 const KEPT: u64 = 600_000;
 /// After a change of the signer, the next commits may still have signatures of the former one.
@@ -130,10 +132,11 @@ impl KeyRecord {
         let (blocks, millis) = since;
         let elapsed = millis.clamp(1, LONGEST_BLOCK);
         let newly_absent = votes.absent.saturating_sub(self.usually_absent);
+        let has_own_fault = self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1;
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
             self.recent_misses.note(elapsed, 0);
-        } else if !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
+        } else if has_own_fault || !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
             // It may have signed all blocks before the first that it is known to have missed.
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
             self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
