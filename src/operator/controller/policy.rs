@@ -129,7 +129,12 @@ async fn decide<'a>(
                     decision = Decision::Refused(moved(&error.to_string()));
                 }
             }
-            again = SOON;
+            // The last pod of a Service stays in it for its whole outage, and each attempt costs several live reads.
+            let stays_in_service =
+                matches!(&decision, Decision::Refused(refusal) if refusal.step == Some(Step::Reroute));
+            if !stays_in_service {
+                again = again.min(SOON);
+            }
         }
         if let Decision::Refused(refusal) = &decision {
             report::refusal(&ctx.metrics, refusal.guard);
