@@ -13,8 +13,8 @@ pub struct Definition {
     schema: Value,
     /// Compiled at their first use, because most kinds are never written.
     rules: OnceLock<Rules>,
-    /// Whether a rule concerns anything but the spec.
-    has_rules_beside_spec: bool,
+    /// JSON pointers to the outermost fields that have rules.
+    ruled_fields: Vec<String>,
     /// `additionalPrinterColumns`.
     pub(super) columns: Vec<Value>,
     /// Fields for field selectors.
@@ -35,11 +35,9 @@ impl Definition {
         let all = |name: &str| version[name].as_array().cloned().unwrap_or_default();
         let path = |field: Value| Some(field["jsonPath"].as_str()?.trim_start_matches('.').to_owned());
         let selectable = all("selectableFields").into_iter().filter_map(path).collect();
-        let mut fields = schema["properties"].as_object().into_iter().flatten();
-        let has_rules_beside_spec = fields.any(|(name, field)| name != "spec" && has_rules(field));
         Self {
             rules: OnceLock::new(),
-            has_rules_beside_spec,
+            ruled_fields: list_ruled_fields(&schema, ""),
             schema,
             columns: all("additionalPrinterColumns"),
             selectable,
@@ -53,6 +51,9 @@ impl Definition {
         // so long on a busy machine that simulated nodes miss their probes.
         let unchanged = before.is_some_and(|before| before["spec"] == object["spec"])
             && self.schema["x-kubernetes-validations"].is_null();
+        let is_changed =
+            |field: &String| before.is_none_or(|before| before.pointer(field) != object.pointer(field));
+        let needs_rules = !unchanged || self.ruled_fields.iter().any(is_changed);
         let mut object = object.clone();
         if let Some(fields) = object.as_object_mut().filter(|_| unchanged) {
             fields.remove("spec");
@@ -61,7 +62,7 @@ impl Definition {
         errors.retain(|error| !unchanged || error.path != "spec");
         let blocked = errors.iter().any(|error| error.blocks_rules);
         let mut problems: Vec<_> = errors.into_iter().map(|error| (error.path, error.message)).collect();
-        if !blocked && (!unchanged || self.has_rules_beside_spec) {
+        if !blocked && needs_rules {
             let rules = self.rules.get_or_init(|| Rules::new(&self.schema));
             problems.extend(rules.broken(&without_nulls(object), before));
         }
@@ -78,6 +79,16 @@ impl Definition {
         prune(&self.schema, object, "", &mut unknown);
         *object = apply_defaults(&self.schema, object);
         unknown
+    }
+}
+
+fn list_ruled_fields(schema: &Value, pointer: &str) -> Vec<String> {
+    match schema["properties"].as_object().filter(|_| schema["x-kubernetes-validations"].is_null()) {
+        Some(fields) => fields
+            .iter()
+            .flat_map(|(name, field)| list_ruled_fields(field, &format!("{pointer}/{name}")))
+            .collect(),
+        None => has_rules(schema).then(|| pointer.to_owned()).into_iter().collect(),
     }
 }
 
