@@ -8,17 +8,10 @@ NAME   =
 # The chain of demo-failover: wasmd, which punishes double signing and whose first build takes six minutes, or cometbft.
 DEMO_CHAIN ?= wasmd
 
-# These have no unit tests. They select the features of the whole workspace, so that no dependency is rebuilt.
-ALL_FEATURES = -p mainstay-benches -p mainstay-simulation-tests
-# The profile `test` optimises these crates. Their unit tests compile in a quarter of the time without that.
-# The longest come early, but not first: the other tests wait until cargo has built the first.
-OPTIMISED = net operator core telemetry signing demo apiserver
-# These have no unit tests either.
-WITHOUT_TESTS = api local-cluster test-support
-# Many tests wait most of their time, so more run at once than there are cores. Still more would starve the compiler.
-TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 4 $(FILTER)
+# Many tests wait most of their time, so more run at once than there are cores.
+TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 6 $(FILTER)
 
-.PHONY: help demo demo-cluster demo-failover down image dist test test-unit test-integration suites suite test-slow test-long release-check bench lint generate pictures
+.PHONY: help demo demo-cluster demo-failover down image dist test test-simulated acceptance release-check suites suite test-slow test-long bench lint generate pictures
 
 help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
@@ -28,7 +21,7 @@ demo: ## Repairs a hung node among simulated ones, without a cluster.
 	@echo; echo "More scenarios: cargo run -- demo --help"
 
 demo-cluster: ## The same with a real chain on a local cluster; needs Linux and root.
-	scripts/with cluster-programs debug-image -- sh -c '"$$TARGET/debug/examples/demo" "$$IMAGE_ARCHIVE"'
+	scripts/with cluster-programs debug-examples debug-image -- sh -c '"$$TARGET/debug/examples/demo" "$$IMAGE_ARCHIVE"'
 
 demo-failover: ## Fails over from a lost machine whose validator keeps signing, with and without protection.
 	MAINSTAY_CHAIN=$(DEMO_CHAIN) scripts/with $(DEMO_CHAIN) two-nodes -- \
@@ -43,25 +36,23 @@ image: ## Builds the image mainstay:dev as an archive, without a container engin
 dist: ## Builds all files of a release into dist/. ARCHES=amd64: only for this one. IMAGE=registry.example.org/mainstay.
 	@scripts/dist
 
-test: ## Runs all tests that need no other program. CRATE=core FILTER=guard: some unit tests of one crate.
+test: ## Runs the quick tests, which need no other program. CRATE=core FILTER=guard: some unit tests of one crate.
 ifdef CRATE
-	cargo test --profile dev --lib -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) $(ALL_FEATURES) -- $(FILTER)
+	@# The two other packages select the features of the whole workspace, so that no dependency is rebuilt.
+	cargo test --lib -p $(patsubst mainstay-cli,mainstay,mainstay-$(CRATE)) -p mainstay-benches -p mainstay-simulation-tests -- $(FILTER)
 else
-	cargo test --workspace --test '*' --no-run
-	@# The unit tests compile while the others run.
-	@$(MAKE) --no-print-directory --jobs 2 test-integration test-unit
+	cargo test --workspace --tests $(TEST_ARGUMENTS)
 endif
 
-test-unit: $(OPTIMISED:%=test-unit-%)
-	cargo test --lib --workspace $(addprefix --exclude mainstay-,$(WITHOUT_TESTS) $(OPTIMISED)) $(TEST_ARGUMENTS)
+test-simulated: ## Runs drills, random fleets and models, optimised. FILTER=word: only the tests with this word in their names.
+	cargo test --config .config/optimised.toml --workspace --test simulation --no-fail-fast -- --quiet $(FILTER)
 
-# One crate at a time, so that each is linked with the others as they are built already.
-test-unit-%:
-	cargo test --lib -p mainstay-$* $(ALL_FEATURES) --config profile.test.package.mainstay-$*.opt-level=0 \
-		--config profile.test.package.mainstay-$*.debug-assertions=true $(TEST_ARGUMENTS)
+acceptance: ## Runs all scenarios on real programs; needs Linux and root. NAME=word: some, on a cluster that stays up.
+	@scripts/acceptance $(NAME)
 
-test-integration:
-	cargo test --workspace --test '*' $(TEST_ARGUMENTS)
+release-check: lint test test-simulated acceptance ## Runs every test that exists: hours.
+	@scripts/suites check
+	@scripts/suites run-all always slow long
 
 suites: ## Lists the suites of .ci/suites, which need other programs or more time.
 	@scripts/suites list
@@ -75,10 +66,6 @@ test-slow: ## Runs the slow suites: an hour and a half.
 test-long: ## Runs the long suites: hours.
 	@scripts/suites run-all long
 
-release-check: lint test ## Runs every test that exists.
-	@scripts/suites check
-	@scripts/suites run-all always slow long
-
 bench: ## Runs a measurement: NAME=signer. `make suites` lists them.
 	@scripts/suites run "bench-$(NAME)"
 
@@ -86,7 +73,6 @@ lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and
 	cargo fmt --all --check
 	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* $$(git ls-files 'tests/*.sh')
 	scripts/with actionlint -- actionlint
-	git apply --check --unidiff-zero tests/integration/drills/mechanisms.patch
 	scripts/with cargo-deny -- cargo deny check bans licenses sources
 	cargo clippy --quiet --workspace --all-targets --keep-going -- -D warnings
 	@# What users build has none of the features that tests enable.

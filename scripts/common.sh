@@ -6,13 +6,13 @@ export MAINSTAY_CACHE=${MAINSTAY_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/mainstay
 export TARGET=${CARGO_TARGET_DIR:-$PWD/target}
 # The launcher of the local cluster: tests/local-cluster/README.md.
 export LAUNCHER=$TARGET/debug/examples/cluster
-# The state folders of the two local clusters.
-export ONE_NODE=$MAINSTAY_CACHE/cluster TWO_NODES=$MAINSTAY_CACHE/cluster-of-two
+# The state folders of the local clusters.
+export ONE_NODE=$MAINSTAY_CACHE/cluster TWO_NODES=$MAINSTAY_CACHE/cluster-of-two ACCEPTANCE=$MAINSTAY_CACHE/acceptance
 # The requests of Mainstay in the last run of each suite on a cluster.
 export AUDIT_LOGS=$TARGET/audit-logs
-# Arguments of cargo for the three test binaries. Unit tests need no other program.
+# Arguments of cargo for the test binaries of suites, and for the optimised one. Unit tests need no other program.
 # shellcheck disable=SC2034 # used by the scripts that source this one
-TEST_BINARIES=(--workspace --test e2e --test integration --test simulation)
+TEST_BINARIES=(--workspace --test e2e --test integration) SIMULATION_BINARY=(--config .config/optimised.toml --workspace --test simulation)
 
 fail() {
   echo "$*" >&2

@@ -62,7 +62,7 @@ fn show_repair(scenario: &str) -> Result<ExitCode, CliError> {
     let drill = drill::repair(scenario)?;
     print(&format!("{} This is the real operator, in simulated time.\n\n", drill.about))?;
     let report = drill::run(&drill, 1)?;
-    print(&format!("{}\n{}\n", super::drill::format_timeline(&report.timeline), report.outcome))?;
+    print(&format!("{}\n{}\n", super::drill::format_timeline(&report.timeline), report.describe_outcome()))?;
     (report.outcome == Outcome::Repaired).then_some(ExitCode::SUCCESS).ok_or("expected a repair".into())
 }
 

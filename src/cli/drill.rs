@@ -5,7 +5,7 @@ mod play;
 use std::{collections::BTreeMap, fmt::Write as _, path::Path, process::ExitCode};
 
 use mainstay_core::signal::text::line;
-use mainstay_demo::drill::{self, Drill, Entry, Outcome, OwnPolicies, Report};
+use mainstay_demo::drill::{self, Drill, Entry, OwnPolicies, Report};
 use mainstay_manifests::{check::require_valid, networks, policies};
 use serde_json::json;
 
@@ -18,6 +18,7 @@ use super::{
 };
 
 /// Arguments of `mainstay drill`.
+#[expect(clippy::struct_excessive_bools, reason = "the flags of a command")]
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Names of drills of the catalogue, or YAML files with your own; defaults to the whole catalogue
@@ -32,6 +33,9 @@ pub struct Args {
     /// Add the steps grow, memory, move, resync, upgrade and rollout to each policy whose role allows them
     #[arg(long)]
     repairs: bool,
+    /// Give Mainstay only the rights that the chart grants by default: it reads no logs
+    #[arg(long, conflicts_with = "repairs")]
+    default_rights: bool,
     /// Check and list the drills, and run none
     #[arg(long)]
     list: bool,
@@ -57,6 +61,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     if args.repairs {
         drills = drills.iter().map(Drill::with_repairs).collect();
+    }
+    if args.default_rights {
+        drills = drills.iter().map(Drill::with_default_rights).collect();
     }
     if let Some(port) = args.dashboard {
         let [drill] = <[Drill; 1]>::try_from(drills)
@@ -171,12 +178,15 @@ fn describe(report: &Report, width: usize, with_timeline: bool) -> Page {
     let [reroute, restart, page, recovery] = times.map(|time| time.map_or("-".into(), |time| format!("{time}s")));
     let bad = if report.requests == 0 { "-".into() } else { report.bad_requests.to_string() };
     let mut text =
-        row(width, [&report.name, &report.outcome.to_string(), &reroute, &restart, &page, &recovery, &bad]);
+        row(width, [&report.name, report.describe_outcome(), &reroute, &restart, &page, &recovery, &bad]);
     for goal in &report.missed_goals {
         let _ = writeln!(text, "  missed the goal: {goal}");
     }
     for broken in &report.broken_promises {
         let _ = writeln!(text, "  broke {} at {}s: {}", broken.promise, broken.at, broken.how);
+    }
+    for (page, fault) in report.pages.iter().filter_map(|page| Some((page, page.fault?))) {
+        let _ = writeln!(text, "  broke H6 (one true page) at {}s: {fault}: {}", page.at, line(&page.title));
     }
     let mut page = Page::by_line(&text, |_| if report.has_failed() { Tone::Bad } else { Tone::Plain });
     if with_timeline {
@@ -190,7 +200,8 @@ pub(super) fn format_timeline(timeline: &[Entry]) -> String {
 }
 
 fn summary(reports: &[Report]) -> String {
-    let counts = Outcome::ALL.map(|outcome| (reports.iter().filter(|of| of.outcome == outcome).count(), outcome));
+    let counts = Report::OUTCOMES
+        .map(|outcome| (reports.iter().filter(|report| report.describe_outcome() == outcome).count(), outcome));
     let counts =
         counts.iter().filter(|(count, _)| *count > 0).map(|(count, outcome)| format!("{count} {outcome}"));
     let failed = reports.iter().filter(|report| report.has_failed()).count();

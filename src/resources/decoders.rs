@@ -1,7 +1,7 @@
-//! Shortens debug builds: the large JSON decoders are compiled once, here, without optimisation.
+//! Shortens the builds of the tests: the large JSON decoders are compiled once, here, without optimisation.
 //!
 //! Below opt-level 2, rustc reuses an instance of generic code that a dependency has compiled. Without this module the
-//! operator would compile these decoders itself: optimised for the tests, and once more for its unit tests.
+//! operator would compile these decoders itself: optimised for the simulations, and once more for its unit tests.
 
 use k8s_openapi::api::{
     admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding},

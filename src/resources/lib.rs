@@ -9,7 +9,6 @@
 
 mod approval;
 pub mod crds;
-#[cfg(debug_assertions)]
 pub mod decoders;
 mod duration;
 mod failover;

@@ -3,6 +3,7 @@
 // Tests may read the clock.
 #![allow(clippy::disallowed_methods)]
 
+mod acceptance;
 mod chains;
 mod chart;
 mod cluster;

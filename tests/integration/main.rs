@@ -11,7 +11,7 @@ mod cross_validation;
 mod demo_scenarios;
 mod discovery;
 mod docs;
-mod drills;
+mod drill_format;
 mod label_docs;
 mod operator;
 mod signer;

@@ -1,6 +1,7 @@
 //! Chains with `CometBFT`: validators and full nodes in `StatefulSets`.
 use crate::client::{get, kubectl, provide};
 use crate::genesis;
+use crate::joining::{self, RunningChain};
 use crate::manifest::{RPC, governing, service, stateful_set};
 use crate::run::{Context, Failure, Result, feed, output, wait_for};
 use crate::state_dir::{State, StateDir};
@@ -28,7 +29,7 @@ pub struct Spec {
     #[arg(long, value_enum, default_value_t)]
     pub kind: Kind,
     /// Number of validators, in the `StatefulSet` `val`.
-    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 4)]
     pub validators: u32,
     /// Number of full nodes, in the `StatefulSet` `full`.
     #[arg(long, default_value_t = 3)]
@@ -37,6 +38,9 @@ pub struct Spec {
     /// Services and other keys, but no pods: the test creates them.
     #[arg(long)]
     pub gated: bool,
+    /// Adds these nodes to the chain in another namespace. Each validator gets a thousandth of the power of one there.
+    #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["gated", "chain_id"])]
+    pub join: Option<String>,
     /// Chain id; the namespace when not given.
     #[arg(long)]
     chain_id: Option<String>,
@@ -48,7 +52,7 @@ pub struct Spec {
 impl Spec {
     /// The chain's id.
     pub fn chain_id(&self) -> &str {
-        self.chain_id.as_deref().unwrap_or(&self.namespace)
+        self.chain_id.as_deref().or(self.join.as_deref()).unwrap_or(&self.namespace)
     }
 
     fn members(&self) -> Vec<Member> {
@@ -86,6 +90,13 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
     if state.nodes == 0 {
         return Err(Failure::refused("this cluster has no nodes to run a chain on"));
     }
+    if spec.join.is_none() && spec.validators == 0 {
+        return Err(Failure::refused("a new chain needs a validator"));
+    }
+    if spec.join.is_some() && spec.validators > 0 && spec.kind != Kind::Cometbft {
+        return Err(Failure::refused("only full nodes can join this kind of chain: set --validators 0"));
+    }
+    let joined = spec.join.as_ref().map(|namespace| RunningChain::find(folder, state, namespace)).transpose()?;
     let homes = folder.at("chains").join(&spec.namespace);
     if homes.is_dir() {
         say!("a chain is already there in {}", spec.namespace);
@@ -111,7 +122,7 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
         let address = address.ok_or_else(|| format!("Service {} has no address", member.pod()))?.to_owned();
         addressed.push((member, address));
     }
-    genesis::create(&homes, spec, &addressed)?;
+    genesis::create(&homes, spec, &addressed, joined.as_ref())?;
     let sets = [("val", "validator", spec.validators), ("full", "full", spec.full_nodes)]
         .into_iter()
         .filter(|&(_, _, count)| count > 0)
@@ -119,15 +130,19 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
         .collect::<Result<Vec<Value>>>()?;
     apply(state, &spec.namespace, &sets)?;
     // Through the Services: listing the pods at each attempt would keep a core busy while they start.
-    wait_for("every node's second block", || {
+    wait_for("every node at the head of the chain", || {
+        let head = joined.as_ref().map_or(Ok(2), |chain| rpc_status(chain.address).map(|(height, _)| height))?;
         for (member, address) in addressed.iter().filter(|(member, _)| member.role != GATED) {
             let (height, _) = address.parse().context(address).and_then(rpc_status).context(member.pod())?;
-            if height < 2 {
+            if height < head {
                 return Err(format!("{} is at height {height}", member.pod()).into());
             }
         }
         Ok(())
     })?;
+    if let Some(chain) = &joined {
+        chain.add_validators(&homes)?;
+    }
     say!("chain {} makes blocks after {} s", spec.chain_id(), started.elapsed().as_secs());
     status(state, &spec.namespace)
 }
@@ -148,6 +163,7 @@ pub fn status(state: &State, namespace: &str) -> Result<()> {
 
 /// Ends a chain and removes its data.
 pub fn down(folder: &StateDir, state: &State, namespace: &str) -> Result<()> {
+    joining::remove_validators(&folder.at("chains").join(namespace))?;
     let kinds = "statefulset,service,pod";
     output(
         kubectl(state)?
@@ -172,12 +188,12 @@ fn apply(state: &State, namespace: &str, items: &[Value]) -> Result<()> {
     feed(kubectl(state)?.args(args), list.to_string().as_bytes()).map(drop)
 }
 
-/// Asks a node's RPC for its height and whether it is catching up.
-fn rpc_status(address: IpAddr) -> Result<(u64, bool)> {
+/// Asks a node's RPC.
+pub fn call_rpc(address: IpAddr, path: &str) -> Result<Value> {
     let target = SocketAddr::new(address, RPC);
     let mut stream = TcpStream::connect_timeout(&target, LIMIT).context("cannot connect")?;
     stream.set_read_timeout(Some(LIMIT)).context("setting a time limit")?;
-    let request = format!("GET /status HTTP/1.0\r\nHost: {target}\r\nConnection: close\r\n\r\n");
+    let request = format!("GET {path} HTTP/1.0\r\nHost: {target}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).context("cannot ask")?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).map_err(|error| match error.kind() {
@@ -185,7 +201,12 @@ fn rpc_status(address: IpAddr) -> Result<(u64, bool)> {
         _ => error.to_string(),
     })?;
     let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    let body: Value = serde_json::from_str(body).context("answers garbage")?;
+    serde_json::from_str(body).context("answers garbage")
+}
+
+/// A node's height, and whether it is catching up.
+fn rpc_status(address: IpAddr) -> Result<(u64, bool)> {
+    let body = call_rpc(address, "/status")?;
     let sync = &body["result"]["sync_info"];
     let height = sync["latest_block_height"].as_str().and_then(|height| height.parse().ok());
     let height = height.ok_or_else(|| Failure::from("answers without a height"))?;

@@ -1,6 +1,7 @@
 //! The homes of a chain's nodes: keys, genesis and configuration.
 use crate::chain::{Member, Spec};
 use crate::image::USER;
+use crate::joining::RunningChain;
 use crate::run::{Context, Failure, Result, command, make_dir, output, write};
 use crate::tools;
 use mainstay_local_cluster::kind::Kind;
@@ -9,13 +10,15 @@ use std::fs;
 use std::path::Path;
 
 /// Creates the homes of all `members` in `dir`. Each member has the address of its Service.
-pub fn create(dir: &Path, spec: &Spec, members: &[(Member, String)]) -> Result<()> {
+pub fn create(dir: &Path, spec: &Spec, members: &[(Member, String)], joined: Option<&RunningChain>) -> Result<()> {
     // Renamed when complete, so that an incomplete chain is never used.
     let work = dir.with_extension("new");
     let _ = fs::remove_dir_all(&work);
     make_dir(&work)?;
     let gated = u32::from(spec.gated);
     let (validators, others) = (spec.validators + gated, spec.full_nodes + gated);
+    // Of nodes that join, only the homes and keys are used.
+    let (validators, others) = if joined.is_some() { (validators + others, 0) } else { (validators, others) };
     let program = tools::path(spec.kind.program())?;
     match spec.kind {
         Kind::Cometbft => {
@@ -35,7 +38,12 @@ pub fn create(dir: &Path, spec: &Spec, members: &[(Member, String)]) -> Result<(
     for (index, (member, _)) in members.iter().enumerate() {
         let home = work.join(member.pod());
         let but_itself: Vec<_> = peers.iter().filter(|peer| **peer != peers[index]).map(String::as_str).collect();
-        configure(&home, spec, member, &but_itself.join(","))?;
+        // Two empty nodes that meet first take each other's height for the head, and end their block sync.
+        let peers = joined.map_or_else(|| but_itself.join(","), |chain| chain.peer.clone());
+        configure(&home, spec, member, &peers)?;
+        if let Some(chain) = joined {
+            fs::copy(&chain.genesis, home.join("config/genesis.json")).context(chain.genesis.display())?;
+        }
         give_away(&home)?;
     }
     if spec.gated {
@@ -115,6 +123,10 @@ fn configure(home: &Path, spec: &Spec, member: &Member, peers: &str) -> Result<(
     let text = fs::read(&path).context(format_args!("reading {}", path.display()))?;
     let mut genesis: Value = serde_json::from_slice(&text).context(format_args!("reading {}", path.display()))?;
     genesis["chain_id"] = spec.chain_id().into();
+    // So the chain does not depend on validators that join it.
+    for validator in genesis.get_mut("validators").and_then(Value::as_array_mut).into_iter().flatten() {
+        validator["power"] = "1000".into();
+    }
     if spec.kind == Kind::Wasmd {
         // Ten minutes, as the default of 100 blocks means, with any block time. A validator that misses half is jailed.
         let window = 600_000 / spec.block_time;

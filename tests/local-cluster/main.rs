@@ -16,6 +16,7 @@ mod control_plane;
 mod genesis;
 mod host;
 mod image;
+mod joining;
 mod lifecycle;
 mod manifest;
 mod network;

@@ -2,11 +2,12 @@
 use crate::host::CNI_PLUGINS;
 use crate::image::pause_name;
 use crate::network::Network;
-use crate::run::{Result, make_dir, write};
+use crate::run::{Context, Result, make_dir, write};
 use crate::state_dir::StateDir;
 use crate::supervise::Component;
 use crate::tools::prebuilt;
 use serde_json::json;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// The name of a node, counted from 1.
@@ -22,12 +23,15 @@ pub fn socket(folder: &StateDir, node: u32) -> PathBuf {
 /// Writes a node's files and returns its components.
 pub fn prepare(folder: &StateDir, net: Network, node: u32, containerd: &Path) -> Result<Vec<Component>> {
     let dir = folder.at(&name(node));
-    for sub in ["cni", "kubelet", "pod-logs"] {
+    for sub in ["cni", "kubelet", "pod-logs", "volume-plugins/mainstay.test~folder"] {
         make_dir(&dir.join(sub))?;
     }
     write(&dir.join("containerd.toml"), containerd_config(&dir, &pause_name()?))?;
     write(&dir.join("cni/10-bridge.conflist"), bridge(&dir, net, node))?;
     write(&dir.join("kubelet.json"), kubelet_config(folder, &dir, net, node))?;
+    let driver = dir.join("volume-plugins/mainstay.test~folder/folder");
+    write(&driver, include_str!("folder-driver.sh"))?;
+    std::fs::set_permissions(&driver, PermissionsExt::from_mode(0o755)).context(driver.display())?;
     // There is no DNS: a name asked for in a pod fails at once instead of after a timeout.
     write(&dir.join("resolv.conf"), "nameserver 127.0.0.1\n")?;
     // containerd finds its shim on the path, so it is started through env.
@@ -114,6 +118,7 @@ fn kubelet_config(folder: &StateDir, dir: &Path, net: Network, node: u32) -> Str
         "cgroupDriver": "cgroupfs", "cgroupRoot": format!("/{}/{}", net.cgroup(), name(node)),
         "failCgroupV1": false, "failSwapOn": false, "localStorageCapacityIsolation": false,
         "enforceNodeAllocatable": [], "oomScoreAdj": 0,
+        "volumePluginDir": dir.join("volume-plugins"),
         "podLogsDir": dir.join("pod-logs"),
         "clusterDomain": "cluster.local", "clusterDNS": ["127.0.0.1"], "resolvConf": dir.join("resolv.conf"),
         "maxPods": 110, "syncFrequency": "10s", "registerNode": true,

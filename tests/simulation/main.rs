@@ -8,6 +8,7 @@
 
 mod executor;
 mod failover;
+mod foresight;
 mod health_properties;
 mod ledger;
 mod policies;

@@ -5,7 +5,9 @@
 
 pub mod chart;
 pub mod cluster;
+pub mod discovery;
 pub mod fleet;
+pub mod operator;
 pub mod own_process;
 pub mod ports;
 pub mod requests;

@@ -17,7 +17,7 @@ use super::{
 const BEHIND: f64 = 100.0;
 
 /// A target at one moment.
-pub(super) trait Target {
+pub trait Target {
     fn name(&self) -> &str;
     fn uid(&self) -> &str;
     fn value(&self, signal: Signal) -> Option<f64>;
@@ -28,10 +28,10 @@ pub(super) trait Target {
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Learned {
+pub struct Learned {
     /// By name, so that the replacement of a pod in a `StatefulSet` continues its series. Each of several wallets has an
     /// entry `POD/WALLET`.
-    pub pods: BTreeMap<String, Pod>,
+    pub(super) pods: BTreeMap<String, Pod>,
     pub signals: BTreeMap<Signal, Replicas>,
     #[serde(skip)]
     pub sampled_at: i64,

@@ -22,7 +22,7 @@ mod trend;
 pub use detector::{Anomaly, Detector, Tuning};
 pub use forecaster::Forecaster;
 pub use goals::{Goal, has_default_goal};
-pub use learned::{Findings, Forecast, Unusual};
+pub use learned::{Findings, Forecast, Learned, Target, Unusual};
 pub use numbers::{float, median, number, quantile, rounded, whole};
 pub use replicas::Replicas;
 pub use seasonal::Seasonal;

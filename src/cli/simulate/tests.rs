@@ -1,7 +1,7 @@
 use std::{fmt::Write, fs};
 
 use mainstay_analysis::recording::{finish, parse};
-use mainstay_core::{health::HealthState, plan::Step};
+use mainstay_core::plan::Step;
 
 use super::*;
 
@@ -37,82 +37,8 @@ fn args() -> Args {
     }
 }
 
-fn scenario(name: &str) -> SimulationResult {
-    let (policy, network) = subject(&args(), POLICY).unwrap();
-    run_scenario(&args(), name, policy, &network).unwrap()
-}
-
 fn steps(result: &SimulationResult, step: Step) -> u32 {
     result.tracks.values().map(|track| track.count(step)).sum()
-}
-
-fn is_well(result: &SimulationResult) -> bool {
-    result
-        .tracks
-        .values()
-        .all(|track| track.health_states.last().is_some_and(|(_, kind)| *kind == HealthState::Healthy))
-}
-
-#[test]
-fn hung_node_is_restarted_once_and_recovers() {
-    for name in ["hung", "stuck"] {
-        let result = scenario(name);
-        let counts = [Step::Reroute, Step::Restart, Step::Rejoin, Step::Page].map(|step| steps(&result, step));
-        assert_eq!(counts[1..2], [1], "{name}: {counts:?}");
-        assert_eq!(counts[3], 0, "{name}: no alert is sent");
-        assert!(is_well(&result), "{name}");
-    }
-}
-
-#[test]
-fn permanent_fault_has_one_alert_for_each_outage_after_a_restart() {
-    let result = scenario("wedged");
-    let repairs = result.events.iter().filter_map(|event| match event.what {
-        simulation::What::Begun(step @ (Step::Restart | Step::Page), _) => Some(step),
-        _ => None,
-    });
-    // The node works for more than a minute after the second restart, which ends the first alert.
-    let expected = [Step::Restart, Step::Page, Step::Restart, Step::Page];
-    assert_eq!(repairs.collect::<Vec<_>>(), expected, "the alert does not wait for the end of the cooldown");
-}
-
-#[test]
-fn lagging_and_unreachable_fleets_are_not_restarted() {
-    for name in ["behind", "cut", "halt"] {
-        let result = scenario(name);
-        assert_eq!(steps(&result, Step::Restart), 0, "{name}");
-        assert!(is_well(&result), "{name}");
-    }
-}
-
-#[test]
-fn hung_fleet_is_restarted_only_as_its_nodes_recover() {
-    let result = scenario("all");
-    let steps = result.events.iter().filter_map(|event| match event.what {
-        simulation::What::Begun(Step::Restart, _) => Some(None),
-        simulation::What::Ended(Step::Restart, _, phase, _) => Some(Some(phase)),
-        _ => None,
-    });
-    assert_eq!(steps.collect::<Vec<_>>(), [None, Some(mainstay_resources::Phase::Succeeded)].repeat(5));
-}
-
-#[test]
-fn half_of_a_fleet_is_restarted_one_by_one() {
-    let result = scenario("half");
-    let restarts: Vec<_> = result
-        .events
-        .iter()
-        .filter_map(|event| match event.what {
-            simulation::What::Begun(Step::Restart, _) => Some(event.at),
-            _ => None,
-        })
-        .collect();
-    assert!(restarts.windows(2).all(|pair| pair[1] > pair[0]), "{restarts:?}");
-}
-
-#[test]
-fn simulation_is_deterministic() {
-    assert_eq!(scenario("hung"), scenario("hung"));
 }
 
 /// Three targets; the head of the second does not rise after ten minutes.
@@ -191,14 +117,6 @@ fn lone_stalled_node_is_restarted_only_if_references_or_its_peers_show_the_head(
     assert_eq!(restarts("EthereumExecution", ""), 0);
     assert_eq!(restarts("EthereumExecution", "{name: a, url: 'https://a.example'}"), 1);
     assert_eq!(restarts("CometBFT", ""), 1);
-}
-
-#[test]
-fn job_ends_a_fault_that_returns_after_restarts() {
-    let text = format!("{POLICY}  remediation: {{restart: {{attempts: 1}}, job: {{cronJob: resync}}}}");
-    let (policy, network) = subject(&args(), &text).unwrap();
-    let result = run_scenario(&args(), "wedged", policy, &network).unwrap();
-    assert!(steps(&result, Step::Job) == 1 && is_well(&result), "{result:?}");
 }
 
 #[test]

@@ -51,6 +51,10 @@ pub(super) fn is_outdated(nodes: &[Node<'_>], client: usize) -> bool {
     nodes.iter().any(|node| node.pod.as_ref().is_some_and(|pod| pod.uid == *upstream && !pod.is_upstream))
 }
 
+pub(super) fn lacks_upstream(node: &Node<'_>) -> bool {
+    node.faults.iter().any(|active| active.index == FROM_UPSTREAM)
+}
+
 fn is_upstream(node: &Node<'_>) -> bool {
     node.pod.as_ref().is_some_and(|pod| pod.is_upstream)
 }

@@ -1,6 +1,6 @@
 //! PURE. The faults that a drill can have.
 
-use mainstay_resources::{Duration, Size};
+use mainstay_resources::{Duration, Size, reported::Cause};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -129,6 +129,22 @@ impl Default for Crash {
 }
 
 impl Fault {
+    /// The cause that is true of it, whatever the drill's `causes` are.
+    pub fn cause(&self) -> Option<Cause> {
+        Some(match self {
+            Self::Forked {} | Self::WrongState {} => Cause::WrongState,
+            Self::Stalled { peers: Some(0), .. } | Self::LosesL1 {} => Cause::Upstream,
+            Self::Crash(crash) | Self::CrashLoop(crash) if crash.reason == "OOMKilled" => Cause::OutOfMemory,
+            Self::NeedsMemory { .. } => Cause::OutOfMemory,
+            Self::MachineLost {} | Self::KubeletDown {} => Cause::MachineLost,
+            Self::DiskFills { .. } => Cause::DiskFull,
+            Self::Overload { .. } => Cause::Overloaded,
+            Self::ChainHalt {} => Cause::ChainHalted,
+            Self::OperatorCutOff {} => Cause::Configuration,
+            _ => return None,
+        })
+    }
+
     /// As a file has it.
     pub fn name(&self) -> String {
         json!(self).as_object().and_then(|fault| fault.keys().next().cloned()).unwrap_or_default()

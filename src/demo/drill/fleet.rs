@@ -106,6 +106,7 @@ impl<'a> Fleet<'a> {
                 let mut node = Node::new(name, Some(index), software, at);
                 (node.is_archive, node.init_message) =
                     (workload.archive, json!(drill.report_of(workload)).to_string());
+                node.hides_last_lines = drill.has_default_rights;
                 nodes.push(node);
             }
         }
@@ -197,6 +198,36 @@ impl<'a> Fleet<'a> {
         };
         self.occurrences.iter().any(|of| of.needs_restarts.contains(&node) && is_present(of))
             || connections::is_outdated(&self.nodes, node)
+    }
+
+    /// Whether a restart has ended a fault of this node that will return.
+    pub fn awaits_relapse(&self, node: usize) -> bool {
+        self.occurrences.iter().any(|occurrence| {
+            let event = &self.drill.events[occurrence.event];
+            let returns = event.returns_after.is_some();
+            occurrence.node == Some(node)
+                && returns
+                && occurrence.begins_at.is_some_and(|at| at > self.zero + event.at)
+        })
+    }
+
+    /// The other nodes whose faults may be why this one does not work.
+    pub fn list_needed_by(&self, node: usize) -> impl Iterator<Item = usize> {
+        let workload_of =
+            |index: usize| self.nodes[index].workload.map(|workload| &self.drill.workloads[workload]);
+        let used = workload_of(node)
+            .filter(|_| connections::lacks_upstream(&self.nodes[node]))
+            .and_then(|own| own.uses.as_ref());
+        (0..self.nodes.len()).filter(move |other| {
+            let is_partner =
+                self.beacon_node_of(node) == Some(*other) || self.beacon_node_of(*other) == Some(node);
+            let ends_its_fault = |occurrence: &Occurrence| {
+                occurrence.node == Some(node) && occurrence.needs_restarts.contains(other)
+            };
+            is_partner
+                || workload_of(*other).is_some_and(|workload| Some(&workload.name) == used)
+                || self.occurrences.iter().any(ends_its_fault)
+        })
     }
 
     /// The machines that Kubernetes knows to be lost.

@@ -33,6 +33,8 @@ pub struct Drill {
     pub(super) within: Goals,
     #[serde(rename = "for", default = "seconds::<2400>")]
     pub(super) length: Duration,
+    #[serde(skip)]
+    pub(super) has_default_rights: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -202,6 +204,12 @@ pub(super) struct Goals {
 }
 
 impl Drill {
+    /// As the chart installs Mainstay by default: it has no optional right, and so reads no line that a node logs.
+    #[must_use]
+    pub fn with_default_rights(&self) -> Self {
+        Self { has_default_rights: true, ..self.clone() }
+    }
+
     /// The pods and references that an event happens to.
     pub(crate) fn targets_of(&self, event: &Event) -> Vec<String> {
         let first = self.workloads.first();

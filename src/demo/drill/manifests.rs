@@ -62,7 +62,7 @@ pub(super) fn cluster(drill: &Drill, zero: Timestamp) -> Vec<Value> {
     objects
 }
 
-fn name_of(network: &Network) -> String {
+pub(super) fn name_of(network: &Network) -> String {
     format!("{}{NETWORK}", network.prefix)
 }
 
@@ -112,7 +112,7 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
         let (name, image) = if of.same_pod { ("execution", "execution:1.0") } else { ("node", FIRST_IMAGE) };
         json!({"name": name, "image": image, "ports": ports(drill, of),
-            "terminationMessagePolicy": "FallbackToLogsOnError"})
+            "terminationMessagePolicy": if drill.has_default_rights { "File" } else { "FallbackToLogsOnError" }})
     });
     let mut pod = json!({"containers": containers.collect::<Vec<_>>()});
     let has = |fault: fn(&Fault) -> bool| {

@@ -27,7 +27,7 @@ pub use format::Drill;
 pub(crate) use format::Repair;
 pub use own_policies::OwnPolicies;
 pub use player::Player;
-pub use report::{BrokenPromise, Entry, Outcome, Promise, Report, Times};
+pub use report::{BrokenPromise, Diagnosis, Entry, Outcome, PageFault, Promise, Report, Times};
 pub use run::{run, run_all};
 pub use scenarios::{REPAIRS, SCENARIOS, repair, resized_scenario, scenario};
 use serde::Deserialize;

@@ -51,6 +51,14 @@ pub(super) struct ActiveFault<'a> {
     pub height: u64,
 }
 
+impl ActiveFault<'_> {
+    /// Whether it is too small ever to keep a node from working.
+    pub fn is_noise(&self) -> bool {
+        matches!(self.event.fault, Fault::Slow { latency } if latency.as_std() < TOO_SLOW)
+            || self.event.requests.is_some_and(|percent| percent < FAILING)
+    }
+}
+
 /// The pod of a node.
 #[derive(Clone, Debug)]
 pub(super) struct Pod {
@@ -89,6 +97,7 @@ pub(super) enum Work {
     Fails,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 #[derive(Clone, Debug)]
 pub(super) struct Node<'a> {
     pub name: String,
@@ -111,6 +120,8 @@ pub(super) struct Node<'a> {
     pub is_archive: bool,
     /// The block that its release stores and cannot execute.
     pub stops_at: Option<u64>,
+    /// Whether its exits have no termination message, as by default in Kubernetes.
+    pub hides_last_lines: bool,
     /// The termination message of its init containers.
     pub init_message: String,
     /// `None` while it has no pod, or that is not scheduled.
@@ -143,6 +154,7 @@ impl<'a> Node<'a> {
             image: FIRST_IMAGE.into(),
             is_archive: false,
             stops_at: None,
+            hides_last_lines: false,
             init_message: String::new(),
             process,
             head,
@@ -235,7 +247,8 @@ impl<'a> Node<'a> {
 
     fn exit(&mut self, crash: &Crash, at: Moment) {
         let Some(process) = &mut self.process else { return };
-        let (reason, message) = (crash.reason.clone(), crash.message.clone());
+        let reason = crash.reason.clone();
+        let message = if self.hides_last_lines { String::new() } else { crash.message.clone() };
         let exit = Exit {
             code: crash.exit_code.into(),
             reason,
@@ -407,12 +420,11 @@ impl<'a> Node<'a> {
 
     pub fn work(&self, at: Moment) -> Work {
         let is_harmless = |active: &ActiveFault<'_>| match active.event.fault {
-            Fault::Slow { latency } if latency.as_std() < TOO_SLOW => true,
             Fault::Overload { .. } => self.excess < FAILING,
             Fault::DiskFills { .. } | Fault::NeedsMemory { .. } => {
                 self.resources.find_crash(&self.faults).is_none()
             }
-            ref fault => fault.is_progress() || active.event.requests.is_some_and(|percent| percent < FAILING),
+            ref fault => fault.is_progress() || active.is_noise(),
         };
         if self.failing_percent(at) < FAILING {
             Work::Works
@@ -421,6 +433,12 @@ impl<'a> Node<'a> {
         } else {
             Work::Fails
         }
+    }
+
+    /// Slow answers alone do not keep a validator from signing.
+    pub fn can_sign(&self, at: Moment) -> bool {
+        let is_only_slow = matches!(&self.faults[..], [only] if matches!(only.event.fault, Fault::Slow { .. }));
+        self.work(at) == Work::Works || (is_only_slow && self.keeps_connections(at.now))
     }
 
     /// When the metrics of a validator client first show that it misses attestations: two epochs after its fault or its start.

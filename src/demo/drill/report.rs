@@ -14,6 +14,10 @@ pub struct Report {
     pub source: Option<String>,
     pub expect: Expectation,
     pub outcome: Outcome,
+    /// What the worst of the first pages of all incidents has named; `None` without a page.
+    pub diagnosis: Option<Diagnosis>,
+    /// Whether the drill makes the command exit with 1.
+    pub failed: bool,
     pub times: Times,
     /// The goals of `within` that were not met.
     pub missed_goals: Vec<String>,
@@ -38,6 +42,25 @@ pub enum Outcome {
     AlertedWithoutCause,
     Silent,
     Harmed,
+}
+
+/// From the best to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Diagnosis {
+    Cause,
+    /// One that the drill accepts.
+    Symptom,
+    Missing,
+}
+
+/// How a page breaks the promise H6: one incident, one page, and what it says is true.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum PageFault {
+    FalseAlarm,
+    WrongCause,
+    Repeated,
 }
 
 /// Until the first re-routing, restart and page, and until every pod works for good; `None` if that never happened.
@@ -75,6 +98,7 @@ pub struct Page {
     pub cause: Option<String>,
     pub title: String,
     pub text: String,
+    pub fault: Option<PageFault>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -84,35 +108,51 @@ pub struct Entry {
 }
 
 impl Report {
+    /// The results of [`Self::describe_outcome`], from the best to the worst.
+    pub const OUTCOMES: [&'static str; 7] = [
+        "repaired",
+        "rightly waited",
+        "alerted with the cause",
+        "alerted with a symptom",
+        "alerted without the cause",
+        "silent",
+        "harmed",
+    ];
+
+    /// Unlike the released values of `outcome`, it has a symptom apart from a cause.
+    pub const fn describe_outcome(&self) -> &'static str {
+        let [repaired, waited, with_cause, with_symptom, without_cause, silent, harmed] = Self::OUTCOMES;
+        match (self.outcome, self.diagnosis) {
+            (Outcome::Repaired, _) => repaired,
+            (Outcome::Waited, _) => waited,
+            (Outcome::AlertedWithCause, Some(Diagnosis::Symptom)) => with_symptom,
+            (Outcome::AlertedWithCause, _) => with_cause,
+            (Outcome::AlertedWithoutCause, _) => without_cause,
+            (Outcome::Silent, _) => silent,
+            (Outcome::Harmed, _) => harmed,
+        }
+    }
+
     pub fn has_failed(&self) -> bool {
-        self.outcome.is_failure() || !self.missed_goals.is_empty()
+        self.outcome.is_failure()
+            || !self.missed_goals.is_empty()
+            || !self.broken_promises.is_empty()
+            || self.pages.iter().any(|page| page.fault.is_some())
     }
 }
 
 impl Outcome {
-    pub const ALL: [Self; 6] = [
-        Self::Repaired,
-        Self::Waited,
-        Self::AlertedWithCause,
-        Self::AlertedWithoutCause,
-        Self::Silent,
-        Self::Harmed,
-    ];
-
     pub const fn is_failure(self) -> bool {
         matches!(self, Self::AlertedWithoutCause | Self::Silent | Self::Harmed)
     }
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for PageFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.pad(match self {
-            Self::Repaired => "repaired",
-            Self::Waited => "rightly waited",
-            Self::AlertedWithCause => "alerted with the cause",
-            Self::AlertedWithoutCause => "alerted without the cause",
-            Self::Silent => "silent",
-            Self::Harmed => "harmed",
+            Self::FalseAlarm => "false alarm",
+            Self::WrongCause => "wrong cause",
+            Self::Repeated => "repeated page",
         })
     }
 }

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_apiserver::{Object, Refusal};
+use mainstay_apiserver::{Effect, Object, Refusal};
 use mainstay_operator::dashboard::Source;
 use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ use super::{
     fleet::{Change, Fleet, ListedPod},
     format::{Drill, Repair},
     manifests,
-    node::{Moment, Node, Work},
+    node::{Moment, Node},
     referee::Referee,
     repairs::{Repairs, find_removing_step},
     report::{Entry, Report},
@@ -115,7 +115,19 @@ fn moment(drill: &Drill, cluster: &VirtualCluster, now: u64) -> Moment {
 impl<'a> Run<'a> {
     pub fn new(drill: &'a Drill, seed: u64) -> Result<Self, DemoError> {
         let began = Instant::now();
-        let (cluster, network) = (VirtualCluster::new(seed)?, &drill.network);
+        let (mut cluster, network) = (VirtualCluster::new(seed)?, &drill.network);
+        if drill.has_default_rights {
+            cluster.granted.clear();
+            // The step `standby` learns of its missing right only from the API server.
+            let (path, effect) = ("/scale".into(), Effect::Refused(403, None));
+            cluster.api.faults().inject(mainstay_apiserver::Fault {
+                method: "",
+                path,
+                after: 0,
+                times: u32::MAX,
+                effect,
+            });
+        }
         let chain = Chain {
             id: Some(network.chain_id().into()),
             execution_id: drill.execution_network().map(|of| of.chain_id().into()),
@@ -355,10 +367,7 @@ impl<'a> Run<'a> {
             }
             let workload = node.workload.map(|index| &self.drill.workloads[index]);
             if workload.is_some_and(|of| of.role == Role::Validator || of.signs) {
-                let is_only_slow =
-                    matches!(&node.faults[..], [only] if matches!(only.event.fault, Fault::Slow { .. }));
-                let signs = node.work(at) == Work::Works || (is_only_slow && node.keeps_connections(at.now));
-                machines.set_voting(&node.name, signs);
+                machines.set_voting(&node.name, node.can_sign(at));
             }
         }
         for feed in &self.fleet.feeds {
@@ -372,7 +381,11 @@ impl<'a> Run<'a> {
         self.repairs.read_reports(&self.cluster, &mut self.referee, now);
         for notice in self.cluster.notices_from(self.notices_read) {
             self.notices_read += 1;
-            self.referee.note_notice(u64::try_from(notice.at.as_millis()).unwrap_or(now), &notice.body);
+            self.referee.note_notice(
+                &self.fleet,
+                u64::try_from(notice.at.as_millis()).unwrap_or(now),
+                &notice.body,
+            );
         }
         for policy in self.cluster.api.list(GROUP, VERSION, "nodehealthpolicies") {
             self.referee.read_policy(&policy, &self.fleet, now);

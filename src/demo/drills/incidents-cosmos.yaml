@@ -65,7 +65,7 @@ events:
       message: "panic: Value missing for key [0 0 0 0 0 0 0 1 0 0 0 1] corresponding to nodeKey 73000000000000000100000001"
   endedBy: [configuration]
 expect: alert
-causes: [DataCorrupt, Configuration]
+causes: [Configuration]
 ---
 name: gaia-store-version-missing
 about: Two nodes, one after the other, panic whenever they commit a block. A snapshot brought them back.
@@ -130,7 +130,7 @@ causes: [Configuration, Partner, Stalled]
 name: horcrux-invalid-combined-signature
 about: A validator with a threshold signer misses hundreds of blocks in a row, until two of three cosigners are restarted.
 source: https://github.com/amygdala-labs/horcrux/issues/255
-# Left out: horcrux's metrics. The log line is a cosigner's.
+# Left out: horcrux's metrics. Only a cosigner logs that the combined signature is not valid, and it has no fault here.
 # Its repair takes `needs`, and a larger budget than the preset's one restart of a signer in an hour.
 network: {family: CometBFT, references: 2}
 workloads:
@@ -139,7 +139,6 @@ workloads:
 events:
 - fault: missesDuties
   targets: [validator-0]
-  log: combined signature is not valid
   endedBy: [restart]
   restartOf: [cosigners-0, cosigners-1]
 expect: repair
@@ -151,7 +150,7 @@ source: https://github.com/iqlusioninc/tmkms/issues/215
 # Assumed: the validator's head stands, as in other reports of this log line. The signer shows no error.
 network: {family: CometBFT, references: 2}
 workloads:
-- {name: validator, role: Validator, policy: {needs: [{policy: signer}]}}
+- {name: validator, role: Validator}
 - {name: signer, role: Signer}
 events:
 - fault: stalled

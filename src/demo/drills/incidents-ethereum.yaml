@@ -113,7 +113,7 @@ causes: [DataCorrupt]
 name: maintenance-takes-last-beacon-node
 about: One of three nodes is in maintenance and one is not in use when a change breaks the third, and validators stop.
 source: https://research.lido.fi/t/cryptomanufaktur-2022-12-21-ethereum-validators-outage/3453
-# Assumed: the two nodes refuse connections, and the client says so, as Lighthouse does. It does not use beacons-1.
+# Assumed: the two nodes refuse connections. The client does not use beacons-1.
 network: {family: EthereumConsensus, references: 2}
 workloads:
 - {name: beacons, pods: 3, service: false}
@@ -121,7 +121,7 @@ workloads:
 events:
 - {fault: closed, targets: [beacons-0], endedBy: [configuration]}
 - {fault: closed, targets: [beacons-2], at: 5m, endedBy: [configuration]}
-- {fault: {stalled: {peers: 0}}, targets: [validator-0], at: 5m, endedBy: [upstream, configuration]}
+- {fault: stalled, targets: [validator-0], at: 5m, endedBy: [upstream, configuration]}
 expect: alert
 causes: [Upstream, Configuration]
 ---

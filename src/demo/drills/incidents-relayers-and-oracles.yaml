@@ -2,12 +2,12 @@
 name: rly-transfers-days-late
 about: A bug keeps a relayer from finding the waiting packets, and transfers arrive days late.
 source: https://github.com/dymensionxyz/roller/issues/559
-# Hermes stands in for rly, and shows a backlog that rly may not have shown.
+# Hermes stands in for rly, and shows no backlog, because rly did not find the packets.
 network: {family: CometBFT, references: 2}
 workloads:
 - {name: relayer, role: Relayer}
 events:
-- {fault: backlog, log: Failed to query packet commitments after max retries, endedBy: [patch]}
+- {fault: missesDuties, log: Failed to query packet commitments after max retries, endedBy: [patch]}
 expect: alert
 causes: [Stalled]
 ---
@@ -51,13 +51,10 @@ name: youves-oracle-reads-stuck-node
 about: One of the nodes that an oracle reads is stuck and still answers, so that the oracle delivers no prices.
 source: https://docs.youves.com/postmortems/postmortem_incident_3
 # Chainlink stands in for this Tezos oracle. The stuck node is another party's, so it has no policy.
-# Assumed: a price every 15 minutes, and an owner who watches it. The real contract has no `latestRoundData`.
+# Its contract has no `latestRoundData`, so no `feed` can watch it.
 network: {family: EthereumExecution, blockTime: 30s, references: 2}
 workloads:
-- name: oracle
-  role: Oracle
-  policy:
-    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 15m}}]
+- {name: oracle, role: Oracle}
 events:
 - {fault: missesDuties, endedBy: [upstream, patch]}
 expect: alert
@@ -79,14 +76,10 @@ for: 80m
 name: lido-oracle-report-late
 about: An oracle cannot handle a missed slot, and its report waits six hours for a patch.
 source: https://blog.lido.fi/post-mortem-delayed-oracle-report/
-# Chainlink stands in for this oracle, and a price feed for its daily report, which its owners did watch: their alert came
-# after 15 minutes. Assumed: the `feed` source can read the time of that report.
+# Chainlink stands in for this oracle. Nothing shows that a `feed` could read the time of its daily report.
 network: {family: EthereumExecution, references: 2}
 workloads:
-- name: oracle
-  role: Oracle
-  policy:
-    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 24h}}]
+- {name: oracle, role: Oracle}
 events:
 - {fault: missesDuties, endedBy: [patch]}
 expect: alert

@@ -26,8 +26,7 @@ causes: [ChainHalted]
 name: op-geth-too-old-for-fork
 about: A node whose release does not know a fork stands at the fork's block.
 source: https://github.com/base/node/issues/180
-# Assumed: an owner who has declared the announced fork and its release.
-network: {family: EthereumExecution, blockTime: 2s, references: 2, upgrades: [{name: canyon, image: "simulated:2.0", at: 0s}]}
+network: {family: EthereumExecution, blockTime: 2s, references: 2}
 workloads:
 - {name: node}
 events:
@@ -105,4 +104,4 @@ workloads:
 events:
 - {fault: chainHalt}
 expect: alert
-causes: [ChainHalted, WrongState]
+causes: [WrongState]

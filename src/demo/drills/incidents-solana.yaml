@@ -87,8 +87,7 @@ name: solana-too-old-for-feature
 about: A full node on an old release stands at the slot where a feature is activated.
 source: https://github.com/solana-labs/solana/issues/21580
 # A new release was advised; the report does not confirm that it helped.
-# Assumed: an owner who has declared the announced activation and its release.
-network: {family: Solana, references: 2, upgrades: [{name: feature, image: "simulated:2.0", at: 0s}]}
+network: {family: Solana, references: 2}
 workloads:
 - {name: node}
 events:

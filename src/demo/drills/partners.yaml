@@ -86,3 +86,42 @@ events:
 expect: repair
 causes: [Stalled]
 within: {restart: 1m}
+---
+name: oracle-misses-its-heartbeat
+about: An oracle answers and publishes nothing, and its policy watches the feed.
+network: {family: EthereumExecution, references: 2}
+workloads:
+- name: oracle
+  role: Oracle
+  policy:
+    telemetry: [{name: feed, feed: {contract: "0x00000000000000000000000000000000000000fe", heartbeat: 24h}}]
+events:
+- {fault: missesDuties, endedBy: [patch]}
+expect: alert
+causes: [Stalled]
+---
+name: validator-and-its-signer-need-a-restart
+about: A validator loses its remote signer, which its policy names, until both are restarted.
+network: {family: CometBFT, references: 2}
+workloads:
+- {name: validator, role: Validator, policy: {needs: [{policy: signer}]}}
+- {name: signer, role: Signer}
+events:
+- fault: stalled
+  targets: [validator-0]
+  log: "SignerListener: Ping timeout"
+  endedBy: [restart]
+  restartOf: [validator-0, signer-0]
+expect: repair
+causes: [Partner]
+---
+name: validator-logs-an-invalid-signature
+about: A validator misses blocks, and its own log has the error of its threshold signer.
+network: {family: CometBFT, references: 2}
+workloads:
+- {name: validator, role: Validator}
+events:
+- {fault: missesDuties, log: combined signature is not valid}
+expect: alert
+causes: [Partner]
+for: 15m

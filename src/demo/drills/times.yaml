@@ -53,3 +53,13 @@ events:
 expect: repair
 causes: [Stalled, Key]
 within: {restart: 75s}
+---
+name: time-to-restart-hung-relayer
+about: A relayer hangs while its chain moves.
+network: {family: CometBFT, blockTime: 2s, references: 1}
+workloads:
+- {name: relayer, role: Relayer, owner: Deployment}
+events:
+- {fault: hung, endedBy: [restart]}
+expect: repair
+within: {restart: 200s}

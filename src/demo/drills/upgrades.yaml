@@ -55,3 +55,13 @@ events:
 expect: alert
 causes: [BadRelease]
 for: 20m
+---
+name: declared-fork-stops-an-old-release
+about: A node stands at a fork that its Network declares.
+network: {family: EthereumExecution, blockTime: 2s, references: 2, upgrades: [{name: canyon, image: "simulated:2.0", at: 0s}]}
+workloads:
+- {name: node}
+events:
+- {fault: stalled, log: forkChoiceUpdateV1 called post-shanghai, endedBy: [image]}
+expect: alert
+causes: [UpgradeNeeded]

@@ -68,6 +68,8 @@ pub struct VirtualCluster {
     pub machines: Machines,
     /// An operator that starts while it has any claim reads it as its Prometheus.
     pub disk_usage: DiskUsage,
+    /// The optional rights of the operators that [`Self::start_operator`] starts; at first all.
+    pub granted: Vec<Right>,
     hosts: Arc<Hosts>,
 }
 
@@ -93,7 +95,7 @@ impl VirtualCluster {
         hosts.attach(machines.clone());
         let disk_usage = DiskUsage::default();
         hosts.serve(disk_usage::HOST, disk_usage.clone().routes(hosts.environment.clone()));
-        Ok(Self { api, machines, disk_usage, hosts })
+        Ok(Self { api, machines, disk_usage, granted: Right::ALL.into(), hosts })
     }
 
     /// Creates an object, as `kubectl create` would.
@@ -150,7 +152,8 @@ impl VirtualCluster {
         if !self.disk_usage.is_empty() {
             config = format!("{config}\nprometheus: {{url: 'http://{}'}}", disk_usage::HOST);
         }
-        self.start_operator_with(options(name), Config::parse("config.yaml".as_ref(), &config)?, 0)
+        let options = Options { granted: self.granted.clone(), ..options(name) };
+        self.start_operator_with(options, Config::parse("config.yaml".as_ref(), &config)?, 0)
     }
 
     /// Starts a replica whose machine's wall clock is ahead by `clock_ahead` (milliseconds; behind: negative).

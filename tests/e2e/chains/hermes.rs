@@ -16,7 +16,7 @@ pub struct Upstream {
     pub host: String,
     pub rpc: u16,
     pub grpc: u16,
-    /// The home of the validator whose account pays the fees.
+    /// The folder with `key_seed.json`, of the account that pays the fees.
     pub home: PathBuf,
 }
 
@@ -44,19 +44,24 @@ pub fn configure(dir: &Path, upstreams: &[Upstream; 2], host: &str, rest: u16, m
     fs::write(dir.join("config.toml"), config).unwrap();
 }
 
-/// Imports the keys, and opens `channel-0` for transfers.
-pub fn open_channel(dir: &Path, upstreams: &[Upstream; 2]) {
+/// Imports the keys, and opens a channel for transfers. Returns its id on each chain.
+pub fn open_channel(dir: &Path, upstreams: &[Upstream; 2]) -> [String; 2] {
     for Upstream { chain, home, .. } in upstreams {
         let seed: Value = serde_json::from_slice(&fs::read(home.join("key_seed.json")).unwrap()).unwrap();
         fs::write(dir.join("mnemonic"), seed["secret"].as_str().unwrap()).unwrap();
         run(dir, &format!("keys add --chain {chain} --key-name relayer --mnemonic-file mnemonic"));
     }
     let ends = format!("--a-chain {} --b-chain {}", upstreams[0].chain, upstreams[1].chain);
-    run(dir, &format!("create channel {ends} --a-port transfer --b-port transfer --new-client-connection --yes"));
+    let printed = run(
+        dir,
+        &format!("--json create channel {ends} --a-port transfer --b-port transfer --new-client-connection --yes"),
+    );
+    let last: Value = serde_json::from_str(printed.lines().last().unwrap()).unwrap();
+    ["a_side", "b_side"].map(|side| last["result"][side]["channel_id"].as_str().expect(&printed).to_owned())
 }
 
 /// Arguments are separated by spaces.
-pub fn run(dir: &Path, args: &str) {
+pub fn run(dir: &Path, args: &str) -> String {
     let args: Vec<_> = ["--config", "config.toml"].into_iter().chain(args.split(' ')).collect();
-    Process::run(&program("hermes"), &args, dir);
+    Process::run(&program("hermes"), &args, dir)
 }

@@ -23,7 +23,9 @@ const EPOCH: Duration = Duration::from_secs(16);
 fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
     let script = program("lodestar");
     // With this variable bcrypto needs no native module.
-    let mut all = vec!["NODE_BACKEND=js", node.to_str().unwrap(), script.to_str().unwrap()];
+    let mut all = vec!["NODE_BACKEND=js"];
+    // An attestation has a third of a slot, so it should not wait behind a compiler. Without the right, `nice` only warns.
+    all.extend(["nice", "-n", "-10", node.to_str().unwrap(), script.to_str().unwrap()]);
     all.extend(args.split(' ').chain(["--network", "dev", "--dataDir", "data", "--params.SECONDS_PER_SLOT", "2"]));
     Process::start(Path::new("env"), &all, dir)
 }

@@ -38,7 +38,7 @@ fn homes(scenario: &Scenario) -> PathBuf {
 }
 
 /// The jobs that were created from a `CronJob`.
-fn jobs(scenario: &Scenario, cron_job: &str) -> Vec<Value> {
+pub fn jobs(scenario: &Scenario, cron_job: &str) -> Vec<Value> {
     let mut all = get(&["-n", &scenario.namespace, "jobs"])["items"].as_array().cloned().unwrap_or_default();
     all.retain(|job| job["metadata"]["ownerReferences"][0]["name"] == cron_job);
     all

@@ -87,7 +87,7 @@ fn granted() -> BTreeSet<Grant> {
 
 /// The permissions that the requests of an audit log need.
 fn requested(log: &Path, granted: &BTreeSet<Grant>) -> BTreeSet<Grant> {
-    let lines = control::audit_of(log, "e2e-");
+    let lines = control::audit_of(log, "", "");
     assert!(!lines.is_empty(), "{} has no request of Mainstay", log.display());
     lines.iter().filter_map(|line| needed(line, granted)).collect()
 }

@@ -6,6 +6,7 @@ mod canary;
 mod cluster_access;
 mod command_docs;
 mod dashboard;
+mod drill;
 mod fleet;
 mod help;
 mod manifests;

@@ -1,39 +1,8 @@
-//! The operator that ships, in virtual time, with the shipped presets.
+//! Short runs of the whole operator in virtual time, and those with its commands. `tests/virtual-time/operator` has the rest.
 
-mod accounts;
-mod api_faults;
-mod approvals;
-mod catching_up;
-mod declared_heights;
-mod edits;
-mod ephemeral_data;
-mod escalation;
-mod fleet_hour;
-mod former_signer;
-mod governance;
-mod interrupted_failover;
-mod interrupted_restart;
-mod invalid_answers;
-mod jobs;
-mod late_lists;
-mod leaders;
-mod learned_settings;
-mod learned_state;
 mod lease;
-mod network;
-mod never_silent;
-mod outages;
-mod peer_observations;
-mod questions;
 mod removal;
 mod rerouting;
-mod rerouting_times;
-mod restarts;
-pub mod scenario;
-mod selectors;
-mod small_fleets;
-mod stages;
-mod starts;
-mod upstream;
 mod witnesses;
-mod workloads;
+
+use mainstay_test_support::operator::{network, scenario, service};

@@ -6,8 +6,8 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
-    rerouting::{serving, start_with_label},
     scenario::{FULL_NODES, MINUTE, POLICIES, SECOND, Scenario, policy_with},
+    service::{serving, start_with_label},
 };
 
 const POD: &str = "full-nodes-1";

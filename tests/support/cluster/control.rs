@@ -1,7 +1,6 @@
 //! Controls the local cluster from outside, with its launcher and `kubectl`.
 
 use std::{
-    fs,
     io::Write,
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -118,6 +117,11 @@ pub fn block_to(namespace: &str, pod: &str, port: &str, blocked: bool) -> Result
     filter(namespace, pod, "OUTPUT", blocked, &["--dport", port, "-j", "DROP"])
 }
 
+/// The same with an error for the pod, instead of no answer.
+pub fn refuse_to(namespace: &str, pod: &str, port: &str, refused: bool) -> Result<(), String> {
+    filter(namespace, pod, "OUTPUT", refused, &["--dport", port, "-j", "REJECT", "--reject-with", "tcp-reset"])
+}
+
 /// Resets the connections of a pod that have this port on either side. Unlike with dropped packets, the other end notices.
 pub fn reset_connections(namespace: &str, pod: &str, port: &str) -> Result<(), String> {
     let reject =
@@ -191,14 +195,15 @@ pub fn own_address() -> std::net::IpAddr {
 
 /// The audit log's lines of the operator processes in namespaces with this prefix.
 pub fn audit(system: &str) -> Vec<Value> {
-    audit_of(&state().join("audit.log"), system)
+    audit_of(&state().join("audit.log"), system, "")
 }
 
-/// The same from this file.
-pub fn audit_of(log: &Path, system: &str) -> Vec<Value> {
+/// Those lines of this file that also have these words.
+pub fn audit_of(log: &Path, system: &str, words: &str) -> Vec<Value> {
     let user = format!("system:serviceaccount:{system}");
-    let text = fs::read_to_string(log).unwrap_or_default();
-    let lines = text.lines().filter(|line| line.contains(&user));
+    // The log grows to many megabytes, and this code is not optimised.
+    let text = run(Command::new("grep").args(["-F", if words.is_empty() { &user } else { words }]).arg(log), None);
+    let lines = text.iter().flat_map(|text| text.lines()).filter(|line| line.contains(&user));
     let lines = lines.filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let theirs = |line: &Value| {
         let name = line["user"]["username"].as_str().unwrap_or_default();
@@ -209,6 +214,10 @@ pub fn audit_of(log: &Path, system: &str) -> Vec<Value> {
 
 /// The pod removals that the API server accepted from one installation: pod and time (Unix milliseconds).
 pub fn removals(system: &str) -> Vec<(String, i64)> {
+    find_removals(&audit(system))
+}
+
+pub(super) fn find_removals(lines: &[Value]) -> Vec<(String, i64)> {
     let accepted = |line: &&Value| {
         let object = &line["objectRef"];
         let eviction = line["verb"] == "create" && object["subresource"] == "eviction";
@@ -217,7 +226,6 @@ pub fn removals(system: &str) -> Vec<(String, i64)> {
         let is_dry_run = line["requestURI"].as_str().is_some_and(|uri| uri.contains("dryRun"));
         (eviction || delete) && !is_dry_run && (200..300).contains(&code)
     };
-    let lines = audit(system);
     let removals = lines
         .iter()
         .filter(accepted)
@@ -233,8 +241,11 @@ pub fn time(line: &Value) -> i64 {
 
 /// The requests that were denied to one installation since an instant (Unix milliseconds).
 pub fn forbidden(system: &str, since: i64) -> Vec<String> {
-    let lines = audit(system);
+    let lines = audit_of(&state().join("audit.log"), system, r#""code":403"#);
     let forbidden = lines.iter().filter(|line| line["responseStatus"]["code"] == 403 && time(line) >= since);
+    // The API server answers so too while a namespace is being deleted.
+    let forbidden = forbidden
+        .filter(|line| line["responseStatus"]["details"]["causes"][0]["reason"] != "NamespaceTerminating");
     forbidden.map(|line| format!("{} {}", line["verb"], line["requestURI"])).collect()
 }
 

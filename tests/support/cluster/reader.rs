@@ -1,7 +1,14 @@
 //! Reads objects from the API server of the local cluster. Scenarios poll, and a `kubectl` process for each poll would
 //! take a fifth of the machine.
 
-use std::{error::Error, path::Path, thread, time::Duration};
+use std::{
+    collections::BTreeMap,
+    error::Error,
+    path::Path,
+    sync::{LazyLock, Mutex},
+    thread,
+    time::Duration,
+};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{APIResource, APIResourceList};
 use kube::{
@@ -11,6 +18,7 @@ use kube::{
     core::Request,
 };
 use serde_json::Value;
+use tokio::{runtime::Runtime, sync::OnceCell};
 
 type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
@@ -20,26 +28,31 @@ const GROUPS: [&str; 5] =
 
 /// Takes the arguments of `kubectl get`: `[-n NAMESPACE] RESOURCE [NAME | -l SELECTOR]`.
 pub fn get(kubeconfig: &Path, args: &[&str]) -> Result<Value> {
+    static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a runtime"));
     let request = || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(async { tokio::time::timeout(Duration::from_secs(20), read(kubeconfig, args)).await })?
+        RUNTIME.block_on(async { tokio::time::timeout(Duration::from_secs(20), read(kubeconfig, args)).await })?
     };
     // The caller's thread may be in a runtime, where a second one cannot start.
     thread::scope(|scope| scope.spawn(request).join()).expect("supported arguments")
 }
 
+async fn connect(kubeconfig: &Path) -> Result<Client> {
+    let kubeconfig = Kubeconfig::read_from(kubeconfig)?;
+    let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    // `HTTPS_PROXY` cannot reach the local cluster.
+    config.proxy_url = None;
+    Ok(Client::try_from(config)?)
+}
+
 async fn read(kubeconfig: &Path, args: &[&str]) -> Result<Value> {
+    static CLIENT: OnceCell<Client> = OnceCell::const_new();
     let (namespace, args) = match args {
         ["-n", namespace, rest @ ..] => (Some(*namespace), rest),
         _ => (None, args),
     };
     let (resource, filter) = args.split_first().expect("a resource");
-    let kubeconfig = Kubeconfig::read_from(kubeconfig)?;
-    let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-    // `HTTPS_PROXY` cannot reach the local cluster.
-    config.proxy_url = None;
-    let client = Client::try_from(config)?;
-    let objects = Request::new(path(&client, namespace, resource).await?);
+    let client = CLIENT.get_or_try_init(|| connect(kubeconfig)).await?;
+    let objects = Request::new(path(client, namespace, resource).await?);
     let request = match filter {
         [] => objects.list(&ListParams::default()),
         ["-l", selector] => objects.list(&ListParams::default().labels(selector)),
@@ -51,12 +64,17 @@ async fn read(kubeconfig: &Path, args: &[&str]) -> Result<Value> {
 
 /// Resolves the plural, singular or short name of a resource.
 async fn path(client: &Client, namespace: Option<&str>, name: &str) -> Result<String> {
+    static KNOWN: Mutex<BTreeMap<&str, APIResourceList>> = Mutex::new(BTreeMap::new());
     let has_name = |resource: &&APIResource| {
         let mut names = resource.short_names.iter().flatten().chain([&resource.name, &resource.singular_name]);
         names.any(|known| known == name)
     };
     for group in GROUPS {
-        let listed: APIResourceList = client.request(http::Request::get(group).body(Vec::new())?).await?;
+        if !KNOWN.lock().unwrap().contains_key(group) {
+            let listed = client.request(http::Request::get(group).body(Vec::new())?).await?;
+            KNOWN.lock().unwrap().insert(group, listed);
+        }
+        let listed = &KNOWN.lock().unwrap()[group];
         if let Some(resource) = listed.resources.iter().find(has_name) {
             let scope = if resource.namespaced {
                 format!("/namespaces/{}", namespace.expect("-n NAMESPACE"))

@@ -9,8 +9,8 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::cluster::control::{
-    all_healthy, apply, cluster, forbidden, get, install, kubectl, now, pid, remediations, removals,
-    reset_connections, signal, uninstall, wait_at_most, wait_for,
+    all_healthy, apply, audit, audit_of, cluster, find_removals, forbidden, get, install, kubectl, now, pid,
+    remediations, reset_connections, signal, state, time, uninstall, wait_at_most, wait_for,
 };
 
 /// Enough for the longest wait of a preset that a test uses, and the repair after it.
@@ -22,6 +22,8 @@ pub struct Scenario {
     pub system: String,
     /// Older lines of the audit log may be from an earlier run with the same names.
     pub begun: i64,
+    pub chain_id: String,
+    shares_installation: bool,
 }
 
 impl Scenario {
@@ -66,7 +68,29 @@ spec: {{family: CometBFT, chainId: {namespace}, blockTime: 1s, stalledAfter: 20s
     }
 
     fn named(name: &str) -> Self {
-        Self { namespace: format!("e2e-{name}"), system: format!("e2e-{name}-system"), begun: now() }
+        let (namespace, system) = (format!("e2e-{name}"), format!("e2e-{name}-system"));
+        Self { chain_id: namespace.clone(), namespace, system, begun: now(), shares_installation: false }
+    }
+
+    /// An empty namespace under the installation in `system`, which outlives the scenario.
+    pub fn under(system: &str, name: &str) -> Self {
+        let mut scenario = Self::named(name);
+        (scenario.system, scenario.shares_installation) = (system.into(), true);
+        // A run that was interrupted has left it.
+        if get(&["namespace", &scenario.namespace])["metadata"].is_object() {
+            scenario.remove();
+        }
+        kubectl(&["create", "namespace", &scenario.namespace]).expect("a namespace");
+        scenario.begun = now();
+        scenario
+    }
+
+    /// The audit log's lines of Mainstay in its namespace.
+    pub fn requests(&self) -> Vec<Value> {
+        let mut lines =
+            audit_of(&state().join("audit.log"), &self.system, &format!("/namespaces/{}/", self.namespace));
+        lines.retain(|line| time(line) >= self.begun);
+        lines
     }
 
     /// A policy for the pods of one role, with the usual rule and escalation.
@@ -166,7 +190,9 @@ spec:
 
     /// The address of a Service.
     pub fn address(&self, service: &str) -> String {
-        self.kubectl(&["get", "service", service, "-o", "jsonpath={.spec.clusterIP}"])
+        let read =
+            || get(&["-n", &self.namespace, "service", service])["spec"]["clusterIP"].as_str().map(Into::into);
+        wait_for(&format!("the Service {service}"), read)
     }
 
     /// The entry of a pod in a policy's status.
@@ -217,7 +243,8 @@ spec:
 
     /// The pod removals that the API server accepted from this installation: pod and time (Unix milliseconds).
     pub fn removals(&self) -> Vec<(String, i64)> {
-        removals(&self.system).into_iter().filter(|(_, at)| *at >= self.begun).collect()
+        let lines = if self.shares_installation { self.requests() } else { audit(&self.system) };
+        find_removals(&lines).into_iter().filter(|(_, at)| *at >= self.begun).collect()
     }
 
     /// Checks that exactly these pods, in alphabetical order, were removed once each, and that each was ready again before
@@ -249,6 +276,21 @@ spec:
         forbidden(&self.system, self.begun)
     }
 
+    fn remove(&self) {
+        if self.shares_installation {
+            // Else the end of their pods would be an outage.
+            drop(kubectl(&["-n", &self.namespace, "delete", "nhp", "--all", "--timeout=90s"]));
+        } else {
+            drop(uninstall(&self.system));
+        }
+        drop(kubectl(&["delete", "network,networkledger", &self.namespace, "--wait=false"]));
+        drop(cluster(&["chain", "down", "--namespace", &self.namespace]));
+        // `chain down` removes only a namespace that `chain up` has made.
+        let mut delete = vec!["delete", "namespace", "--ignore-not-found", "--timeout=150s", &self.namespace];
+        delete.extend((!self.shares_installation).then_some(self.system.as_str()));
+        drop(kubectl(&delete));
+    }
+
     /// `kubectl` in the namespace of the chain.
     pub fn kubectl(&self, args: &[&str]) -> String {
         kubectl(&[&["-n", &self.namespace], args].concat()).expect("kubectl")
@@ -277,21 +319,22 @@ impl Drop for Scenario {
     fn drop(&mut self) {
         // Print the state of a failed scenario before it is removed.
         if std::thread::panicking() {
-            let logs =
-                kubectl(&["-n", &self.system, "logs", "-l", "app.kubernetes.io/name=mainstay", "--tail=60"]);
+            let logs = kubectl(&[
+                "-n",
+                &self.system,
+                "logs",
+                "-l",
+                "app.kubernetes.io/name=mainstay",
+                if self.shares_installation { "--tail=-1" } else { "--tail=60" },
+            ]);
+            let is_relevant = |line: &&str| !self.shares_installation || line.contains(&self.namespace);
+            let logs = logs.map(|logs| logs.lines().filter(is_relevant).collect::<Vec<_>>().join("\n"));
             let status = kubectl(&["-n", &self.namespace, "get", "pods,nhp,nrem"]);
             let policies = kubectl(&["-n", &self.namespace, "get", "nhp", "-o", "jsonpath={.items[*].status}"]);
             for text in [logs, status, policies] {
                 eprintln!("{}", text.unwrap_or_default());
             }
         }
-        drop(uninstall(&self.system));
-        drop(kubectl(&["delete", "network", &self.namespace, "--wait=false"]));
-        drop(kubectl(&["delete", "networkledger", &self.namespace, "--wait=false"]));
-        drop(cluster(&["chain", "down", "--namespace", &self.namespace]));
-        // `chain down` removes the namespace of a chain. One without a chain remains.
-        let namespaces = [self.namespace.as_str(), &self.system];
-        let delete = ["delete", "namespace", "--ignore-not-found", "--timeout=90s"];
-        drop(kubectl(&[&delete[..], &namespaces].concat()));
+        self.remove();
     }
 }

@@ -44,6 +44,8 @@ const STAGES: [Stage; 5] = [Stage::Pause, Stage::Import, Stage::Signing, Stage::
 
 struct Group {
     beacon: Beacon,
+    /// Unix seconds.
+    genesis: i64,
     keys: BTreeSet<String>,
     records: Records,
 }
@@ -60,7 +62,7 @@ impl Group {
         Process::run(&program("node"), &args, program("lodestar").parent().unwrap());
         let keys =
             find_keystores(&[folder.join("keystores")], &[folder.join("secrets")]).unwrap().into_keys().collect();
-        Self { beacon, keys, records: Records::adopted_for(LaunchedSigner::Key, LONG_HOLD) }
+        Self { beacon, genesis, keys, records: Records::adopted_for(LaunchedSigner::Key, LONG_HOLD) }
     }
 
     fn pod(&self, member: &str) -> Pod<'_> {
@@ -105,19 +107,19 @@ impl Group {
         }
     }
 
-    /// Waits until the chain has rewarded every key for an attestation from now on.
+    /// Waits until the beacon node has accepted a message of every key, for this epoch or a later one. Balances would not show
+    /// that: on a busy machine attestations come late, the chain stops finalising, and then it pays no rewards.
     async fn wait_until_every_key_is_live(&self) {
-        let balances = async || -> Option<Vec<u64>> {
-            let all = self.beacon.get("v1/beacon/states/head/validator_balances").await?;
-            all.as_array()?.iter().take(KEYS).map(|one| one["balance"].as_str()?.parse().ok()).collect()
-        };
-        let mut before = eventually("the balances are known", async || balances().await.ok_or("no answer")).await;
-        let mut rewarded = BTreeSet::new();
-        wait_for("a reward for every key", async || {
-            let Some(now) = balances().await else { return false };
-            rewarded.extend((0..KEYS).filter(|index| now[*index] > before[*index]));
-            before = now;
-            rewarded.len() == KEYS
+        let read_epoch =
+            || (jiff::Timestamp::now().as_second() - self.genesis).max(0).unsigned_abs() / EPOCH.as_secs();
+        let indices = (0..KEYS).map(|index| format!("indices={index}")).collect::<Vec<_>>().join("&");
+        let (first, mut live) = (read_epoch(), BTreeSet::new());
+        eventually("every key is live", async || {
+            let epoch = first.max(read_epoch().saturating_sub(1));
+            let answer = self.beacon.get(&format!("v1/validator/liveness?epoch={epoch}&{indices}")).await;
+            let answer = answer.unwrap_or_default();
+            live.extend((0..KEYS).filter(|index| answer[index]["is_live"] == true));
+            if live.len() == KEYS { Ok(()) } else { Err(format!("{} are: {answer}", live.len())) }
         })
         .await;
     }

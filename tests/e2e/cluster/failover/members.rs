@@ -1,4 +1,4 @@
-//! A validator with a standby, migrated from the fourth validator of a plain chain as its owner would do it: stop it for
+//! A validator with a standby, migrated from the last validator of a plain chain as its owner would do it: stop it for
 //! good, copy its state, and adopt its key.
 
 use std::{
@@ -24,8 +24,6 @@ use super::{
 
 /// The user of every pod.
 const USER: &str = "65532:65532";
-/// The validator whose key moves.
-const FORMER: &str = "val-3";
 /// Heights that a signer reserves ahead of the chain.
 pub const WINDOW: u64 = 20;
 
@@ -36,6 +34,8 @@ pub struct Members {
     kind: Kind,
     /// The folder with the homes, the key and the signing states.
     homes: PathBuf,
+    /// The home of the validator whose key moves.
+    former: PathBuf,
 }
 
 impl Members {
@@ -62,16 +62,21 @@ impl Members {
         let kind = Kind::wanted();
         let chain = ["--kind", kind.program(), "--full-nodes", "1", "--block-time", pause];
         let scenario = Scenario::with(name, &chain, &[&["--set", "failover.enabled=true"], helm].concat());
+        Self::replacing_last_validator(scenario, kind)
+    }
+
+    /// The same on the chain of any scenario with at least two validators.
+    pub fn replacing_last_validator(scenario: Scenario, kind: Kind) -> Self {
         let homes = state().join("chains").join(&scenario.namespace);
-        stop_former_validator(&scenario);
+        let former = homes.join(stop_former_validator(&scenario));
         let key = homes.join("key");
         fs::create_dir_all(&key).expect("a folder");
-        fs::copy(homes.join(FORMER).join("config/priv_validator_key.json"), key.join("key.json")).expect("a key");
+        fs::copy(former.join("config/priv_validator_key.json"), key.join("key.json")).expect("a key");
         sh(&format!("chmod 700 {0} && chmod 600 {0}/key.json && chown -R {USER} {0}", key.display()));
         let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
-        command.arg("identity").arg(key.join("key.json")).args(["--chain", &scenario.namespace]);
+        command.arg("identity").arg(key.join("key.json")).args(["--chain", &scenario.chain_id]);
         let identity = run(&mut command, None).expect("a name").trim().to_owned();
-        let members = Self { scenario, identity, kind, homes };
+        let members = Self { scenario, identity, kind, homes, former };
         members.objects();
         for member in ["a", "b"] {
             members.home(member);
@@ -83,10 +88,10 @@ impl Members {
 
     /// Adopts the key with the former validator's state and the current head.
     pub fn adopt(&self, flags: &[&str]) -> Result<String, String> {
-        let former = self.homes.join(FORMER).join("data/priv_validator_state.json");
+        let former = self.former.join("data/priv_validator_state.json");
         let (former, head) = (former.to_str().expect("a path"), self.head().to_string());
         self.try_order(
-            &[&["adopt", "--state", former, "--head", &head, "--assert", "scaled to 3"], flags].concat(),
+            &[&["adopt", "--state", former, "--head", &head, "--assert", "scaled down"], flags].concat(),
         )
     }
 
@@ -96,7 +101,7 @@ impl Members {
 
     /// Creates a member's home with the former validator's data. Its node generates new keys.
     fn home(&self, member: &str) {
-        let (home, former) = (self.homes.join(format!("member-{member}")), self.homes.join(FORMER));
+        let (home, former) = (self.homes.join(format!("member-{member}")), &self.former);
         let (home, former) = (home.display(), former.display());
         sh(&format!(
             "cp -a {former} {home} && cd {home} && rm config/node_key.json && \
@@ -197,7 +202,7 @@ impl Members {
         let start = format!("rm -f /gate/privval.sock; exec {start}");
         let node = json!({
             "name": "node", "image": image, "imagePullPolicy": "Never", "command": ["sh", "-c", start],
-            "resources": {"requests": {"cpu": "10m"}},
+            "resources": {"requests": {"cpu": "10m"}}, "env": [{"name": "GOMAXPROCS", "value": "1"}],
             "ports": [{"name": "rpc", "containerPort": 26657}, {"name": "p2p", "containerPort": 26656}],
             "readinessProbe": {"tcpSocket": {"port": "rpc"}, "periodSeconds": 2},
             "volumeMounts": [at("socket", "/gate"), at("home", "/home/node"), at("tmp", "/tmp")],
@@ -338,9 +343,14 @@ impl Drop for Members {
     }
 }
 
-pub fn stop_former_validator(scenario: &Scenario) {
-    scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
-    scenario.kubectl(&["wait", "--for=delete", &format!("pod/{FORMER}"), "--timeout=300s"]);
+/// Stops the last validator, and returns the name of its pod.
+pub fn stop_former_validator(scenario: &Scenario) -> String {
+    let left =
+        get(&["-n", &scenario.namespace, "statefulset", "val"])["spec"]["replicas"].as_u64().expect("replicas")
+            - 1;
+    scenario.kubectl(&["scale", "statefulset", "val", &format!("--replicas={left}")]);
+    scenario.kubectl(&["wait", "--for=delete", &format!("pod/val-{left}"), "--timeout=300s"]);
+    format!("val-{left}")
 }
 
 fn sh(line: &str) {

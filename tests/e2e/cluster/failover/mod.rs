@@ -7,16 +7,16 @@
 mod conformance;
 mod escalation;
 mod first;
-pub(super) mod frozen;
+pub mod frozen;
 mod group;
 mod keys;
-mod members;
+pub mod members;
 mod oracle;
 mod second_signer;
 mod shape;
 mod switch;
 
-mod chain;
+pub mod chain;
 mod demo;
 mod everyday;
 mod handovers;

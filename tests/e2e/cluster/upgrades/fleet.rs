@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf, time::UNIX_EPOCH};
 
 use mainstay_test_support::cluster::{
-    control::{audit, get, kubectl, pid, signal, state, time, wait_at_most, wait_for},
+    control::{get, kubectl, pid, signal, state, time, wait_at_most, wait_for},
     scenario::{PRESET_PATIENCE, Scenario, get_json},
 };
 use serde_json::{Value, json};
@@ -34,6 +34,11 @@ impl Fleet {
         let upgrade = format!("upgrade={}", json!({"enabled": true, "images": [FIRST, NEXT, BROKEN, MISSING]}));
         let helm = ["--set", "replicas=1,logs.enabled=true", "--set-json", &upgrade, "--set-json", &sink.values()];
         let scenario = Scenario::with(name, &["--kind=wasmd", "--block-time=2000", &shape[0], &shape[1]], &helm);
+        Self::of(scenario, sink, validators, full_nodes)
+    }
+
+    /// Of a chain that runs, and has a Network.
+    pub fn of(scenario: Scenario, sink: Sink, validators: usize, full_nodes: usize) -> Self {
         let names = |set: &'static str, count| (0..count).map(move |index| format!("{set}-{index}"));
         let pods = names("val", validators).chain(names("full", full_nodes)).collect();
         let fleet = Self { scenario, sink, validators, pods };
@@ -46,7 +51,7 @@ impl Fleet {
 
     /// Applies the presets with these steps, and waits until all nodes are healthy.
     pub fn enforce(&self, steps: &Value) {
-        self.scenario.kubectl(&["delete", "nhp", "validators"]);
+        self.scenario.kubectl(&["delete", "nhp", "validators", "--ignore-not-found"]);
         let full_nodes = self.pods.len() - self.validators;
         for (name, role, count) in [("validator", "Validator", self.validators), ("full", "FullNode", full_nodes)]
         {
@@ -107,11 +112,12 @@ impl Fleet {
         wait_at_most(&format!("block {height} on {pod}"), PRESET_PATIENCE, has_reached).expect("a block");
     }
 
-    /// For each validator, whether the commit of a block has its signature.
+    /// For each validator, whether the commit of a block has its signature. One that gets the others' precommits before the block
+    /// or their prevotes signs for nil (`CometBFT` 0.39, `enterPrecommit`). The chain counts only an absent vote as a miss.
     pub fn signatures(&self, height: u64) -> Vec<bool> {
         let commit = self.ask("val-0", 26657, &format!("/commit?height={height}"));
         let votes = commit["result"]["signed_header"]["commit"]["signatures"].as_array().expect("a commit");
-        votes.iter().map(|vote| vote["block_id_flag"] == 2).collect()
+        votes.iter().map(|vote| vote["block_id_flag"] != 1).collect()
     }
 
     pub fn home(&self, pod: &str) -> PathBuf {
@@ -187,9 +193,8 @@ impl Fleet {
                 && object["name"] == pod
                 && object["subresource"].is_null()
                 && line["responseStatus"]["code"] == 200
-                && time(line) >= self.scenario.begun
         };
-        audit(&self.scenario.system).iter().filter(is_switch).map(time).collect()
+        self.scenario.requests().iter().filter(is_switch).map(time).collect()
     }
 
     /// When the old release wrote its upgrade file (Unix milliseconds).

@@ -1,39 +1,13 @@
-//! The steps `upgrade` and `rollout` with the presets' rules, on a real Cosmos SDK chain with real kubelets.
+//! Mishaps of the step `upgrade` with the presets' rules, on a real Cosmos SDK chain with real kubelets.
 
 #![allow(clippy::unwrap_used)]
 
-mod fleet;
+pub mod fleet;
 
-use mainstay_test_support::cluster::control::{remediations, signal, wait_for};
+use mainstay_test_support::cluster::control::{remediations, wait_for};
 use serde_json::{Value, json};
 
 use fleet::{BROKEN, FIRST, Fleet, MISSING, NEXT};
-
-#[test]
-#[ignore = "needs the local cluster and both releases of wasmd"]
-fn every_node_passes_the_height_without_a_person() {
-    let fleet = Fleet::start("upgrade", 4, 3);
-    fleet.enforce(&json!({"upgrade": {}}));
-    fleet.declare(NEXT);
-    let height = fleet.plan_upgrade(40);
-    fleet.scenario.wait_for_success("full-0", "pull");
-
-    fleet.wait_for_height("full-0", height - 8);
-    let (lagging, _) = fleet.scenario.hang("full-0");
-    fleet.wait_for_height("val-0", height + 1);
-    assert_eq!(fleet.image("full-0"), FIRST, "it has not halted yet");
-    signal(lagging, "CONT").unwrap();
-    fleet.check_upgrade(height);
-    assert!(fleet.switch_times("full-2")[0] > fleet.switch_times("full-1")[0] + 5_000, "it was held back");
-
-    fleet.scenario.kubectl(&["delete", "pod", "full-1"]);
-    fleet.wait_for_height("full-1", fleet.height("val-0") + 3);
-    assert_eq!(fleet.image("full-1"), NEXT);
-    let to_commit =
-        || fleet.condition(&["nhp", "full"], "AheadOfTemplate").filter(|message| message.contains(NEXT));
-    wait_for("the image to commit", to_commit);
-    assert_eq!(fleet.sink.received("page"), Vec::<Value>::new());
-}
 
 #[test]
 #[ignore = "needs the local cluster and both releases of wasmd"]
@@ -110,31 +84,4 @@ fn node_that_is_held_back_keeps_its_data_while_the_new_image_crashes() {
     fleet.declare(NEXT);
     fleet.check_upgrade(height);
     assert_eq!(fleet.switch_times("full-1").len(), 1);
-}
-
-#[test]
-#[ignore = "needs the local cluster and both releases of wasmd"]
-fn rollout_stops_at_its_second_pod_and_the_validators_miss_no_block() {
-    let fleet = Fleet::start("rollout", 4, 3);
-    let script =
-        r#"if [ -e /etc/next ] && [ "$POD" = full-1 ]; then exit 1; fi; exec wasmd start --home=/home/node"#;
-    fleet.enforce(&json!({"rollout": {"soak": "30s", "rollbackTo": [FIRST]}}));
-    let uids = || fleet.pods.iter().map(|pod| fleet.pod(pod)["metadata"]["uid"].take()).collect::<Vec<_>>();
-    let (before, first_block) = (uids(), fleet.height("val-0"));
-    for set in ["val", "full"] {
-        fleet.change_container(set, json!({"image": NEXT, "command": ["/bin/sh", "-c", script], "args": null}));
-    }
-
-    fleet.wait_for_notice("notify", "revert or correct the template");
-    fleet.scenario.wait_for_success("full-1", "rollback");
-    fleet.wait_for_height("full-1", fleet.height("val-0") + 25);
-    assert_eq!(["full-2", "full-1", "full-0"].map(|pod| fleet.image(pod)), [NEXT, FIRST, FIRST]);
-    assert_eq!(
-        fleet.scenario.removals().into_iter().map(|(pod, _)| pod).collect::<Vec<_>>(),
-        ["full-2", "full-1"]
-    );
-    assert_eq!(uids()[..5], before[..5]);
-    let blocks = first_block..fleet.height("val-0");
-    println!("{blocks:?}");
-    assert_eq!(blocks.filter(|height| fleet.signatures(*height) != [true; 4]).collect::<Vec<_>>(), [0; 0]);
 }

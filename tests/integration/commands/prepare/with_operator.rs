@@ -4,15 +4,15 @@ use std::{sync::Arc, time::Duration};
 
 use mainstay_demo::Condition;
 use mainstay_test_support::fleet::stateful_set;
+use mainstay_test_support::operator::scenario::{
+    FULL_NODES, MINUTE, PODS, Scenario, condition, name, patch, policy_with, text,
+};
 use tokio::time::{self, sleep};
 
 use super::*;
-use crate::{
-    commands::{
-        fleet::run_in_namespace,
-        runner::{Cli, listen},
-    },
-    operator::scenario::{FULL_NODES, MINUTE, PODS, Scenario, condition, name, patch, policy_with, text},
+use crate::commands::{
+    fleet::run_in_namespace,
+    runner::{Cli, listen},
 };
 
 const TARGET: &str = "full-nodes-0";

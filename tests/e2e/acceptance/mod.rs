@@ -1,0 +1,13 @@
+//! `make acceptance`: real programs with the shipped presets, side by side under one installation. The scenarios assert
+//! outcomes; the times are those of the tests in virtual time.
+
+mod chains;
+mod nodes;
+mod relayers;
+mod repairs;
+mod repeated;
+mod scenario;
+mod summary;
+mod upgrades;
+mod validator_client;
+mod validators;

@@ -1,0 +1,21 @@
+# What the scenarios need beyond README's installation: the rights of the steps that no preset has.
+logs: {enabled: true}
+failover: {enabled: true}
+jobs:
+  enabled: true
+  serviceAccounts: [e2e-job/default, e2e-sibling/default]
+  images: ["mainstay:dev", "mainstay.test/cometbft:*"]
+  secrets: [e2e-sibling/keys]
+  claims: [e2e-sibling/mainstay-resync-full-nodes]
+standby:
+  enabled: true
+  workloads: [e2e-hermes-standby/hermes, e2e-hermes-standby/standby]
+grow: {enabled: true, max: 1Gi}
+memory: {enabled: true, max: 1Gi}
+move: {enabled: true}
+resync:
+  enabled: true
+  snapshots: {enabled: true, max: 1Gi, claimPrefixes: [data-full-]}
+upgrade:
+  enabled: true
+  images: ["mainstay.test/wasmd:0.70.3", "mainstay.test/wasmd:next"]

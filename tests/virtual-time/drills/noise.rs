@@ -1,0 +1,47 @@
+//! A healthy fleet pays nothing for the presets' speed.
+
+use mainstay_demo::drill;
+use serde_json::json;
+
+use super::{number, run};
+
+#[test]
+#[ignore = "simulates a month"]
+fn ordinary_noise_causes_no_restart_no_page_and_rerouting_only_for_long_pauses() {
+    let hours = number("HOURS", 720);
+    // Each pod has its own kind of noise: two kinds in a row would be a pause of more than 10 s.
+    let text = format!(
+        "
+name: noise
+about: Late answers, single timeouts, pauses, slow blocks, compactions and rollouts.
+workloads: [{{name: nodes, pods: 3, startsIn: 30s}}]
+events:
+- {{fault: {{slow: {{latency: 1500ms}}}}, targets: [nodes-0], requests: 2}}
+- {{fault: hung, targets: [nodes-0], lasts: 3s, every: 421s}}
+- {{fault: hung, targets: [nodes-1], at: 1m, lasts: 10s, every: 307s}}
+- {{fault: hung, targets: [nodes-2], at: 10m, lasts: 1m, every: 6h}}
+- {{fault: chainHalt, at: 3m, lasts: 30s, every: 1381s}}
+- {{fault: rollout, at: 40m, every: 72h}}
+expect: wait
+for: {hours}h
+"
+    );
+    let report = json!(drill::run(&drill::parse("noise", &text).unwrap()[0], 1).unwrap());
+    assert_eq!(
+        json!([report["outcome"], report["restarts"], report["pages"]]),
+        json!(["waited", 0, []]),
+        "{report:#}"
+    );
+    // Each compaction of a minute is one re-routing, so the shorter pauses have caused none.
+    assert_eq!(report["reroutings"], hours.div_ceil(6), "{report:#}");
+}
+
+#[test]
+fn pod_is_not_rerouted_for_the_start_that_it_has_just_ended() {
+    for starts_in in ["30s", "90s"] {
+        let report = run(&format!(
+            "workloads: [{{name: nodes, pods: 3, startsIn: {starts_in}}}], events: [{{fault: rollout}}], expect: wait, for: 6m"
+        ));
+        assert_eq!((report.reroutings, report.restarts, report.pages.len()), (0, 0, 0), "{report:#?}");
+    }
+}

@@ -1,0 +1,43 @@
+//! The promises of `docs/drills.md`, and the times to a re-routing, a restart and a page, on random fleets, with the shipped presets.
+
+use mainstay_demo::drill;
+
+use super::{
+    known_failures::{find_changes, list_breaches},
+    number,
+    random_drill::random_drill,
+    random_partners::{random_pairs, random_partners},
+    run_all,
+};
+
+/// Failing drills that are printed in full.
+const SHOWN: usize = 5;
+
+#[test]
+fn promises_hold_on_random_fleets() {
+    check_promises(random_drill, number("RUNS", 300));
+}
+
+#[test]
+fn promises_hold_on_random_validators_and_relayers_with_their_partners() {
+    check_promises(random_partners, number("RUNS", 300) / 3);
+}
+
+#[test]
+fn promises_hold_on_random_beacon_nodes_with_their_execution_clients() {
+    check_promises(random_pairs, number("RUNS", 300) / 6);
+}
+
+/// The outcome is not judged: the generators do not know which symptom a page should name.
+fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
+    let first = number("FIRST_SEED", 0);
+    let texts: Vec<_> = (first..first + runs).map(random_drill).collect();
+    let drills: Vec<_> = texts.iter().flat_map(|text| drill::parse("random", text).unwrap()).collect();
+    let reports = run_all("random fleets", &drills);
+    let changes = find_changes("presets", &reports, list_breaches);
+    let is_new = |name: &str| changes.new.iter().any(|line| line.contains(&format!(" {name}: ")));
+    for (report, text) in reports.iter().zip(texts).filter(|(report, _)| is_new(&report.name)).take(SHOWN) {
+        eprintln!("--- # for `mainstay drill FILE`: {:?}\n{text}", list_breaches(report));
+    }
+    changes.assert_none();
+}
