@@ -8,6 +8,8 @@ NAME   =
 # The chain of demo-failover: wasmd, which punishes double signing and whose first build takes six minutes, or cometbft.
 DEMO_CHAIN ?= wasmd
 
+BINARY = $(or $(CARGO_TARGET_DIR),target)/debug/mainstay
+
 # Many tests wait most of their time, so more run at once than there are cores.
 TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 6 $(FILTER)
 
@@ -17,8 +19,10 @@ help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
 
 demo: ## Repairs a hung node among simulated ones, without a cluster.
-	cargo run -- demo --once
-	@echo; echo "More scenarios: cargo run -- demo --help"
+	@# A first build is quicker if it is not incremental. With --workspace, `make test` reuses the dependencies.
+	CARGO_INCREMENTAL=0 cargo build --workspace --bin mainstay
+	$(BINARY) demo --once
+	@echo; echo "More scenarios: $(BINARY) demo --help"
 
 demo-cluster: ## The same with a real chain on a local cluster; needs Linux and root.
 	scripts/with cluster-programs debug-examples debug-image -- sh -c '"$$TARGET/debug/examples/demo" "$$IMAGE_ARCHIVE"'
