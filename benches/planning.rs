@@ -12,9 +12,10 @@ use std::{
 };
 
 use mainstay_core::{
-    fleet::{DecisionContext, Fleet, Key, PodView, TargetKey},
-    plan::{Decision, Hours, OwnFacts, ledger},
-    policy::{validate, validate_network},
+    fleet::{Fleet, TargetKey},
+    plan::{Decision, DecisionContext, Hours, OwnFacts, ledger},
+    pod::PodView,
+    policy::{Key, validate, validate_network},
     signal::{Mono, Now, Poll, Server, Signal, Value, Wall},
 };
 use mainstay_resources::{Network, NetworkLedgerSpec, NodeHealthPolicy, RemediationRef};

@@ -23,8 +23,9 @@ use std::{
 
 use axum::{Router, http::header, routing::get};
 use mainstay_core::{
-    fleet::{Fleet, Key, PodView, TargetKey},
-    policy::{Source as Asked, SourceKind, validate, validate_network},
+    fleet::{Fleet, TargetKey},
+    pod::PodView,
+    policy::{Key, Source as Asked, SourceKind, validate, validate_network},
     signal::{Mono, Poll, Signal, Value},
 };
 use mainstay_net::{Client, SystemClock, address::Reach};

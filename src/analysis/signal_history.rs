@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::{
-    fleet::{Key, Watched},
+    fleet::Watched,
     health::HealthState,
-    policy::{Condition, Policy},
+    policy::{Condition, Key, Policy},
     signal::{Mono, SIGNALS, Signal, Unit},
 };
 

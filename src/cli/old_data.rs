@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, Client};
-use mainstay_core::{fleet::PodView, signal::text::line};
+use mainstay_core::{pod::PodView, signal::text::line};
 use mainstay_operator::cluster::{self, Outcome, RestartOrder, resync_orders::Orders};
 use mainstay_resources::{Confirmation, OldData, PREPARE_CONTAINER, RESYNC_ORDERS, RestartMethod, ResyncOrder};
 use tokio::time::{sleep, timeout};

@@ -9,10 +9,11 @@ use kube::{
     api::{ListParams, PostParams},
 };
 use mainstay_core::{
-    fleet::{PodView, assign_replicas},
-    plan::Step,
+    fleet::assign_replicas,
+    plan::{Step, steps::About},
+    pod::PodView,
     policy::{self, Policy},
-    remediation::entry::{About, action},
+    remediation::entry::action,
 };
 use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, NodeRemediationSpec, SigningIdentity,
@@ -236,7 +237,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use mainstay_core::{plan::TargetFacts, remediation::entry::unlawful};
+    use mainstay_core::{remediation::entry::unlawful, snapshot::TargetFacts};
     use mainstay_resources::Family;
 
     fn policy(remediation: &Value) -> Policy {

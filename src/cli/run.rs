@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
-use mainstay_core::steps::Right;
+use mainstay_core::plan::steps::Right;
 use mainstay_operator::controller::{Options, Shards, run as operate};
 
 use super::terminal::{CliError, block_on, log};

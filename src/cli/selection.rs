@@ -6,7 +6,7 @@ use kube::{
     api::ListParams,
     core::{Selector, SelectorExt},
 };
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 use mainstay_resources::NodeHealthPolicy;
 
 use super::terminal::in_lines;

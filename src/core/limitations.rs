@@ -15,11 +15,11 @@ use mainstay_resources::{
 };
 
 use crate::{
-    fleet::{DecisionContext, TargetSnapshot},
-    plan::{Guard, Place, PodFacts, Services, Step, all, guards_of},
+    plan::{DecisionContext, Guard, Step, all, guards_of, steps::Right},
+    pod::{Place, Services},
     policy::{NetworkPlan, Policy, Rule, SourceKind, required_healthy},
     signal::{Mono, Signal},
-    steps::Right,
+    snapshot::{PodFacts, TargetSnapshot},
 };
 
 /// A new pod may take this long to be polled (milliseconds).
@@ -296,8 +296,10 @@ mod tests {
 
     use super::*;
     use crate::{
-        fleet::{Fleet, Key, Owner, PodView, testing},
+        fleet::{Fleet, testing},
         plan::{Hours, OwnFacts},
+        pod::{Owner, PodView},
+        policy::Key,
         signal::Now,
     };
 

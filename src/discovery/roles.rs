@@ -1,6 +1,6 @@
 //! Whether a node signs. A full node gets bolder steps than a validator, so that role needs evidence.
 
-use mainstay_core::fleet::is_labelled_as_signer;
+use mainstay_core::pod::is_labelled_as_signer;
 use mainstay_resources::policy::Role;
 use serde_json::Value;
 

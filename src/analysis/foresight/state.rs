@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::{
-    fleet::{Fleet, Key, NetworkSnapshot, TargetKey, Watched},
+    fleet::{Fleet, TargetKey, Watched},
     health::HealthState,
-    policy::{Condition, Policy},
+    policy::{Condition, Key, Policy},
     signal::{Now, Signal, Wall},
+    snapshot::NetworkSnapshot,
 };
 use mainstay_resources::policy::Anomalies;
 

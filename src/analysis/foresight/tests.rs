@@ -2,9 +2,10 @@ use std::f64::consts::TAU;
 
 use fastrand::Rng;
 use mainstay_core::{
-    fleet::{Fleet, Key, PodView, TargetKey, testing},
+    fleet::{Fleet, TargetKey, testing},
     health::{HealthState, TargetHealth},
-    policy::{Policy, words},
+    pod::PodView,
+    policy::{Key, Policy, words},
     signal::{Arrival, Mono, Now, Poll, Server, Signal, Value, Wall},
 };
 use mainstay_resources::Family;

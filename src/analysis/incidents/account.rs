@@ -1,7 +1,7 @@
 //! The account of an incident: its effect, its cause, what was done, what comes next, and what a person has to do.
 
 use jiff::{SignedDuration, Timestamp};
-use mainstay_core::{cause::label, steps::Step};
+use mainstay_core::{cause::label, plan::Step};
 use mainstay_resources::{
     IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Phase,
     policy::{Mode, TargetStatus},

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
-    fleet::NetworkSnapshot,
     signal::{Mono, Now, words::number},
+    snapshot::NetworkSnapshot,
 };
 use mainstay_resources::{
     Condition, IncidentStatus, Time,

@@ -5,12 +5,12 @@ use std::{cmp::Reverse, sync::Arc};
 use jiff::Timestamp;
 use mainstay_core::{
     cause::{Effect, EffectKind, FOR_VALIDATORS},
-    fleet::TargetSnapshot,
     health::HealthState,
-    outage::{Extent, Handling, Outage, Outages, Urgency, patience},
+    incident::{Extent, Handling, Outage, Outages, Urgency, patience},
     plan::{Decision, Outlook},
     policy::Policy,
     signal::{Mono, Now, text::abbreviate},
+    snapshot::TargetSnapshot,
 };
 use mainstay_resources::{
     FailoverGroup, IncidentStatus, NodeRemediation, Phase, Time,
@@ -45,7 +45,7 @@ pub struct PolicyOutages<'a> {
 /// What is being done about one replica.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress<'a> {
-    pub handling: Handling<'a>,
+    pub handling: Handling,
     pub target: Option<&'a TargetSnapshot>,
     pub decision: Option<&'a Decision>,
     pub outlook: Option<&'a Outlook>,

@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
-    fleet::TargetSnapshot,
     health::HealthState,
-    outage::{Handling, Outage, Urgency},
+    incident::{Handling, Outage, Urgency},
     plan::{Decision, Guard, Refusal, Step},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
+    snapshot::TargetSnapshot,
 };
 use mainstay_resources::{
     NodeRemediation, Phase,

@@ -1,7 +1,7 @@
 //! The steps of an incident, as the journal has them.
 
 use jiff::Timestamp;
-use mainstay_core::steps::{Step, Verification};
+use mainstay_core::plan::{Step, steps::Verification};
 use mainstay_resources::{NodeRemediation, Phase, reported::RemediationReason};
 use serde::Serialize;
 

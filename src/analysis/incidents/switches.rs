@@ -1,6 +1,6 @@
 //! A switch of the upstream, and the restarts of its clients, are steps of the incident of the node that failed.
 
-use mainstay_core::steps::Step;
+use mainstay_core::plan::Step;
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase, policy::Matching};
 
 use super::{Incident, TakenStep, account::SLACK};

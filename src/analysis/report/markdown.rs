@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use jiff::Timestamp;
-use mainstay_core::{cause::label, signal::text::line, steps::Step};
+use mainstay_core::{cause::label, plan::Step, signal::text::line};
 
 use super::{Period, Report, Source, availability::Row};
 use crate::{

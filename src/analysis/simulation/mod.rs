@@ -21,8 +21,8 @@ pub use run::{EPOCH, run};
 pub use setup::{SimulationError, run_recording, run_scenario, synthetic_network};
 
 use mainstay_core::{
-    fleet::{Owner, PodView},
     plan::Step,
+    pod::{Owner, PodView},
     signal::{Poll, Server},
 };
 

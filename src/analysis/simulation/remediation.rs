@@ -1,17 +1,15 @@
 //! The remediations of the simulation: performs what the executor returns, as the controller does.
 
 use mainstay_core::{
-    fleet::{DecisionContext, PolicySnapshot},
     plan::{
-        Approval, Guard, PodFacts, Step, all,
+        Approval, DecisionContext, Guard, Step, all,
         ledger::{self, Ask, Claim},
+        steps::About,
     },
     policy::Policy,
-    remediation::{
-        Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome, Progress,
-        entry::{self, About},
-    },
+    remediation::{Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome, Progress, entry},
     signal::{Now, Server},
+    snapshot::{PodFacts, PolicySnapshot},
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase, RemediationRef};
 
@@ -36,7 +34,7 @@ pub(super) struct Surroundings<'a, Act, See> {
     pub ledger: &'a mut NetworkLedgerSpec,
     pub snapshot: &'a PolicySnapshot,
     /// The result of a live read of the pod.
-    pub live: mainstay_core::plan::Live,
+    pub live: mainstay_core::snapshot::Live,
     pub hours: &'a mainstay_core::plan::Hours,
     pub own: mainstay_core::plan::OwnFacts,
     pub now: Now,

@@ -6,15 +6,17 @@ use std::{
 };
 
 use mainstay_core::{
-    fleet::{DecisionContext, Fleet, Key, PodView, PolicySnapshot, TargetKey, TargetSnapshot, Touched},
+    fleet::{Fleet, TargetKey, Touched},
     health::HealthState,
-    outage::{Handling, Outages, Urgency},
-    plan::{
-        CronJobFacts, Decision, Facts, GroupFacts, Guard, Hours, Live, NodeFacts, OwnFacts, PeerView, PodFacts,
-        Refusal, ServiceFacts, Services, Step, Stop, TargetFacts, WorkloadFacts, ledger, propose,
-    },
-    policy::{NetworkPlan, POD_STALE_AFTER, Policy, Selector},
+    incident::{Handling, Obstacle, Outages, Urgency},
+    plan::{Decision, DecisionContext, Facts, Guard, Hours, OwnFacts, Step, ledger, propose},
+    pod::{PodView, ServiceFacts, Services},
+    policy::{Key, NetworkPlan, POD_STALE_AFTER, Policy, Selector},
     signal::{Mono, Now, Server, Wall},
+    snapshot::{
+        CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PolicySnapshot, Stop, TargetFacts,
+        TargetSnapshot, WorkloadFacts,
+    },
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase};
 
@@ -239,7 +241,7 @@ impl Play {
                     if self.holds.insert(slot.clone(), refusal.guard) != Some(refusal.guard) {
                         self.result.note(self.at, slot, What::Blocked(refusal.guard, refusal.held.why.clone()));
                     }
-                    refusals.insert(slot.as_str(), refusal);
+                    refusals.insert(slot.as_str(), refusal.to_obstacle(&self.policy, &target.facts));
                 }
                 Decision::Proposed(proposal) => {
                     self.holds.remove(slot);
@@ -266,7 +268,7 @@ impl Play {
     }
 
     /// Notes each page about an outage as a step `page`. One about the whole policy counts for each of its targets.
-    fn review_outages(&mut self, snapshot: &PolicySnapshot, refusals: &BTreeMap<&str, Refusal>) {
+    fn review_outages(&mut self, snapshot: &PolicySnapshot, refusals: &BTreeMap<&str, Obstacle>) {
         let (policy, now) = (&self.policy, self.now().mono);
         let handling = |slot: &str| {
             if self.remediations.iter().any(|running| running.slot == slot && !running.is_over()) {
@@ -274,7 +276,7 @@ impl Play {
             } else if ledger::record(&self.ledger, &policy.id.uid, slot, !policy.mode.acts()).paged {
                 Handling::Alerted
             } else {
-                refusals.get(slot).map_or(Handling::Nothing, Handling::Blocked)
+                refusals.get(slot).copied().map_or(Handling::Nothing, Handling::Blocked)
             }
         };
         self.outages.review(snapshot, policy.escalation.page, handling, now);

@@ -1,6 +1,6 @@
 //! Causes that the log of a pod shows. Nothing of it is kept but the text that was looked for, and the name of an upgrade.
 
-use super::{Case, Cause, Diagnosis, has_not_recovered_from_exit};
+use super::Cause;
 use crate::{
     policy::OwnLine,
     signal::{
@@ -100,16 +100,6 @@ impl LoggedCause {
     pub const fn forbids_restart(&self) -> bool {
         matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
     }
-}
-
-/// `has_exited`: which of the two kinds of lines counts.
-pub(super) fn diagnose(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis> {
-    let logged = case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited)?;
-    if has_exited && !has_not_recovered_from_exit(case) && case.symptoms.pod.running_since.is_some() {
-        return None;
-    }
-    let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
-    Some(Diagnosis { lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()), ..diagnosis })
 }
 
 #[cfg(test)]

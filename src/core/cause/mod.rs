@@ -2,27 +2,16 @@
 
 mod effect;
 mod log;
-mod pod;
-mod release;
-mod shared;
-mod signals;
-#[cfg(test)]
-mod tests;
 
-use std::{fmt, sync::Arc};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::signal::text::first_bytes;
 
 pub use effect::{Effect, EffectKind};
 pub use log::{LogEnd, LoggedCause, NeededUpgrade};
 pub use mainstay_resources::reported::Cause;
-pub(crate) use pod::has_not_recovered_from_exit;
-use serde::{Deserialize, Serialize};
-pub use shared::SharedFault;
-
-use crate::{
-    fleet::{PodView, TargetSnapshot},
-    policy::Policy,
-    signal::{Fault, Mono, Now, Signal, Unknown, text::first_bytes},
-};
 
 /// The longest evidence (bytes).
 const LONGEST: usize = 400;
@@ -36,69 +25,6 @@ pub struct Diagnosis {
     pub advice: String,
     /// Whether it cannot go away by itself, nor by a restart.
     pub lasting: bool,
-}
-
-/// What is known of a target beside its health.
-#[derive(Clone, Debug, Default)]
-pub struct Symptoms {
-    pub pod: Arc<PodView>,
-    /// Whether this pod has ever answered this process.
-    pub has_answered: bool,
-    /// Since when no poll has succeeded.
-    pub silent_since: Option<Mono>,
-    /// Why its newest answer is unusable, or why it cannot be asked.
-    pub problem: Option<Unknown>,
-    /// What shows that its last failure was its own fault.
-    pub fault: Option<Fault>,
-    pub logged: Option<LoggedCause>,
-    /// Blocks behind the network.
-    pub lag: Option<u64>,
-    /// The age of its newest block (milliseconds).
-    pub block_age: Option<u64>,
-    pub has_no_peers: bool,
-    /// What a validator, a relayer or an oracle has not done although no rule breaches yet.
-    pub missing_delivery: Option<(Cause, &'static str)>,
-    pub disk_is_full: bool,
-    /// The signal by which it reports that its signer or its execution client is offline.
-    pub offline_partner: Option<Signal>,
-}
-
-/// Everything that a diagnosis is based on.
-#[derive(Clone, Copy, Debug)]
-pub struct Case<'a> {
-    pub policy: &'a Policy,
-    pub target: &'a TargetSnapshot,
-    pub symptoms: &'a Symptoms,
-    /// How its Kubernetes node is lost, such as `is not ready`.
-    pub lost_machine: Option<&'a str>,
-    pub chain_halted: bool,
-    pub shared_fault: Option<SharedFault>,
-    /// Whether any pod of the policy has ever answered.
-    pub any_answered: bool,
-    /// For how long it has not worked (milliseconds).
-    pub lasted: u64,
-    /// Its last diagnosis in this outage.
-    pub before: Option<&'a Diagnosis>,
-    pub now: Now,
-}
-
-/// The cause that explains most: a full disk before the crash that it leads to, and that before the silence.
-pub fn diagnose(case: &Case<'_>) -> Diagnosis {
-    let found = pod::lost_machine(case)
-        .or_else(|| pod::known_exit(case).filter(|exit| exit.cause != Cause::Unknown))
-        .or_else(|| log::diagnose(case, true).filter(|logged| logged.cause != Cause::Unknown))
-        .or_else(|| pod::known_exit(case))
-        .or_else(|| log::diagnose(case, true))
-        .or_else(|| signals::lasting_fault(case))
-        .or_else(|| signals::dependency(case))
-        .or_else(|| pod::not_running(case))
-        .or_else(|| signals::chain(case))
-        .or_else(|| log::diagnose(case, false))
-        .or_else(|| shared::diagnose(case))
-        .or_else(|| signals::answers(case))
-        .or_else(|| pod::not_ready(case))
-        .unwrap_or_else(|| signals::rules(case));
-    release::refine(case, found)
 }
 
 impl Diagnosis {

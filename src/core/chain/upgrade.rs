@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{Voter, quorum::ENOUGH_REFERENCES, vote::Vote};
 use crate::{
-    policy::NetworkPlan,
+    policy::{NetworkPlan, upgrade::Activation},
     signal::{Mono, Upgrade},
-    upgrade::Activation,
 };
 
 /// A plan that no voter reports on any more, or that an earlier process knew, counts for this long (milliseconds).

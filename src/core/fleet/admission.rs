@@ -5,8 +5,11 @@ use std::{cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
 use mainstay_resources::reported::ConditionReason;
 
-use super::{Fleet, Key, PodView, pod_index::PodIndex};
-use crate::policy::Policy;
+use super::{Fleet, pod_index::PodIndex};
+use crate::{
+    pod::PodView,
+    policy::{Key, Policy},
+};
 
 /// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. They leave room above what
 /// `make bench NAME=scale` measures.

@@ -1,9 +1,9 @@
 //! Which targets have answered, and what that says about one that does not.
 
-use super::PodView;
 use crate::{
-    plan::Start,
+    pod::PodView,
     signal::{Fault, Mono, Poll, Signal, Timeout, Unknown},
+    snapshot::Start,
 };
 
 /// The answers of one target.

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use mainstay_resources::policy::{PortName, Role};
 
-use super::{Fleet, PodView, PolicyEntry, TargetEntry, probes::why_not_polled};
+use super::{Fleet, PolicyEntry, TargetEntry, probes::why_not_polled};
 use crate::{
+    pod::PodView,
     policy::{NetworkPlan, Policy},
     signal::{Mono, Signal},
 };

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::Matching;
 
-use super::{Key, Selected};
-use crate::policy::Policy;
+use super::Selected;
+use crate::policy::{Key, Policy};
 
 /// The policies that act on each pod (uid).
 pub(super) struct Claims<'a>(BTreeMap<String, Vec<(Key, &'a Policy)>>);
@@ -59,8 +59,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        fleet::{DecisionContext, Fleet, testing},
-        plan::{Guard, Hours, OwnFacts, Step, all},
+        fleet::{Fleet, testing},
+        plan::{DecisionContext, Guard, Hours, OwnFacts, Step, all},
         signal::{Mono, Now, Server},
     };
     use mainstay_resources::{Family, NetworkLedgerSpec};

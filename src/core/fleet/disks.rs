@@ -1,7 +1,10 @@
 //! The disk signal that needs no source in the policy: the kubelet's metrics of the claim that holds the chain.
 
-use super::{Fleet, Key, TargetKey, Touched};
-use crate::signal::{Mono, Poll, Reading, Signal, Unknown};
+use super::{Fleet, TargetKey, Touched};
+use crate::{
+    policy::Key,
+    signal::{Mono, Poll, Reading, Signal, Unknown},
+};
 
 /// After the policy's own sources, which count first.
 const RANK: u8 = u8::MAX - 1;

@@ -5,9 +5,11 @@ use mainstay_resources::policy::Severity;
 use super::{Fleet, NetworkEntry, TargetEntry};
 use crate::{
     health::HealthState,
-    policy::{Condition, Policy, Rule, Trigger},
+    policy::{
+        Condition, Policy, Rule, Trigger,
+        upgrade::{Activation, Scheduled},
+    },
     signal::{Mono, Signal},
-    upgrade::{Activation, Scheduled},
 };
 
 /// A node is in doubt this long before the height of an upgrade (milliseconds), so that its halt is seen at once.

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::Family;
 
-use super::{Fleet, Key, KeyRequest, PolicyEntry, TargetEntry, Touched};
+use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, Touched};
 use crate::{
     health::HealthState,
-    plan::Blocked,
-    policy::DutyLimits,
+    policy::{DutyLimits, Key},
     signal::{Mono, Signal},
+    snapshot::Blocked,
 };
 
 /// Times are estimated from heights, so a schedule is of use for only this long (milliseconds).

@@ -1,17 +1,13 @@
 //! What the removal of a pod would destroy, and whether its container can be restarted instead.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Fleet, PodView, respell_image};
-use crate::{client::CONTAINER_RESTART_ADVICE, policy::Policy, steps::Right};
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct EphemeralData {
-    pub loss: String,
-    /// The container that a restart hits instead of the pod, or why none can be restarted alone.
-    pub container: Result<String, String>,
-}
+use super::Fleet;
+use crate::{
+    client::CONTAINER_RESTART_ADVICE,
+    plan::steps::Right,
+    pod::{PodView, respell_image},
+    policy::Policy,
+    snapshot::EphemeralData,
+};
 
 impl Policy {
     /// `None` if a removal of the pod drops no data, or only those that this policy allows it to.

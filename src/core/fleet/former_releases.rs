@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{PodView, TargetEntry, slot_of, snapshot::awaits_first_block};
-use crate::{policy::Policy, signal::Mono};
+use super::{TargetEntry, slot_of, snapshot::awaits_first_block};
+use crate::{pod::PodView, policy::Policy, signal::Mono};
 
 /// In milliseconds.
 const KEPT: u64 = 600_000;

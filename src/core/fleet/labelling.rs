@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use mainstay_resources::IN_ROTATION;
 
-use super::{Fleet, PodView, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, TargetEntry};
+use crate::pod::PodView;
 
 impl Fleet {
     /// The pods that need the label now.

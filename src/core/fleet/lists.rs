@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, Key, TargetKey, view};
+use super::{Fleet, TargetKey, view};
 use crate::{
     health::HealthState,
-    policy::{NetworkPlan, Policy, SourceKind},
+    policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Mono, PeerObservation, Reading, Signal, Unknown},
 };
 

@@ -2,9 +2,9 @@
 //!
 //! One missed epoch is ordinary for a single key, and a beacon node may overlook one. So until the second, the counters decide.
 
-use super::{Fleet, Key, KeyRequest, PolicyEntry, TargetEntry, Touched, attesting::may_get_duties};
+use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, Touched, attesting::may_get_duties};
 use crate::{
-    policy::{Policy, two_epochs},
+    policy::{Key, Policy, two_epochs},
     signal::{Mono, Signal},
 };
 

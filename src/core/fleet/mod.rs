@@ -6,21 +6,36 @@
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
-    fmt,
     sync::Arc,
 };
 
+use admission::Selected;
+use answers::{Answers, PolicyAnswers};
+use claims::OtherPolicies;
+use liveness::Liveness;
 use mainstay_resources::{
     Family,
     policy::{ReplicaRecord, Role},
 };
+use missing_work::missing_work;
+use port_search::PolledSources;
+use relay_lag::RelayLags;
+use seen::seen;
+use signatures::Signatures;
+use sizes::Sizes;
+use upgrade_stops::UnexecutedBlock;
+use votes::view;
+use watched::HealthChanges;
 
 use crate::{
     chain::{Chain, MANY_NODES, NetworkView, Seen, Voter},
     health::{HealthState, TargetState},
-    policy::{NetworkPlan, Policy, SourceKind},
+    plan::steps::Right,
+    pod::PodView,
+    policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Arrival, Mono, Poll, Signal, Unknown},
-    steps::Right,
+    snapshot::Inspection,
+    work::optimism,
 };
 
 mod admission;
@@ -28,7 +43,6 @@ mod answers;
 mod attesting;
 mod chain_pods;
 mod claims;
-mod decision_context;
 mod disks;
 mod doubt;
 mod duties;
@@ -37,23 +51,17 @@ mod feed;
 mod former_releases;
 mod history;
 mod inspection;
-mod journal;
 mod labelling;
 mod lists;
 mod liveness;
 mod missing_work;
 mod needs;
 mod observers;
-pub(crate) mod optimism;
 mod peers;
-mod pinned_images;
-mod pod;
-mod pod_details;
 mod pod_index;
-mod pod_json;
 mod port_search;
 mod probes;
-pub mod readiness;
+mod queries;
 mod relay_lag;
 mod releases;
 mod repair_facts;
@@ -72,7 +80,6 @@ mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
-mod unread_settings;
 mod upgrade_stops;
 #[cfg(test)]
 mod upgrade_tests;
@@ -82,46 +89,20 @@ mod verification;
 mod votes;
 mod watched;
 
-use admission::Selected;
 pub use admission::{Excluded, Memory};
-use answers::{Answers, PolicyAnswers};
 pub use chain_pods::ChainPod;
-use claims::OtherPolicies;
-pub use decision_context::DecisionContext;
 pub use disks::{DISK_STALE_AFTER, NoDiskSignal};
 pub use duties::{Proposals, ScheduleRequest};
-pub use ephemeral_data::EphemeralData;
-pub use inspection::{Claim, Inspection, Machine, VolumeSnapshot};
-use liveness::Liveness;
 pub use liveness::{LIVENESS_EVERY, LiveKeys};
-use missing_work::missing_work;
 pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
-pub use peers::Peers;
-pub use pinned_images::{PinnedImage, PinnedImages, respell_image};
-pub use pod::{Owner, PodView};
-pub use pod_details::{ContainerView, PodDetails, PullState};
-use port_search::PolledSources;
 pub use port_search::{PortSearch, SearchedPod};
 pub use probes::{ProbedNetwork, Wanted};
-pub use readiness::Gate;
-use relay_lag::RelayLags;
-pub(crate) use repair_facts::RepairFacts;
-pub use replicas::{Replica, assign_replicas};
-pub use rollouts::{Rollout, RolloutState, TEMPLATES_EVERY, Template};
-use seen::seen;
-use signatures::Signatures;
+pub use replicas::assign_replicas;
+pub use rollouts::{TEMPLATES_EVERY, Template};
 pub use signatures::{
-    CommitRequest, GroupView, Votes,
+    CommitRequest, Votes,
     vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
 };
-pub use signers::is_labelled_as_signer;
-use sizes::Sizes;
-pub use snapshot::{NetworkSnapshot, PolicySnapshot, TargetSnapshot};
-use upgrade_stops::UnexecutedBlock;
-pub use upgrade_stops::UpgradeStop;
-pub use upgrades::UpgradeFacts;
-use votes::view;
-use watched::HealthChanges;
 pub use watched::Watched;
 
 /// Longest time between two evaluations of a target (milliseconds): its view of the network changes with others' polls.
@@ -129,26 +110,6 @@ const EVALUATE_EVERY: u64 = 1_000;
 /// In a policy with [`MANY_NODES`], those without a finding are evaluated when the network's head changes, after their own polls,
 /// and else only this often (milliseconds).
 const EVALUATE_MANY_EVERY: u64 = 10_000;
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key {
-    /// Empty for cluster-scoped kinds.
-    pub namespace: String,
-    pub name: String,
-}
-
-impl Key {
-    pub fn of(policy: &Policy) -> Self {
-        Self { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() }
-    }
-}
-
-impl fmt::Display for Key {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { namespace, name } = self;
-        if namespace.is_empty() { f.write_str(name) } else { write!(f, "{namespace}/{name}") }
-    }
-}
 
 /// A target: one pod under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -8,14 +8,14 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{
-    Fleet, Key, NetworkEntry, PodView, PolicyEntry, TargetEntry, missing_work, optimism, seen::sync, slot_of,
-};
+use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, missing_work, seen::sync, slot_of};
 use crate::{
     health::{Finding, HealthState},
-    plan::Dependency,
-    policy::{Policy, reads_op_node, two_epochs},
+    pod::PodView,
+    policy::{Key, Policy, reads_op_node, two_epochs},
     signal::{Fault, Mono, Now, Reading, Server, Signal, Unknown, Value, Wall},
+    snapshot::Dependency,
+    work::optimism,
 };
 
 #[cfg(test)]

@@ -8,10 +8,11 @@ use mainstay_resources::{
     policy::{PortName, Role},
 };
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
     chain::Chain,
-    policy::{NetworkPlan, Policy, SourceKind},
+    pod::PodView,
+    policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Mono, Signal},
 };
 

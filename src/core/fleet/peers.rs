@@ -2,15 +2,12 @@
 
 use std::sync::Arc;
 
-use super::{Fleet, Key, PodView};
-use crate::{health::HealthState, policy::Policy};
-
-#[derive(Clone, Debug)]
-pub struct Peers {
-    pub policy: Arc<Policy>,
-    /// Its healthy pods.
-    pub pods: Vec<Arc<PodView>>,
-}
+use super::Fleet;
+use crate::{
+    health::HealthState,
+    policy::{Key, Policy},
+    snapshot::Peers,
+};
 
 impl Fleet {
     /// The address of a validator is never handed out.

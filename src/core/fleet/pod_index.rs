@@ -5,8 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use super::PodView;
-use crate::policy::Policy;
+use crate::{pod::PodView, policy::Policy};
 
 /// Namespace, label and value. The empty label has all pods of the namespace.
 type Label<'a> = (&'a str, &'a str, &'a str);

@@ -4,8 +4,9 @@ use std::{net::IpAddr, sync::Arc};
 
 use mainstay_resources::policy::PortName;
 
-use super::{Fleet, PodView, PolicyEntry, probes::why_not_polled};
+use super::{Fleet, PolicyEntry, probes::why_not_polled};
 use crate::{
+    pod::PodView,
     policy::{DeclaredPort, NetworkPlan, Source, SourceKind, name_port},
     signal::{Poll, Signal},
 };

@@ -4,9 +4,10 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use mainstay_resources::Family;
 
-use super::{Fleet, Key, PodView, TargetKey, doubt::list_urgent_signals};
+use super::{Fleet, TargetKey, doubt::list_urgent_signals};
 use crate::{
-    policy::{NetworkPlan, Policy, Reference, Source, Trigger},
+    pod::PodView,
+    policy::{Key, NetworkPlan, Policy, Reference, Source, Trigger},
     signal::{Mono, Poll, Signal, Unknown},
 };
 

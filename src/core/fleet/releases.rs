@@ -5,8 +5,7 @@ use std::sync::Arc;
 use mainstay_resources::{NodeRemediation, Phase};
 
 use super::{
-    Fleet, Key, PodView, PolicyEntry, TargetEntry,
-    pod_details::is_pull_failure,
+    Fleet, PolicyEntry, TargetEntry,
     seen::sync,
     slot_of,
     snapshot::{has_head, is_never_healthy},
@@ -14,10 +13,12 @@ use super::{
 };
 use crate::{
     health::HealthState,
-    plan::{Pace, Start, SyncFacts},
+    plan::steps::{acted_at, changed_at},
+    pod::{PodView, is_pull_failure},
+    policy::Key,
     remediation::Observation,
     signal::{Mono, Now, Server, Signal},
-    steps::{acted_at, changed_at},
+    snapshot::{Pace, Start, SyncFacts},
 };
 
 /// The kubelet's third start of a container comes after this time (milliseconds). The first two may fail for a partner that

@@ -2,11 +2,13 @@
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, slot_of, view};
+use super::{Fleet, PolicyEntry, TargetEntry, slot_of, view};
 use crate::{
     health::HealthState,
-    policy::Policy,
-    signal::{Arrival, Mono, Server, Signal},
+    pod::{ContainerView, PodView},
+    policy::{Key, Policy},
+    signal::{Mono, Server, Signal},
+    snapshot::RepairFacts,
 };
 
 /// What is remembered of a replica, across its pods.
@@ -14,19 +16,6 @@ use crate::{
 pub(super) struct ReplicaHistory {
     /// The last two, the newest last.
     memory_kills: Vec<Server>,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct RepairFacts {
-    /// In millionths.
-    pub disk_used: Option<i64>,
-    pub disk_full_in: Option<Arrival>,
-    pub memory_kills: Vec<Server>,
-    /// How far it is behind the chain, and how long it will take to catch up (milliseconds).
-    pub behind_by: Option<u64>,
-    pub catches_up_in: Option<u64>,
-    /// Whether more than one node disagrees with the majority about a block.
-    pub has_two_camps: bool,
 }
 
 impl PolicyEntry {
@@ -42,7 +31,7 @@ impl PolicyEntry {
         }
         for TargetEntry { pod, .. } in targets.values().map(AsRef::as_ref) {
             let history = replicas.entry(slot_of(pod).into_owned()).or_default();
-            let kill = policy.resized_container(pod).and_then(super::ContainerView::memory_kill);
+            let kill = policy.resized_container(pod).and_then(ContainerView::memory_kill);
             if let Some(kill) = kill.filter(|kill| history.memory_kills.last() < Some(kill)) {
                 history.memory_kills = history.memory_kills.last().copied().into_iter().chain([kill]).collect();
             }

@@ -4,10 +4,11 @@
 use jiff::Timestamp;
 use mainstay_resources::{Time, policy::ReplicaRecord};
 
-use super::{Fleet, Key, PodView, PolicyEntry, TargetEntry, snapshot::has_head};
+use super::{Fleet, PolicyEntry, TargetEntry, snapshot::has_head};
 use crate::{
     health::HealthState,
-    policy::Policy,
+    pod::PodView,
+    policy::{Key, Policy},
     signal::{Mono, Now, Poll, Server, Signal},
 };
 

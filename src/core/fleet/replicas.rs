@@ -13,22 +13,15 @@ use std::{
 
 use mainstay_resources::{NodeRemediation, Phase, TargetIdentity};
 
-use super::PodView;
-use crate::{plan::Step, signal::Server};
+use crate::{
+    plan::Step,
+    pod::{PodView, Replica},
+    signal::Server,
+};
 
 /// How much earlier than its cause the creation of a pod may be dated (milliseconds): the times are whole seconds, and that
 /// of a step is an estimate of the API server's clock.
 const TOLERANCE: u64 = 5_000;
-
-/// The replica of a pod, where it cannot be told from the pod alone.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replica {
-    pub slot: String,
-    /// The pod (uid) of the replica's last remediation, if it had one.
-    pub last_target: Option<String>,
-    /// Whether this pod is ending, and another one is the replica now.
-    pub is_replaced: bool,
-}
 
 /// The last remediation of a replica.
 struct LastStep<'a> {
@@ -167,7 +160,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::fleet::Owner;
+    use crate::pod::Owner;
 
     fn pod(kind: &str, name: &str, created_minute: i64) -> PodView {
         PodView {

@@ -6,13 +6,15 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
 use super::{
-    Fleet, Key, PolicyEntry, TargetEntry,
+    Fleet, PolicyEntry, TargetEntry,
     releases::{find_last_taken, find_unproven_rollout},
 };
 use crate::{
     health::{HealthState, span},
+    plan::steps::changed_at,
+    policy::Key,
     signal::{Mono, Now},
-    steps::changed_at,
+    snapshot::{Rollout, RolloutState},
 };
 
 /// The interval at which `StatefulSets` are read (milliseconds).
@@ -39,26 +41,6 @@ pub(super) struct Templates {
     by_owner: BTreeMap<String, Template>,
     read_at: Option<Mono>,
     changed_at: Mono,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RolloutState {
-    /// This pod (uid) is replaced now, by one of this revision and with this image.
-    Next {
-        uid: String,
-        revision: String,
-        image: String,
-    },
-    Waits(String),
-    Stopped(String),
-}
-
-/// The rollout as one policy sees it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rollout {
-    /// Its pods that lack the revision of their template.
-    pub outdated: usize,
-    pub state: RolloutState,
 }
 
 /// A pod of a `StatefulSet` under `OnDelete`.

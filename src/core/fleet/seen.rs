@@ -2,9 +2,9 @@
 
 use crate::{
     chain::Seen,
-    plan::SyncFacts,
     policy::SYNC_PROGRESS,
     signal::{LastKnown, LatestValues, Mono, Poll, Signal, Unknown, Value},
+    snapshot::SyncFacts,
 };
 
 pub(super) fn seen(poll: &Poll, stale_after: u64) -> Seen<'_> {

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use mainstay_resources::policy::{PortName, Role};
 use recent_misses::RecentMisses;
 
-use super::{Fleet, Key, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
+use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
     governance::is_shared_miss,
-    plan::Pace,
-    policy::{Policy, SourceKind},
+    policy::{Key, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
+    snapshot::{GroupView, Pace},
 };
 
 mod recent_misses;
@@ -29,15 +29,6 @@ const KEPT: u64 = 600_000;
 const HANDOVER_BLOCKS: u64 = 3;
 /// A new signer waits for its first height. Its misses count once it has signed, or after this many blocks.
 const FIRST_SIGNATURE_BLOCKS: u64 = 30;
-
-/// A failover group, as its status shows it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GroupView {
-    /// The pod (uid) of the active signer; `None` during a handover.
-    pub signer: Option<String>,
-    pub epoch: i64,
-    pub has_ready_standby: bool,
-}
 
 /// The votes for one block, as the next block has them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -337,11 +328,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::snapshot::GroupView;
     use crate::{
         fleet::{
-            PodView, TargetKey,
+            TargetKey,
             testing::{network, pod, policy},
         },
+        pod::PodView,
         signal::{Reading, Reported, Unknown, Value},
     };
 

@@ -1,23 +1,19 @@
 //! The replicas that have ever shown a signing key. A declared role may be wrong, and a node that is down shows nothing.
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
+use std::{borrow::Cow, collections::BTreeSet};
+
+use mainstay_resources::policy::Role;
+
+use super::Fleet;
+use crate::{
+    pod::PodView,
+    policy::Key,
+    signal::{Poll, Signal, metrics::ATTESTATIONS},
 };
-
-use mainstay_resources::{SIGNING, policy::Role};
-
-use super::{Fleet, Key, PodView};
-use crate::signal::{Poll, Signal, metrics::ATTESTATIONS};
 
 /// The most names in the status of a policy, and what stands for more.
 const MOST: usize = 256;
 const ALL: &str = "*";
-
-/// Whether these are the labels of a member of a failover group.
-pub fn is_labelled_as_signer(labels: &BTreeMap<String, String>) -> bool {
-    ["mainstay.dev/signer", SIGNING].iter().any(|label| labels.contains_key(*label))
-}
 
 /// The pods of a Deployment take each other's places, so they count together.
 fn name_of(pod: &PodView) -> Cow<'_, str> {

@@ -2,8 +2,8 @@
 
 use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
+    policy::upgrade::{Activation, Scheduled, image::is_newer},
     signal::Signal,
-    upgrade::{Activation, Scheduled, image::is_newer},
 };
 
 /// After this long (milliseconds), an image whose tag is no version may be a later release than the declared one.

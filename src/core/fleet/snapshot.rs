@@ -2,137 +2,28 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::{NodeRemediation, RemediationRef, reported::Cause};
+use mainstay_resources::NodeRemediation;
 
 use super::{
-    Fleet, GroupView, Inspection, Key, NetworkEntry, Peers, PodView, PolicyEntry, Rollout, TargetEntry,
-    UpgradeFacts, attesting::awaits_first_attestation, seen::sync, slot_of,
+    Fleet, NetworkEntry, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync, slot_of,
     validators::has_stopped_answering_and_signing,
 };
 use crate::{
-    cause::LoggedCause,
     chain::{ReferenceHead, Split},
     health::{Finding, HealthState},
-    plan::{
-        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
-        Start, Stop, TargetFacts, WorkloadFacts,
-        ledger::{Ask, Claim},
-        may_need_a_step,
-    },
-    policy::{NetworkPlan, Policy},
+    plan::steps::{Due, Situation, standby},
+    pod::PodView,
+    policy::{Key, Policy},
     signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade, Wall},
-    steps::{Due, Situation, Trigger, standby},
-    upgrade::{Activation, Scheduled},
+    snapshot::{
+        ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NetworkSnapshot, NodeFacts, Pace, PeerView,
+        PodFacts, PodPresent, PolicySnapshot, Start, Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts,
+        WorkloadFacts,
+    },
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
 const ZONE: &str = "topology.kubernetes.io/zone";
-
-/// A policy with its targets, at one instant.
-#[derive(Clone, Debug)]
-pub struct PolicySnapshot {
-    pub policy: Arc<Policy>,
-    pub network: Arc<NetworkPlan>,
-    /// Sorted by name.
-    pub targets: Vec<TargetSnapshot>,
-    /// How many more targets there are than a while ago.
-    pub new_targets: u32,
-    /// Its failover group, if it fails over first.
-    pub group: Option<GroupView>,
-    /// For the step `dialPeers`.
-    pub peers: Option<Peers>,
-    /// For the step `standby`: what shows that something else sets the replicas.
-    pub replicas_reset: Option<String>,
-    pub rollout: Option<Rollout>,
-    /// For the step `rollout`: a pod whose workload does not leave its replacement to Mainstay.
-    pub unguarded_pod: Option<String>,
-}
-
-/// A target at one instant.
-#[derive(Clone, Debug)]
-pub struct TargetSnapshot {
-    pub facts: TargetFacts,
-    pub pod: Arc<PodView>,
-    /// Why it has to be restarted because of a partner, however well it looks.
-    pub restart_reason: Option<String>,
-    /// The blocks that its key has missed alone since its last signature.
-    pub missed_blocks: u64,
-    pub peers: Option<u64>,
-    /// In millionths.
-    pub disk_used: Option<i64>,
-    /// Whether it is a beacon node that has not verified its blocks for more than a pause.
-    pub is_optimistic: bool,
-    /// Whether its process took the last connection, whatever it then answered.
-    pub accepts_connections: bool,
-    /// What its log shows about the present outage.
-    pub logged: Option<LoggedCause>,
-    pub inspection: Option<Arc<Inspection>>,
-    pub upgrade: UpgradeFacts,
-    /// The state of its pod according to the cache.
-    pub live: Live,
-    /// The chain according to the other voters.
-    pub chain: ChainFacts,
-    /// The other networks that the policy depends on.
-    pub joined: Vec<JoinedFacts>,
-    /// The node that it runs on; empty if none.
-    pub node: String,
-    /// The other policies that act on it (`namespace/name`), whatever their priority.
-    pub claimed_by: Vec<String>,
-    /// The zone that it runs in, according to its pod's label; empty if unknown.
-    pub zone: String,
-}
-
-/// A network at one instant.
-#[derive(Clone, Debug)]
-pub struct NetworkSnapshot {
-    pub plan: Arc<NetworkPlan>,
-    /// Its head according to a quorum.
-    pub head: Option<ReferenceHead>,
-    /// Since when it has stalled.
-    pub stalled_since: Option<Mono>,
-    /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
-    pub lacks_peers: bool,
-    /// The last result of each reference.
-    pub references: Vec<(String, Result<u64, Unknown>)>,
-    /// The next upgrade by height, and whether that is near or reached.
-    pub upgrade: Option<(Upgrade, bool)>,
-    /// The time until then (milliseconds); 0 if the head is unknown.
-    pub until_upgrade: u64,
-    pub passed_upgrade: Option<Upgrade>,
-    /// The Unix time in seconds of the next fork that a client knows.
-    pub next_fork: Option<u64>,
-    /// In milliseconds: as measured, or else as declared.
-    pub block_time: u64,
-    /// The same, once enough blocks have been measured.
-    pub settled_block_time: Option<u64>,
-    /// The disagreement between voters about the chain.
-    pub split: Option<Split>,
-}
-
-impl NetworkSnapshot {
-    /// The next upgrade of any kind, and the time until then (milliseconds).
-    pub fn next_upgrade(&self, now: Wall) -> Option<(Scheduled, u64)> {
-        let by_height = self.upgrade.as_ref().map(|(upgrade, _)| (upgrade.into(), self.until_upgrade));
-        let by_time = self.plan.scheduled().chain(self.next_fork.map(|fork| self.plan.fork_at(fork)));
-        let by_time = by_time.filter_map(|upgrade| match upgrade.activation {
-            Activation::Time(time) => Some((upgrade, u64::try_from(time.0.checked_sub(now.0)?).ok()?)),
-            Activation::Height(_) => None,
-        });
-        by_height.into_iter().chain(by_time).min_by_key(|(_, left)| *left)
-    }
-
-    /// The cause that the alert about a stall names.
-    pub const fn cause_of_stall(&self) -> Cause {
-        if self.lacks_peers { Cause::Upstream } else { Cause::ChainHalted }
-    }
-}
-
-impl TargetSnapshot {
-    /// Whether a step may be due: it is unhealthy, or out of rotation.
-    pub fn may_need_a_step(&self) -> bool {
-        may_need_a_step(&self.facts, &self.live.pod)
-    }
-}
 
 impl PolicySnapshot {
     fn note_triggers(&mut self, fleet: &Fleet, journal: &[Arc<NodeRemediation>], now: Now) {
@@ -149,34 +40,6 @@ impl PolicySnapshot {
             for Due { target, evidence, plan } in trigger(&Situation { snapshot: self, journal, now, fleet }) {
                 self.targets[target].facts.triggers.push(Trigger { step, evidence, plan });
             }
-        }
-    }
-
-    /// The request for the concurrency lock of a remediation that may take `within` milliseconds.
-    pub fn lock_request<'a>(
-        &'a self,
-        installation: &'a str,
-        remediation: RemediationRef,
-        claim: &Claim<'a>,
-        within: u64,
-        now: Now,
-    ) -> Ask<'a> {
-        let target = self.targets.iter().find(|target| target.facts.slot == claim.slot);
-        Ask {
-            installation,
-            policy: &self.policy,
-            network_max: self.network.max_concurrent,
-            network_budget: &self.network.budget,
-            remediation,
-            slot: claim.slot,
-            attempt: claim.attempt,
-            step: claim.step,
-            services: Vec::new(),
-            simulated: false,
-            long_health: target.and_then(|target| target.facts.long_health(&self.policy, now)),
-            // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
-            deadline: now.server.plus(2 * within),
-            now: now.server,
         }
     }
 }
@@ -455,7 +318,7 @@ fn target_facts(
         withdrawn: Vec::new(),
         triggers: Vec::new(),
         awaits_verification: false,
-        outage: crate::outage::OutageFacts::default(),
+        outage: crate::snapshot::OutageFacts::default(),
         contested: target.rivals.tied,
         rivals: target.rivals.ahead.clone(),
         slot: slot_of(&target.pod).into_owned(),

@@ -2,9 +2,11 @@
 
 use mainstay_resources::Standby;
 
-use super::{Fleet, Key, PodView, TargetKey, seen::sync};
+use super::{Fleet, TargetKey, seen::sync};
 use crate::{
     health::HealthState,
+    pod::PodView,
+    policy::Key,
     signal::{Mono, Reading, Signal},
 };
 

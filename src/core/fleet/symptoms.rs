@@ -4,16 +4,15 @@ use std::sync::Arc;
 
 use mainstay_resources::reported::Cause;
 
-use super::{
-    Fleet, Key, PolicySnapshot, TargetEntry, TargetSnapshot, missing_work::explain_missing_delivery, view,
-};
+use super::{Fleet, TargetEntry, missing_work::explain_missing_delivery, view};
 use crate::{
-    cause::{Case, Diagnosis, Symptoms, diagnose},
+    cause::Diagnosis,
     chain::NetworkView,
     health::HealthState,
-    outage::Observations,
-    policy::Policy,
+    incident::{Case, Observations, Symptoms, diagnose},
+    policy::{Key, Policy},
     signal::{Mono, Now, Reading, Signal, Unknown},
+    snapshot::{PolicySnapshot, TargetSnapshot},
 };
 
 impl Fleet {

@@ -7,18 +7,20 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PodView, PolicyAnswers, PolicyEntry,
-    RelayLags, Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims,
-    missing_work, optimism::Optimism, probes, slot_of, votes::voters,
+    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PolicyAnswers, PolicyEntry, RelayLags,
+    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work, probes,
+    slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
     health::TargetState,
+    pod::PodView,
     policy::{NetworkPlan, POD_STALE_AFTER, Policy},
     signal::{
         Mono,
         kubernetes::{self, PodHealth},
     },
+    work::optimism::Optimism,
 };
 
 /// A new process may list the policies before the pods, which are not new because of that (milliseconds).
@@ -270,9 +272,10 @@ mod tests {
     use super::*;
     use crate::{
         fleet::{
-            Key, TargetKey,
+            TargetKey,
             testing::{network, pod, policy},
         },
+        policy::Key,
         signal::{Poll, Server, Signal, Value},
     };
     use mainstay_resources::Family;

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use mainstay_resources::{DecodeStrictly, Family, Network, NodeHealthPolicy};
 use serde_json::{Value, json};
 
-use super::PodView;
-use crate::policy::{NetworkPlan, Policy, validate, validate_network};
+use crate::{
+    pod::PodView,
+    policy::{NetworkPlan, Policy, validate, validate_network},
+};
 
 pub fn network(name: &str, family: &str, admits: &[&str]) -> NetworkPlan {
     let network = json!({"apiVersion": "", "kind": "Network", "metadata": {"name": name, "uid": name},

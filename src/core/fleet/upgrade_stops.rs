@@ -7,10 +7,12 @@ use super::{NetworkEntry, TargetEntry};
 use crate::{
     cause::NeededUpgrade,
     health::HealthState,
-    plan::Start,
-    policy::Policy,
+    policy::{
+        Policy,
+        upgrade::{Activation, Scheduled},
+    },
     signal::{Fault, LastKnown, Mono, Now, Poll, Signal, Wall},
-    upgrade::{Activation, Scheduled},
+    snapshot::{Start, UpgradeStop},
 };
 
 /// A block that is stored and not executed for this long (milliseconds) has failed. The application does not answer while it
@@ -27,19 +29,6 @@ pub(super) struct UnexecutedBlock {
     height: u64,
     since: Mono,
     until: Mono,
-}
-
-/// A node that stands at an upgrade, and lacks its declared image.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UpgradeStop {
-    pub name: String,
-    /// The height that a node with the new release gets beyond; `None` if this node's data have been upgraded already.
-    pub height: Option<u64>,
-    pub evidence: String,
-    /// For how long it has stood (milliseconds).
-    pub lasted: u64,
-    /// Whether it is safe to switch it.
-    pub is_certain: bool,
 }
 
 impl UnexecutedBlock {

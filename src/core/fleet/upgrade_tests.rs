@@ -6,12 +6,18 @@ use mainstay_resources::Family;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Fleet, Key, PodView, RolloutState, TargetKey, Template,
+    Fleet, TargetKey, Template,
     testing::{network, policy},
 };
 use crate::{
+    plan::Readiness,
+    pod::PodView,
+    policy::{
+        Key,
+        upgrade::{Activation, Scheduled},
+    },
     signal::{Mono, Now, Poll, Server, Signal, Value, Wall},
-    upgrade::{Activation, Readiness, Scheduled},
+    snapshot::RolloutState,
 };
 
 const NOW: Now = Now { mono: Mono(100_000), server: Server(100_000), wall: Wall(100_000) };

@@ -5,41 +5,17 @@ use std::{collections::BTreeSet, sync::Arc};
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
 use super::{
-    Fleet, Key, NetworkEntry, PolicyEntry, PolicySnapshot, TargetEntry,
+    Fleet, NetworkEntry, PolicyEntry, TargetEntry,
     snapshot::is_never_healthy,
-    upgrade_stops::{StopSearch, UpgradeStop, last_fork},
+    upgrade_stops::{StopSearch, last_fork},
 };
 use crate::{
     health::HealthState,
-    plan::Step,
-    policy::Policy,
-    signal::{Mono, Now, Signal, Upgrade, Wall},
-    steps::{Plan, Right},
-    upgrade::find_obstacle,
+    plan::{Step, find_obstacle, steps::Right},
+    policy::{Key, Policy},
+    signal::{Mono, Now, Signal, Upgrade},
+    snapshot::{Plan, PolicySnapshot, UpgradeFacts},
 };
-
-#[derive(Clone, Debug, Default)]
-pub struct UpgradeFacts {
-    /// Whether it answers from a block that it cannot execute, so that its log may name an upgrade.
-    pub is_halted: bool,
-    /// For how long it has failed to execute its last block (milliseconds).
-    pub unexecuted_for: u64,
-    /// If no source reports the next upgrade as a plan of the chain: for how long they have been asked (milliseconds).
-    pub unplanned_for: Option<u64>,
-    /// The last height that it has reported.
-    pub last_height: Option<u64>,
-    /// For how long it has not answered (milliseconds).
-    pub silent_for: u64,
-    pub stop: Option<Box<UpgradeStop>>,
-    /// Whether Mainstay will switch it, or has just done so.
-    pub is_switched: bool,
-    /// The last fork that its client has had ahead; `None` if it does not report forks.
-    pub last_fork: Option<Wall>,
-    /// How it has failed since its release changed.
-    pub bad_release: Option<String>,
-    /// Whether it has not worked since its template changed.
-    pub is_untried: bool,
-}
 
 impl Fleet {
     /// Takes over what the status of a network has from an earlier process: during a halt, no source may answer.

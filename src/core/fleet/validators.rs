@@ -1,9 +1,9 @@
 //! What follows for a validator from its signatures as other nodes see them, whatever its chain.
 
-use super::{Fleet, Key, PolicyEntry, TargetEntry, TargetKey, Touched, missing_work, slot_of};
+use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, Touched, missing_work, slot_of};
 use crate::{
     health::Finding,
-    policy::{Policy, Source, SourceKind, Trigger},
+    policy::{Key, Policy, Source, SourceKind, Trigger},
     signal::{Fault, Mono, Poll, Signal, Unknown, Value},
 };
 

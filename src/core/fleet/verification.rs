@@ -1,10 +1,7 @@
 //! Whether a replica works again after a step.
 
-use super::{
-    Fleet, Key, PodView, PolicyEntry, TargetEntry, attesting::awaits_first_attestation,
-    snapshot::awaits_first_block,
-};
-use crate::{health::HealthState, remediation::Observation, signal::Mono};
+use super::{Fleet, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, snapshot::awaits_first_block};
+use crate::{health::HealthState, pod::PodView, policy::Key, remediation::Observation, signal::Mono};
 
 impl Fleet {
     /// Observes the pod that fills a slot after an action on the pod `former`; `stays`: the action does not replace that

@@ -5,11 +5,12 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use super::{Fleet, Key, NetworkEntry, PodView, TargetEntry, TargetKey, slot_of, view};
+use super::{Fleet, NetworkEntry, TargetEntry, TargetKey, slot_of, view};
 use crate::{
     chain::{NetworkView, Voter},
     health::{HealthState, TargetHealth, TargetState},
-    policy::{Limit, NetworkPlan, Policy, Rule},
+    pod::PodView,
+    policy::{Key, Limit, NetworkPlan, Policy, Rule},
     signal::{Arrival, Mono, Reading, Signal, Value},
 };
 

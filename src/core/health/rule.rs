@@ -12,10 +12,11 @@ use super::{
     state::Finding,
     threshold,
 };
-use crate::chain::NetworkView;
-use crate::policy::{Condition, Policy, Rule, Trigger, words};
-use crate::signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value};
-use crate::steps::switch_upstream::FAILED_FOR;
+use crate::{
+    chain::NetworkView,
+    policy::{Condition, FAILED_FOR, Policy, Rule, Trigger, words},
+    signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value},
+};
 
 /// A node that fails only most of the time leaves its Services after this many times `reroute.after`.
 const INTERMITTENT: u64 = 6;

@@ -4,10 +4,14 @@ use mainstay_resources::{PREPARE_CONTAINER, reported::ConditionReason};
 
 use super::{Add, Cluster};
 use crate::{
-    fleet::{PodView, TargetSnapshot},
+    plan::{
+        Step,
+        steps::{Right, move_pod::explain_tie, resync::check_room},
+    },
+    pod::PodView,
     policy::Policy,
     signal::text,
-    steps::{Right, Step, move_pod::explain_tie, resync::check_room},
+    snapshot::TargetSnapshot,
 };
 
 pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {

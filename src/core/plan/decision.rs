@@ -1,13 +1,11 @@
 //! Turns facts into a proposal or a refusal. Both are shown to the user.
 
-use super::{
-    Blocked, Facts, Guard, GuardResult, Place, PodFacts, Step, TargetFacts, all, escalation::is_a_detour,
-    is_to_rejoin, next_steps, record,
-};
+use super::{Facts, Guard, GuardResult, Step, all, escalation::is_a_detour, is_to_rejoin, next_steps, record};
 use crate::{
     health::{Finding, HealthState},
+    pod::Place,
     signal::text::first_bytes,
-    steps::Trigger,
+    snapshot::{Blocked, PodFacts, TargetFacts, Trigger},
 };
 
 /// What to do about one target.

@@ -3,11 +3,16 @@
 use mainstay_resources::SlotRecord;
 
 use super::{
-    Facts, Guard, Place, PodFacts, Step,
-    guards::{Blocked, checks::held_until, overload},
+    Facts, Guard, Step,
+    guards::{checks::held_until, overload},
     ledger::{self, Tries},
 };
-use crate::{health::HealthState, signal::Server};
+use crate::{
+    health::HealthState,
+    pod::Place,
+    signal::Server,
+    snapshot::{Blocked, PodFacts},
+};
 
 /// What was tried on this slot in this incident: a fresh record after long health.
 pub fn current_record(facts: &Facts<'_>) -> SlotRecord {

@@ -2,38 +2,34 @@
 //! ledger records what limits are based on.
 
 mod approval;
+mod context;
 mod decision;
 pub(crate) mod escalation;
 mod facts;
 pub(crate) mod guards;
+mod journal;
 pub mod ledger;
+mod obstacle;
 mod outlook;
 pub mod record;
 mod recorded_evidence;
+pub mod steps;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc, clippy::return_self_not_must_use)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
+mod upgrade_readiness;
 
 pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
+pub use context::DecisionContext;
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{current_record, is_to_rejoin, next_steps};
-pub use facts::{
-    ChainFacts, CronJobFacts, Dependency, Facts, FleetFacts, GROWTH, Hours, JoinedFacts, Live, NodeFacts,
-    OwnFacts, Pace, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Start, Stop, SyncFacts,
-    TargetFacts, WorkloadFacts,
-};
-pub use guards::{
-    Blocked, Check, Guard, GuardResult, all,
-    claims::contested,
-    failover::GroupFacts,
-    guards_of,
-    peers::{PeerReport, PeerView},
-    rotation::{ENDPOINTS, Switch},
-};
+pub use facts::{Facts, FleetFacts, GROWTH, Hours, OwnFacts};
+pub use guards::{Check, Guard, GuardResult, all, claims::contested, guards_of, rotation::ENDPOINTS};
 pub use ledger::{budget::Spending, ownership};
 pub use outlook::Outlook;
 pub use recorded_evidence::RecordedEvidence;
+pub use upgrade_readiness::{Readiness, find_obstacle};
 
-pub use crate::steps::Step;
+pub use crate::policy::Step;

@@ -4,13 +4,11 @@
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, PolicyRef, RemediationRef, policy::Severity};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    ChainFacts, Decision, Facts, FleetFacts, GuardResult, Hours, JoinedFacts, Live, OwnFacts, Step, TargetFacts,
-    guards::checks::repairs, propose,
-};
+use super::{Decision, Facts, FleetFacts, GuardResult, Hours, OwnFacts, Step, guards::checks::repairs, propose};
 use crate::{
     policy::{NetworkPlan, Policy},
     signal::{Now, Server, text::first_bytes},
+    snapshot::{ChainFacts, JoinedFacts, Live, TargetFacts},
 };
 
 /// The longest record (bytes), as in the schema of the journal.

@@ -6,15 +6,16 @@ use mainstay_resources::{
     policy::{Mode, Role, Severity},
 };
 
-use super::{
-    Blocked, ChainFacts, CronJobFacts, Decision, Facts, FleetFacts, GroupFacts, Guard, Hours, JoinedFacts, Live,
-    NodeFacts, OwnFacts, PeerView, PodFacts, PodPresent, Refusal, Rotation, Step, Stop, SyncFacts, TargetFacts,
-    WorkloadFacts, all, propose,
-};
+use super::{Decision, Facts, FleetFacts, Guard, Hours, OwnFacts, Refusal, Step, all, propose};
 use crate::{
     health::{Finding, HealthState, TargetHealth},
+    pod::Rotation,
     policy::{BudgetLimit, FailoverStep, JobStep, NetworkPlan, Policy, Selector, preset},
     signal::{Mono, Now, Server, Signal, Wall},
+    snapshot::{
+        Blocked, ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, PeerView, PodFacts,
+        PodPresent, Start, Stop, SyncFacts, TargetFacts, WorkloadFacts,
+    },
 };
 
 pub const SECOND: u64 = 1000;
@@ -68,7 +69,7 @@ pub fn facts() -> Given {
             head_risen_at: ago(11 * MINUTE),
             sync: SyncFacts::Head,
             pace: None,
-            start: super::Start::Done,
+            start: Start::Done,
             running_for: None,
             hung: false,
             down: false,
@@ -91,7 +92,7 @@ pub fn facts() -> Given {
             withdrawn: Vec::new(),
             triggers: Vec::new(),
             awaits_verification: false,
-            outage: crate::outage::OutageFacts::default(),
+            outage: crate::snapshot::OutageFacts::default(),
             contested: false,
             rivals: Vec::new(),
         },

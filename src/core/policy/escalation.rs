@@ -4,22 +4,12 @@ use mainstay_resources::{
     Duration, Family, RestartMethod,
     policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role, Standby},
 };
-
 use serde::{Deserialize, Serialize};
 
-use super::validate::{Problem, count};
-use crate::steps::{
-    Step,
-    clear_packets::{self, ClearPacketsStep},
-    dial_peers::{self, DialPeersStep},
-    grow::{self, GrowStep},
-    memory::{self, MemoryStep},
-    move_pod::{self, MoveStep},
-    resync::{self, ResyncStep},
-    rollout::{self, RolloutStep},
-    standby,
-    switch_upstream::{self, UpstreamStep},
-    upgrade::{self, UpgradeStep},
+use super::{
+    ClearPacketsStep, DialPeersStep, GrowStep, MemoryStep, MoveStep, ResyncStep, RolloutStep, UpgradeStep,
+    UpstreamStep, step_settings,
+    validate::{Problem, count},
 };
 
 const HOUR: u64 = 3_600_000;
@@ -135,22 +125,8 @@ pub struct FailoverStep {
 }
 
 impl Escalation {
-    /// Its steps, the gentlest first.
-    pub fn steps(&self) -> impl Iterator<Item = Step> {
-        Step::ALL.into_iter().filter(|step| step.limits(self).is_some())
-    }
-
-    /// Its disruptive steps that any failure leads to.
-    pub fn repairs(&self) -> impl Iterator<Item = Step> {
-        self.steps().filter(|step| step.disrupts() && !step.spec().is_planned)
-    }
-
     pub fn fails_over_first(&self) -> bool {
         self.failover.as_ref().is_some_and(|step| step.first)
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.steps().next().is_none()
     }
 }
 
@@ -177,21 +153,25 @@ pub(super) fn escalation(
         switch_upstream: written
             .switch_upstream
             .as_ref()
-            .map(|step| switch_upstream::compile(step, role))
+            .map(|step| step_settings::compile_switch_upstream(step, role))
             .transpose()?,
-        dial_peers: written.dial_peers.as_ref().map(|step| dial_peers::compile(step, family, role)).transpose()?,
+        dial_peers: written
+            .dial_peers
+            .as_ref()
+            .map(|step| step_settings::compile_dial_peers(step, family, role))
+            .transpose()?,
         clear_packets: written
             .clear_packets
             .as_ref()
-            .map(|step| clear_packets::compile(step, family, role))
+            .map(|step| step_settings::compile_clear_packets(step, family, role))
             .transpose()?,
-        grow: written.grow.as_ref().map(grow::compile).transpose()?,
-        memory: written.memory.as_ref().map(memory::compile),
-        upgrade: written.upgrade.as_ref().map(|step| upgrade::compile(step, role)).transpose()?,
-        rollout: written.rollout.as_ref().map(rollout::compile).transpose()?,
-        r#move: written.r#move.as_ref().map(|step| move_pod::compile(step, role)).transpose()?,
-        resync: written.resync.as_ref().map(|step| resync::compile(step, role)).transpose()?,
-        standby: written.standby.as_ref().map(|step| standby::compile(step, role)).transpose()?,
+        grow: written.grow.as_ref().map(step_settings::compile_grow).transpose()?,
+        memory: written.memory.as_ref().map(step_settings::compile_memory),
+        upgrade: written.upgrade.as_ref().map(|step| step_settings::compile_upgrade(step, role)).transpose()?,
+        rollout: written.rollout.as_ref().map(step_settings::compile_rollout).transpose()?,
+        r#move: written.r#move.as_ref().map(|step| step_settings::compile_move(step, role)).transpose()?,
+        resync: written.resync.as_ref().map(|step| step_settings::compile_resync(step, role)).transpose()?,
+        standby: written.standby.as_ref().map(|step| step_settings::compile_standby(step, role)).transpose()?,
         reroute: written.reroute.as_ref().map(|step| reroute(step, base.reroute)).transpose()?,
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,
         job: written.job.as_ref().map(|step| job(step, signs)).transpose()?,

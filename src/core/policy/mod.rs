@@ -2,12 +2,16 @@
 
 mod duties;
 mod escalation;
+mod key;
 mod network;
 mod ports;
 mod preset;
 mod selector;
 mod share;
 mod source;
+mod step;
+mod step_settings;
+pub mod upgrade;
 mod validate;
 mod validate_sources;
 mod window;
@@ -15,6 +19,7 @@ pub mod words;
 
 pub use duties::DutyLimits;
 pub use escalation::*;
+pub use key::Key;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
 pub use ports::{DeclaredPort, is_api_name, is_metrics_name, is_private_port, name_port};
 pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
@@ -23,6 +28,11 @@ pub use share::required_healthy;
 pub use source::{
     CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, OP_NODE, Options,
     Pick, SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER, reads_op_node,
+};
+pub use step::Step;
+pub use step_settings::{
+    ClearPacketsStep, DialPeersStep, FAILED_FOR, GrowStep, LONGEST, MEASURED_WITHIN, MemoryStep, MoveStep,
+    ResyncStep, RolloutStep, UpgradeStep, UpstreamStep,
 };
 pub use validate::{Problem, validate};
 pub use window::{Window, closed};
@@ -34,7 +44,7 @@ use mainstay_resources::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::{signal::Signal, steps::Step};
+use crate::signal::Signal;
 
 /// A validated policy. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -220,6 +230,11 @@ impl Rule {
 }
 
 impl Policy {
+    /// Whether it alerts about single targets.
+    pub fn pages(&self) -> bool {
+        self.mode.acts() && self.escalation.page
+    }
+
     pub fn identity(&self) -> PolicyIdentity {
         PolicyIdentity { name: self.id.name.clone(), uid: self.id.uid.clone(), generation: self.generation }
     }
@@ -277,12 +292,6 @@ impl Policy {
     pub fn clear_for(&self) -> u64 {
         let longest = self.rules.iter().filter(|rule| rule.severity >= Severity::Critical);
         longest.map(|rule| rule.clear_for).max().unwrap_or(0).max(MIN_CLEAR)
-    }
-
-    /// How long a due step may be blocked before an operator is notified (milliseconds).
-    pub fn patience(&self) -> Option<u64> {
-        let step = self.escalation.repairs().next().unwrap_or(Step::Reroute);
-        step.limits(&self.escalation).map(|limits| limits.within)
     }
 
     /// For how long past actions count towards a limit (milliseconds).

@@ -4,7 +4,7 @@ use mainstay_resources::{Family, Network, Upgrades, Witnesses};
 use serde::{Deserialize, Serialize};
 
 use super::BudgetLimit;
-use crate::upgrade::Declared;
+use crate::policy::upgrade::Declared;
 
 /// A validated network. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -4,48 +4,15 @@ use mainstay_resources::{Action, MAINSTAY, NodeRemediation, NodeRemediationSpec,
 use sha2::{Digest, Sha256};
 
 use crate::{
-    plan::{CronJobFacts, GroupFacts, Live, Proposal, Step, TargetFacts},
+    plan::{Proposal, Step, steps::About},
     policy::Policy,
     signal::{Mono, Now},
-    steps::Plan,
+    snapshot::{GroupFacts, Plan, TargetFacts},
 };
 
 /// Kubernetes' limit for names that are used as labels.
 const LONGEST_NAME: usize = 63;
 const HASH: usize = 10;
-
-/// What a step is based on beside the pod: it must not have changed when the step is taken.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct About {
-    pub revision: String,
-    pub identity: String,
-    /// The signing term of the target.
-    pub epoch: i64,
-}
-
-impl About {
-    pub fn of(live: &Live) -> Self {
-        let mut about = Self::default();
-        if let CronJobFacts::Ready(revision) = &live.cron_job {
-            about.revision.clone_from(revision);
-        }
-        if let GroupFacts::Ready { identity, epoch, .. } = &live.group {
-            (about.identity, about.epoch) = (identity.clone(), *epoch);
-        }
-        about
-    }
-
-    fn written(action: &Action) -> Self {
-        let mut about = Self::default();
-        if let Some(job) = &action.job {
-            about.revision.clone_from(&job.revision);
-        }
-        if let Some(failover) = &action.failover {
-            (about.identity, about.epoch) = (failover.identity.clone(), failover.epoch);
-        }
-        about
-    }
-}
 
 /// The journal entry of an attempt. A second process with the same decision writes the same name.
 pub fn entry(

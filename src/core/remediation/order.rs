@@ -1,7 +1,10 @@
 use mainstay_resources::Action;
 
 use super::Observation;
-use crate::steps::{Step, Timing, Verification};
+use crate::plan::{
+    Step,
+    steps::{Timing, Verification},
+};
 
 /// What a remediation has to do; never changed. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,9 +1,11 @@
 //! The states, events and effects of the state machine.
 
-use mainstay_resources::Phase;
-use mainstay_resources::reported::RemediationReason;
+use mainstay_resources::{Phase, reported::RemediationReason};
 
-use crate::plan::{Approval, Guard, PodFacts};
+use crate::{
+    plan::{Approval, Guard},
+    snapshot::PodFacts,
+};
 
 /// The state of a remediation between two effects.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

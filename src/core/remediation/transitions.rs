@@ -1,14 +1,13 @@
 //! The transitions of the state machine.
 
-use mainstay_resources::Phase;
-use mainstay_resources::reported::RemediationReason;
+use mainstay_resources::{Phase, reported::RemediationReason};
 
 use super::{
     Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, Progress, State, state::Reason,
 };
 use crate::{
-    plan::{APPROVAL_AT_MOST, Approval, Guard, PodFacts},
-    steps::{Step, Verification},
+    plan::{APPROVAL_AT_MOST, Approval, Guard, Step, steps::Verification},
+    snapshot::PodFacts,
 };
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.

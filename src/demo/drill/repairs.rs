@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_apiserver::Object;
-use mainstay_core::{plan::Step, steps::StepSpec};
+use mainstay_core::plan::{Step, steps::StepSpec};
 use mainstay_resources::{Action, Confirmation, GROUP, RESET, RESYNC_ORDERS, ResyncOrder, Size, VERSION};
 use serde_json::{Value, json};
 

@@ -20,7 +20,7 @@ use std::{
 use axum::Router;
 use jiff::Timestamp;
 use mainstay_apiserver::{ApiServer, controllers};
-use mainstay_core::{signal::Wall, steps::Right};
+use mainstay_core::{plan::steps::Right, signal::Wall};
 use mainstay_net::{Environment, Transport, VirtualClock};
 use mainstay_operator::{
     cluster::clients::client_builder,

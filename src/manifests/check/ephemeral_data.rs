@@ -2,7 +2,7 @@
 
 use mainstay_core::{
     client::{CONTAINER_RESTART_ADVICE, text},
-    fleet::PodView,
+    pod::PodView,
 };
 use serde_json::{Value, json};
 

@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 
 use mainstay_core::{
     limitations::{Limitation, limitations},
-    policy::{Condition, Policy, Rule, validate_network},
+    policy::{
+        Condition, Policy, Rule,
+        upgrade::image::{has_moving_tag, repository},
+        validate_network,
+    },
     signal::{Signal, Unit},
-    upgrade::image::{has_moving_tag, repository},
 };
 use mainstay_resources::{
     Duration, FailoverGroup, Network, NetworkSpec, NodeHealthPolicy, SigningIdentity, policy::Matching,

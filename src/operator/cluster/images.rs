@@ -4,7 +4,7 @@ use kube::{Client, api::Patch};
 use mainstay_core::{
     client::text,
     encoding::to_hex,
-    fleet::{PinnedImage, PinnedImages, PodView, respell_image},
+    pod::{PinnedImage, PinnedImages, PodView, respell_image},
 };
 use mainstay_resources::{ImageAction, PINNED_IMAGES, PULL_CONTAINER, TargetIdentity};
 use serde::Deserialize as _;

@@ -2,7 +2,7 @@
 
 use futures::AsyncReadExt;
 use kube::{Client, api::LogParams};
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 
 use super::{
     Failed, Verb,

@@ -1,7 +1,7 @@
 //! Pods as a watched kind.
 
 use k8s_openapi::api::core::v1::{ObjectReference, Pod};
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 
 use super::watch::Kind;
 

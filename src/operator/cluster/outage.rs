@@ -5,7 +5,7 @@ use k8s_openapi::{
     apimachinery::pkg::apis::meta::v1::Time,
 };
 use kube::{Api, Client};
-use mainstay_core::{fleet::Machine, signal::Server};
+use mainstay_core::{signal::Server, snapshot::Machine};
 
 use super::{Failed, call::find};
 

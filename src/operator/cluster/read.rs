@@ -12,12 +12,9 @@ use kube::{
     core::{PartialObjectMeta, Request},
 };
 use mainstay_core::{
-    fleet::{Owner, PodView},
-    plan::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, Place, PodFacts, PodPresent, Rotation, Services,
-        Stop, WorkloadFacts,
-    },
+    pod::{Owner, Place, PodView, Rotation, Services},
     signal::Server,
+    snapshot::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts},
 };
 
 use super::{

@@ -11,8 +11,7 @@ use kube::{
     core::{ObjectList, Request},
 };
 use mainstay_core::{
-    fleet::{PodView, readiness},
-    plan::{Place, Switch},
+    pod::{Place, PodView, Switch, readiness},
     signal::Server,
 };
 use mainstay_resources::IN_ROTATION;

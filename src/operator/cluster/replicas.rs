@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, Resource, api::ListParams, core::Request};
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 
 use super::{
     Failed,

@@ -1,7 +1,7 @@
 //! Changes the memory of a running pod, by its subresource `resize` (Kubernetes 1.33).
 
 use kube::{Client, api::Patch};
-use mainstay_core::fleet::{ContainerView, PodView};
+use mainstay_core::pod::{ContainerView, PodView};
 use mainstay_resources::Size;
 use serde_json::json;
 

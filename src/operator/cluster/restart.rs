@@ -9,7 +9,7 @@ use kube::{
     api::{DeleteParams, PostParams},
     core::{Status, params},
 };
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 use mainstay_resources::RestartMethod;
 
 use super::{Outcome, Verb, objects};

@@ -3,7 +3,10 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, Client, ResourceExt, api::ListParams};
-use mainstay_core::{fleet::PodView, plan::Switch, signal::Server};
+use mainstay_core::{
+    pod::{PodView, Switch},
+    signal::Server,
+};
 use mainstay_resources::{IN_ROTATION, ROTATED_AT, ROTATED_BY};
 use serde_json::json;
 

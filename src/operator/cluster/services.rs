@@ -7,10 +7,7 @@ use k8s_openapi::api::{
     discovery::v1::{Endpoint, EndpointSlice},
 };
 use kube::{Api, Client, api::ListParams};
-use mainstay_core::{
-    fleet::PodView,
-    plan::{ServiceFacts, Switch},
-};
+use mainstay_core::pod::{PodView, ServiceFacts, Switch};
 use mainstay_resources::{IN_ROTATION, SERVING};
 
 use super::{Failed, call::list};
@@ -102,7 +99,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::fake::{Answer, Fake};
-    use mainstay_core::fleet::Gate;
+    use mainstay_core::pod::Gate;
 
     fn pod() -> PodView {
         let labels = [("app", "full"), ("mainstay.dev/in-rotation", "false")];

@@ -1,7 +1,7 @@
 //! Moves the label by which a Service selects the upstream.
 
 use kube::Client;
-use mainstay_core::{fleet::PodView, signal::Server};
+use mainstay_core::{pod::PodView, signal::Server};
 use mainstay_resources::{SERVING, SERVING_SINCE, SERVING_UNTIL};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Reads the pod template of a `StatefulSet`.
 
 use kube::{Client, core::Request};
-use mainstay_core::fleet::{Owner, Template};
+use mainstay_core::{fleet::Template, pod::Owner};
 
 use super::{
     Failed, Outcome,

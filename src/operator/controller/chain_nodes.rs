@@ -6,10 +6,7 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
-use mainstay_core::{
-    fleet::{ChainPod, PodView},
-    policy::NetworkPlan,
-};
+use mainstay_core::{fleet::ChainPod, pod::PodView, policy::NetworkPlan};
 use mainstay_resources::Family;
 
 use super::context::Context;

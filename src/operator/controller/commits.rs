@@ -3,8 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{CommitRequest, GroupView, Key, KeyRequest, LIVENESS_EVERY, Observer, Votes},
-    policy::Policy,
+    fleet::{CommitRequest, KeyRequest, LIVENESS_EVERY, Observer, Votes},
+    policy::{Key, Policy},
+    snapshot::GroupView,
 };
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};

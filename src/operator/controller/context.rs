@@ -10,11 +10,13 @@ use std::{
 
 use mainstay_analysis::foresight::Foresight;
 use mainstay_core::{
-    fleet::{Fleet, PodView, PolicySnapshot},
-    outage::Outages,
+    fleet::Fleet,
+    incident::Outages,
     plan::{OwnFacts, Step},
+    pod::PodView,
     policy::Policy,
     signal::{Mono, Now, Server, Unknown},
+    snapshot::PolicySnapshot,
 };
 use mainstay_net::{
     Clock,

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mainstay_core::{health::HealthState, steps::Step};
+use mainstay_core::{health::HealthState, plan::Step};
 
 use super::context::Context;
 use crate::server;

@@ -7,9 +7,11 @@ use std::{
 
 use kube::Client;
 use mainstay_core::{
-    fleet::{Claim, Key, PodView, PolicySnapshot},
+    plan::steps::Right,
+    pod::PodView,
+    policy::{GrowStep, Key},
     signal::Mono,
-    steps::{Right, grow::GrowStep},
+    snapshot::{Claim, PolicySnapshot},
 };
 
 use super::context::Context;

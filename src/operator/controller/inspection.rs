@@ -7,11 +7,16 @@ use std::sync::Arc;
 use futures::future::join_all;
 use mainstay_core::{
     cause::{Cause, LogEnd, LoggedCause},
-    fleet::{Claim, Inspection, Key, Machine, PodView, PolicySnapshot, TargetKey, TargetSnapshot},
+    fleet::TargetKey,
     health::HealthState,
-    plan::{CronJobFacts, Step},
+    plan::{
+        Step,
+        steps::{Right, changed_at},
+    },
+    pod::PodView,
+    policy::Key,
     signal::{Mono, Now, kubernetes::is_own_failure},
-    steps::{Right, changed_at},
+    snapshot::{Claim, CronJobFacts, Inspection, Machine, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{NodeRemediation, Phase};
 

@@ -1,6 +1,6 @@
 //! Where and under which names Mainstay is installed.
 
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 
 use crate::cluster::StopRef;
 

@@ -9,8 +9,8 @@ use std::{
 
 use kube::ResourceExt;
 use mainstay_core::{
-    fleet::{Key, Touched, Wanted, assign_replicas},
-    policy::{NetworkPlan, Policy, validate_network},
+    fleet::{Touched, Wanted, assign_replicas},
+    policy::{Key, NetworkPlan, Policy, validate_network},
     signal::{Mono, Poll, Signal, Upgrade},
 };
 use mainstay_net::Client;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use mainstay_core::steps::Right;
+use mainstay_core::plan::steps::Right;
 
 /// How Mainstay was started.
 #[derive(Clone, Debug)]

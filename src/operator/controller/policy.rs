@@ -3,13 +3,13 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_core::{
-    fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
     plan::{
-        self, Blocked, Decision, Guard, Hours, Live, Outlook, PeerView, PodFacts, Proposal, Refusal, Step, propose,
+        self, Decision, DecisionContext, Guard, Hours, Outlook, Proposal, Refusal, Step, propose,
+        steps::{About, acted_at},
     },
-    remediation::entry::{About, entry},
+    remediation::entry::entry,
     signal::{Mono, Now, Server},
-    steps::acted_at,
+    snapshot::{Blocked, Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase};
 

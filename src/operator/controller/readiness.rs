@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, MutexGuard, PoisonError},
 };
 
-use mainstay_core::fleet::PodView;
+use mainstay_core::pod::PodView;
 use mainstay_resources::reported::{EventAction, EventReason};
 
 use super::{context::Context, report};

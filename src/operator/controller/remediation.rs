@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::PolicySnapshot,
-    plan::{Step, Switch, ledger},
+    plan::{Step, ledger},
+    pod::Switch,
     remediation::{self, Effect, End, Event, Executor, LANDS_WITHIN, LockOutcome, Observation, Order},
     signal::Server,
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationRef};
 

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::{Key, PodView},
-    plan::{Place, PodFacts, Step, Stop},
+    plan::Step,
+    pod::{Place, PodView},
+    policy::Key,
     remediation::Observation,
+    snapshot::{PodFacts, Stop},
 };
 use mainstay_resources::TargetIdentity;
 use mainstay_resources::reported::EventReason;

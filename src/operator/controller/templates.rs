@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::{
-    fleet::{Key, PolicySnapshot, TEMPLATES_EVERY},
-    signal::Mono,
-};
+use mainstay_core::{fleet::TEMPLATES_EVERY, policy::Key, signal::Mono, snapshot::PolicySnapshot};
 
 use super::context::Context;
 use crate::cluster;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs};
 
-use mainstay_core::steps::Right;
+use mainstay_core::plan::steps::Right;
 use mainstay_test_support::{
     chart::{NAMESPACE, manifests, profiles, repair_values, template},
     repository,

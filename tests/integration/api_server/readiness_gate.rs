@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use kube::Client;
-use mainstay_core::{plan::Switch, signal::Server};
+use mainstay_core::{pod::Switch, signal::Server};
 use mainstay_operator::cluster::{self, RotationOrder};
 use mainstay_test_support::requests::{MERGE, create, get, send, wait_for_object, wait_for_rejection};
 use serde_json::{Value, json};

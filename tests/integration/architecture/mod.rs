@@ -6,6 +6,7 @@ mod planted;
 mod reader;
 mod rules;
 mod source;
+mod stages;
 
 use source::Source;
 
@@ -13,8 +14,15 @@ use source::Source;
 #[test]
 fn source_keeps_the_rules_of_purity_and_api_access() {
     let source = Source::read();
-    let rules =
-        [rules::stale_places, rules::impurities, rules::kinds, rules::reads, rules::writes, rules::clients];
+    let rules = [
+        rules::stale_places,
+        rules::impurities,
+        rules::kinds,
+        rules::reads,
+        rules::writes,
+        rules::clients,
+        stages::imports,
+    ];
     let violations = rules.map(|rule| rule(&source)).concat();
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }

@@ -4,13 +4,15 @@ use std::sync::LazyLock;
 
 use mainstay_core::{
     plan::{
-        Approval, Guard, PodFacts, PodPresent, Rotation, Spending, Step,
+        Approval, Guard, Spending, Step,
         ledger::{self, Ask, Claim},
+        steps::Verification,
     },
+    pod::Rotation,
     policy::Policy,
     remediation::{Entry, Observation, Order, Outcome, Progress},
     signal::Server,
-    steps::Verification,
+    snapshot::{PodFacts, PodPresent},
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 

@@ -5,12 +5,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use fastrand::Rng;
 use mainstay_core::{
-    fleet::{Owner, PodView},
-    plan::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Rotation, Stop,
-        WorkloadFacts,
-    },
+    pod::{Owner, PodView, Rotation},
     signal::{Mono, Now, PeerObservation, Poll, Server, Signal, Unknown, Value, Wall},
+    snapshot::{
+        CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts,
+    },
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 

@@ -6,17 +6,18 @@ mod effects;
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::{
-    fleet::{DecisionContext, Fleet, Key, PolicySnapshot, TargetKey, TargetSnapshot},
+    fleet::{Fleet, TargetKey},
     health::HealthState,
-    outage::{Handling, Outages, Urgency},
+    incident::{Handling, Outages, Urgency},
     plan::{
-        Decision, Facts, Guard, GuardResult, Hours, Live, OwnFacts, Step, all,
+        Decision, DecisionContext, Facts, Guard, GuardResult, Hours, OwnFacts, Step, all,
         ledger::{self, Claim},
         next_steps, propose,
     },
-    policy::{BudgetLimit, NetworkPlan, Policy},
+    policy::{BudgetLimit, Key, NetworkPlan, Policy},
     remediation::{Effect, End, Event, Executor, Order, Outcome},
     signal::{Mono, Server},
+    snapshot::{Live, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef, policy::Mode};
 

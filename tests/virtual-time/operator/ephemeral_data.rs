@@ -1,9 +1,6 @@
 //! Pods whose data are on an `emptyDir`. The suite `ephemeral-data` has a real kubelet for the restart of a container.
 
-use mainstay_core::{
-    plan::{Guard, guards_of},
-    steps::Step,
-};
+use mainstay_core::plan::{Guard, Step, guards_of};
 use mainstay_test_support::fleet::{NAMESPACE, NETWORK, stateful_set};
 use serde_json::{Value, json};
 use tokio::time::sleep;

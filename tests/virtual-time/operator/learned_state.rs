@@ -1,7 +1,7 @@
 //! What is learned, across a restart of the operator.
 
 use mainstay_analysis::foresight::Foresight;
-use mainstay_core::fleet::Key;
+use mainstay_core::policy::Key;
 use mainstay_demo::virtual_time::{Replica, options};
 use mainstay_operator::{config::Config, controller::Options};
 use mainstay_test_support::{

@@ -3,10 +3,11 @@ use serde_json::json;
 use super::*;
 use crate::{
     fleet::{
-        Owner, TargetKey,
+        TargetKey,
         testing::{network, pod, policy},
     },
     plan::{Guard, Hours, OwnFacts, Step, all},
+    pod::Owner,
     signal::{Poll, Wall},
 };
 
@@ -89,7 +90,7 @@ fn at_fault(fleet: &Fleet, journal: &[Arc<NodeRemediation>]) -> Vec<&'static str
         let snapshot = fleet.snapshot_with_journal(&key(name), journal, at(END)).unwrap();
         let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
         let ledger = mainstay_resources::NetworkLedgerSpec::default();
-        let round = crate::fleet::DecisionContext::new(&snapshot, "us", ledger, Hours::default(), own, at(END));
+        let round = crate::plan::DecisionContext::new(&snapshot, "us", ledger, Hours::default(), own, at(END));
         let results = all(&round.facts(&snapshot.targets[0], &snapshot.targets[0].live), Step::Restart);
         let matters = [Guard::Conflict, Guard::Dependency, Guard::Evidence];
         results.iter().all(|result| result.held.is_none() || !matters.contains(&result.guard))

@@ -6,8 +6,8 @@ use mainstay_resources::{Family, policy::Role};
 
 use super::{KEPT, KeyRecord, LONGEST_BLOCK, NewestCommit, Signatures};
 use crate::{
-    fleet::{Fleet, Key, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
-    policy::Policy,
+    fleet::{Fleet, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
+    policy::{Key, Policy},
     signal::Mono,
 };
 

@@ -8,9 +8,9 @@ use crate::{
         testing::{network, pod, policy},
     },
     health::HealthState,
-    plan::TargetFacts,
     remediation::Observation,
     signal::{Reported, Server, metrics::ATTESTATIONS},
+    snapshot::TargetFacts,
 };
 
 /// One policy of validators, polled every 10 s.

@@ -2,16 +2,15 @@
 
 use mainstay_resources::policy::Mode;
 
-use super::Blocked;
 use crate::{
     plan::{
-        Dependency, Facts, Hours, NodeFacts, PodFacts, Step, Stop, WorkloadFacts,
+        Facts, Hours, Step,
         facts::GROWTH,
         ledger::{self, budget::Reached},
     },
     policy::required_healthy,
     signal::{Mono, Server, Signal},
-    steps::Plan,
+    snapshot::{Blocked, Dependency, NodeFacts, Plan, PodFacts, Stop, WorkloadFacts},
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.

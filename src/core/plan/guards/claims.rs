@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec};
 
-use super::Blocked;
 use crate::{
-    plan::{Facts, TargetFacts, ledger::ownership},
+    plan::{Facts, ledger::ownership},
     policy::Policy,
+    snapshot::{Blocked, TargetFacts},
 };
 
 impl Facts<'_> {

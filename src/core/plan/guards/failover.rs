@@ -1,46 +1,11 @@
 //! The guards of a failover: whether another signer would help, and whether another may sign.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Blocked, checks};
+use super::checks;
 use crate::{
-    plan::{Facts, NodeFacts, PodFacts},
+    plan::Facts,
     signal::Signal,
+    snapshot::{Blocked, GroupFacts, NodeFacts, PodFacts},
 };
-
-/// The `FailoverGroup` of the policy, with the signing record of its identity.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum GroupFacts {
-    /// Not read: the cache has only pods, and few policies have a group.
-    #[default]
-    Unread,
-    Absent,
-    /// Mainstay may not read it.
-    Forbidden,
-    /// Group, identity and network do not belong together; says how.
-    Foreign(String),
-    /// The identity has no signing record yet.
-    NoRecord,
-    /// The signing record cannot be read; says why.
-    Unreadable(String),
-    /// Signing is locked out; says why.
-    Shut(String),
-    /// A handover is in progress or ordered; says which.
-    Moving(String),
-    /// This other member is the active signer.
-    NotHolder(String),
-    NoStandby,
-    /// The target is the active signer, and another member could take over.
-    #[serde(rename_all = "camelCase")]
-    Ready {
-        identity: String,
-        /// The signing term of the target.
-        epoch: i64,
-        /// Whether a failover needs no operator.
-        automatic: bool,
-    },
-}
 
 /// A pod that terminates normally ends its signing term itself; on a lost Kubernetes node it never terminates. The cache has
 /// no nodes, so that only a live read decides.

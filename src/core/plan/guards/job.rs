@@ -2,8 +2,10 @@
 
 use mainstay_resources::policy::Role;
 
-use super::Blocked;
-use crate::plan::{CronJobFacts, Facts};
+use crate::{
+    plan::Facts,
+    snapshot::{Blocked, CronJobFacts},
+};
 
 /// The target does not sign, and the `CronJob` exists, is suspended and may be run. A manual request may name another one
 /// than the policy does.

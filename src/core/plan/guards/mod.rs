@@ -15,7 +15,7 @@ pub(crate) mod trial;
 use serde::{Deserialize, Serialize};
 
 use super::{Facts, Step, escalation};
-use crate::signal::Mono;
+use crate::snapshot::Blocked;
 
 pub type Check = fn(&Facts<'_>) -> Option<Blocked>;
 type UsualCheck = fn(&Facts<'_>, Step) -> Option<Blocked>;
@@ -159,26 +159,6 @@ pub struct GuardResult {
     pub guard: Guard,
     /// Why the guard blocks the step; `None` if it does not.
     pub held: Option<Blocked>,
-}
-
-/// Why a guard blocks a step.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Blocked {
-    pub why: String,
-    pub until: Option<Mono>,
-}
-
-// The functions of the guards return these as their result.
-#[expect(clippy::unnecessary_wraps)]
-impl Blocked {
-    pub(crate) fn because(why: impl Into<String>) -> Option<Self> {
-        Some(Self { why: why.into(), until: None })
-    }
-
-    pub(crate) fn until(at: Mono, why: impl Into<String>) -> Option<Self> {
-        Some(Self { why: why.into(), until: Some(at) })
-    }
 }
 
 /// Evaluates every guard of a step: with the facts of the cache for a proposal, and with live ones right before the act.

@@ -1,10 +1,11 @@
 //! Overload looks like a hang, and each pod that leaves its Services or restarts adds to the load of the rest. The pod that
 //! left first shows which it is: an overloaded one recovers at once.
 
-use super::Blocked;
 use crate::{
     health::HealthState,
-    plan::{Facts, Place, escalation::current_record, ledger},
+    plan::{Facts, escalation::current_record, ledger},
+    pod::Place,
+    snapshot::Blocked,
 };
 
 /// A node that fails most requests for another reason rarely answers well for this long (milliseconds).

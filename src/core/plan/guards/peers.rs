@@ -1,31 +1,11 @@
 //! Observations of the other Mainstay replicas. Each has its own network path to every target: one that answers them but not
 //! this replica is not unhealthy.
 
-use serde::{Deserialize, Serialize};
-
-use super::Blocked;
-use crate::{plan::Facts, signal::PeerObservation};
-
-/// What the other replicas report about a target.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum PeerView {
-    /// Not asked: only a target that does not answer needs it, and the cache has only pods.
-    #[default]
-    Unread,
-    Unfound(String),
-    /// The report of each ready replica; empty if there is no other.
-    Asked(Vec<PeerReport>),
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PeerReport {
-    pub replica: String,
-    /// Its observation, or why there is none.
-    #[serde(rename = "told")]
-    pub reported: Result<PeerObservation, String>,
-}
+use crate::{
+    plan::Facts,
+    signal::PeerObservation,
+    snapshot::{Blocked, PeerReport, PeerView},
+};
 
 /// Before a step on a target that does not answer, another replica must confirm that. A single replica has no peer to ask.
 /// Re-routing needs it too: a leader that is cut off from half of a fleet would otherwise take all of that half out of its

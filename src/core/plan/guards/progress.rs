@@ -1,6 +1,9 @@
 //! The guards that keep a restart from discarding the work of a node.
 
-use crate::plan::{Blocked, Facts, Pace, SyncFacts};
+use crate::{
+    plan::Facts,
+    snapshot::{Blocked, Pace, SyncFacts},
+};
 
 /// A heavy block may take this many times `progress.within`: the migration of an upgrade took large nodes an hour (Kava
 /// issue 1593), and starts over after a restart.

@@ -4,28 +4,14 @@
 //! condition, so that a crash, another leader or a new pod needs no special rule. The return is a remediation of its own,
 //! because it needs the same live reads and locks.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Blocked, checks, overload};
+use super::{checks, overload};
 use crate::{
     health::HealthState,
-    plan::{
-        Facts, Place, PodFacts, PodPresent, Rotation, ServiceFacts, Services, Step, escalation::current_record,
-        ledger,
-    },
+    plan::{Facts, Step, escalation::current_record, ledger},
+    pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::{Mono, Signal},
+    snapshot::{Blocked, PodFacts, PodPresent},
 };
-
-/// What decides whether a pod serves.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Switch {
-    /// The label by which Services select. Without it, a pod keeps serving: it fails open.
-    #[default]
-    Label,
-    /// A readiness gate: a pod that is out of rotation is not ready for any Service. It fails closed.
-    Gate,
-}
 
 /// How long the endpoints may take to follow a change (milliseconds): usually a second or two, longer under load.
 pub const ENDPOINTS: u64 = 30_000;

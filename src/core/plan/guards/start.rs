@@ -1,11 +1,10 @@
 //! The guards that let a node start. A download, a migration or a replay of blocks begins again after a restart.
 
-use super::Blocked;
-use crate::signal::words::span;
 use crate::{
     health::Finding,
-    plan::{Facts, PodFacts, Start},
-    signal::Signal,
+    plan::Facts,
+    signal::{Signal, words::span},
+    snapshot::{Blocked, PodFacts, Start},
 };
 
 pub(crate) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {

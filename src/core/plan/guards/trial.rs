@@ -2,10 +2,11 @@
 //!
 //! Such a restart costs no capacity. It is a trial: one at a time, and no further one unless the last has helped.
 
-use super::{Blocked, checks};
+use super::checks;
 use crate::{
-    plan::{Facts, Pace, ledger},
+    plan::{Facts, ledger},
     signal::Signal,
+    snapshot::{Blocked, Pace},
 };
 
 pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {

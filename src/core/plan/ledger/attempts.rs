@@ -4,10 +4,12 @@ use mainstay_resources::SlotRecord;
 
 use super::LONGEST;
 use crate::{
-    plan::Step,
+    plan::{
+        Step,
+        steps::{Class, StepLimits},
+    },
     policy::{Escalation, RerouteStep},
     signal::Server,
-    steps::{Class, StepLimits},
 };
 
 /// Begins a new incident, in which every step may be tried again. Attempt numbers keep rising.

@@ -10,33 +10,31 @@ mod concurrency_locks;
 pub mod ownership;
 mod prune;
 
+use budget::{Spending, stands_for};
 use mainstay_resources::{ActionRecord, LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef, SlotRecord};
-
-use crate::{
-    policy::{BudgetLimit, Policy, RerouteStep},
-    signal::Server,
-    steps::Class,
-};
+use prune::{MOST_ACTIONS, MOST_SLOTS, forget};
 
 use super::{Guard, Step};
+use crate::{
+    plan::steps::Class,
+    policy::{BudgetLimit, Policy, RerouteStep},
+    signal::Server,
+};
+
 pub use attempts::{Tries, attempts, begin_incident, in_this_incident, rerouted_enough};
 pub use budget::inherit_actions;
 pub use clamp_times::settled;
+
+pub use crate::policy::LONGEST;
+
 pub use concurrency_locks::{
     doubtful, expected, holds_its_slot, limits_others, lock_refused, resize_refused, resync_refused,
     rotation_refused, slot_is_locked,
-};
-use {
-    budget::{Spending, stands_for},
-    prune::{MOST_ACTIONS, MOST_SLOTS, forget},
 };
 
 /// The most Services that a concurrency lock names, as in the schema.
 const MOST_SERVICES: usize = 16;
 pub(super) const HOUR: u64 = 3_600_000;
-/// The longest budget window, and the longest that an incident or a cooldown lasts without a step (milliseconds). Older
-/// records limit nothing.
-pub const LONGEST: u64 = 168 * HOUR;
 
 /// What a remediation takes from the ledger.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@ use super::{
     Ask, HOUR, LONGEST,
     attempts::{attempts, last_step_at},
 };
-use crate::{signal::Server, steps::Step};
+use crate::{plan::Step, signal::Server};
 
 /// The largest ledger as JSON (bytes): 64 KiB, less what the metadata of the object needs.
 const MOST_BYTES: usize = 60 * 1024;

@@ -2,7 +2,8 @@
 
 use super::and;
 use crate::{
-    plan::{Decision, Guard, Place, ServiceFacts, Services, Step, testing::*},
+    plan::{Decision, Guard, Step, testing::*},
+    pod::{Place, ServiceFacts, Services},
     signal::Signal,
 };
 

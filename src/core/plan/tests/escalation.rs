@@ -1,8 +1,9 @@
 //! Which step is next, how long cooldowns last, and when an incident ends.
 
 use crate::{
-    plan::{Decision, Guard, Step, Stop, testing::*},
+    plan::{Decision, Guard, Step, testing::*},
     signal::Mono,
+    snapshot::Stop,
 };
 
 #[test]

@@ -5,16 +5,18 @@ use mainstay_resources::{SeatStep, policy::Severity};
 use super::{and, ask, step_of};
 use crate::{
     plan::{
-        Decision,
-        GroupFacts::{
-            self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
-        },
-        Guard, NodeFacts, Step, WorkloadFacts,
+        Decision, Guard, Step,
         ledger::{self, Ask, Claim},
         record::{Record, Replay},
         testing::*,
     },
     signal::{Server, Signal},
+    snapshot::{
+        GroupFacts::{
+            self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
+        },
+        NodeFacts, WorkloadFacts,
+    },
 };
 
 fn ready() -> GroupFacts {

@@ -7,9 +7,10 @@ use mainstay_resources::{
 
 use crate::{
     health::HealthState,
-    plan::{Decision, Guard, NodeFacts, PodFacts, Step, Stop, WorkloadFacts, all, testing::*},
+    plan::{Decision, Guard, Step, all, testing::*},
     policy::required_healthy,
     signal::Mono,
+    snapshot::{NodeFacts, PodFacts, Stop, WorkloadFacts},
 };
 
 #[test]

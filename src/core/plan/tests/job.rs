@@ -5,12 +5,12 @@ use mainstay_resources::{SeatStep, policy::Severity};
 use super::{and, ask, step_of};
 use crate::{
     plan::{
-        CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
         Guard, Step,
         ledger::{self, Ask, Claim},
         testing::*,
     },
     signal::{Server, Signal},
+    snapshot::CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
 };
 
 #[test]

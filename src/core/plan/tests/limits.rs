@@ -4,12 +4,13 @@ use mainstay_resources::policy::Role;
 
 use crate::{
     plan::{
-        Decision, Guard, Hours, JoinedFacts, Step,
+        Decision, Guard, Hours, Step,
         ledger::{self, Ask, budget::stands_for},
         testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, ago, facts, remediation, server_ago},
     },
     policy::{BudgetLimit, StormLimit},
     signal::{Mono, Server},
+    snapshot::JoinedFacts,
 };
 
 /// An action on another slot.

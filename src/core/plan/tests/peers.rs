@@ -2,11 +2,13 @@
 
 use crate::{
     plan::{
-        Decision, Guard, PeerReport, PeerView, Place, Rotation, ServiceFacts, Services, Step, guards_of,
+        Decision, Guard, Step, guards_of,
         record::{Record, Replay},
         testing::*,
     },
+    pod::{Place, Rotation, ServiceFacts, Services},
     signal::{PeerObservation, Signal},
+    snapshot::{PeerReport, PeerView},
 };
 
 const REACHES: Result<PeerObservation, &str> = Ok(PeerObservation::Reaches { age: 500 });

@@ -1,6 +1,9 @@
 //! A first sync takes days, and its head stays at genesis until the end.
 
-use crate::plan::{Guard, SyncFacts, testing::*};
+use crate::{
+    plan::{Guard, testing::*},
+    snapshot::SyncFacts,
+};
 
 /// The head has been at genesis for two days; `moved` is the time since the last progress of the sync.
 fn first_sync(moved: u64) -> Given {
@@ -40,6 +43,6 @@ fn a_first_sync_that_reports_no_progress_needs_an_operator() {
 
 #[test]
 fn heavy_block_delays_the_restart() {
-    let heavy = facts().with(|given| given.target.pace = Some(crate::plan::Pace::HeavyBlock));
+    let heavy = facts().with(|given| given.target.pace = Some(crate::snapshot::Pace::HeavyBlock));
     heavy.is_held_by(Guard::HeavyBlock);
 }

@@ -8,10 +8,11 @@ use proptest::prelude::*;
 
 use crate::{
     plan::{
-        Decision, Facts, Place, RecordedEvidence, Rotation, ServiceFacts, Services, Step, Switch, propose,
+        Decision, Facts, RecordedEvidence, Step, propose,
         record::{Record, Replay, narrowed},
         testing::{Given, HOUR, MINUTE, SECOND, SLOT, facts, server_ago},
     },
+    pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::Signal,
 };
 
@@ -59,7 +60,7 @@ fn a_replay_names_what_differs() {
     assert!(differs(|record| record.policy.escalation.restart = None).contains("would be page"));
     assert!(differs(|record| record.target.health.findings.clear()).contains("no step"));
     let then = |record: &mut Record| {
-        record.guards[0].held = crate::plan::Blocked { why: "x".into(), until: None }.into();
+        record.guards[0].held = crate::snapshot::Blocked { why: "x".into(), until: None }.into();
     };
     assert!(differs(then).contains("guard EmergencyStop has changed"));
 }
@@ -95,11 +96,15 @@ fn a_warning_that_blocks_a_restart_is_not_cut() {
 #[test]
 fn a_record_that_is_too_long_stays_empty() {
     let crowded = facts().with(|given| {
-        given.joined =
-            vec![
-                crate::plan::JoinedFacts { network: "x".repeat(200), known: true, moves: true, healing: false };
-                100
-            ];
+        given.joined = vec![
+            crate::snapshot::JoinedFacts {
+                network: "x".repeat(200),
+                known: true,
+                moves: true,
+                healing: false
+            };
+            100
+        ];
     });
     let Decision::Proposed(proposal) = crowded.decide() else { panic!("a restart is due") };
     assert_eq!(proposal.record, "");

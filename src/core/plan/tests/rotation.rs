@@ -9,10 +9,11 @@ use super::step_of;
 use crate::{
     health::HealthState,
     plan::{
-        Decision, Guard, Place, Rotation, ServiceFacts, Services, Step, Switch, all,
+        Decision, Guard, Step, all,
         ledger::{self, Ask},
         testing::{Given, HOUR, MINUTE, SECOND, SERVER, SLOT, US, facts, remediation},
     },
+    pod::{Place, Rotation, ServiceFacts, Services, Switch},
     policy::RerouteStep,
     signal::Server,
 };
@@ -274,7 +275,7 @@ fn only_re_routings_that_were_done_count() {
 #[test]
 fn disagreeing_endpoints_name_their_service() {
     let rotation = serving().as_facts().live.pod.clone();
-    let crate::plan::PodFacts::Present(pod) = rotation else { panic!("a pod") };
+    let crate::snapshot::PodFacts::Present(pod) = rotation else { panic!("a pod") };
     assert_eq!(pod.rotation.disagrees(Step::Reroute).map(|service| service.name.as_str()), Some("rpc"));
     assert_eq!(pod.rotation.disagrees(Step::Rejoin), None);
 }

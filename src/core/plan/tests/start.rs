@@ -1,8 +1,9 @@
 //! Pods that have not finished their start.
 
 use crate::{
-    plan::{Guard, Start, Step, testing::*},
+    plan::{Guard, Step, testing::*},
     signal::Signal,
+    snapshot::Start,
 };
 
 fn silent(start: Start) -> Given {

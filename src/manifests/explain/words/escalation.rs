@@ -1,8 +1,8 @@
 //! Explains the escalation of a policy.
 
 use mainstay_core::{
+    plan::Step,
     policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep, preset},
-    steps::Step,
 };
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,

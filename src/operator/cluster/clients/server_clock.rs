@@ -100,9 +100,10 @@ mod tests {
     use super::*;
     use crate::cluster::ages::Ages;
     use mainstay_core::{
-        plan::{Approval, PodFacts, Step},
+        plan::{Approval, Step},
         remediation::{Effect, End, Event, Executor, Observation, Order, State},
         signal::Wall,
+        snapshot::PodFacts,
     };
     use mainstay_resources::Phase;
 

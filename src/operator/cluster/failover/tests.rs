@@ -1,4 +1,6 @@
-use mainstay_core::plan::GroupFacts::{Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready};
+use mainstay_core::snapshot::GroupFacts::{
+    Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready,
+};
 use mainstay_resources::{Duration, SigningIdentityStatus};
 use mainstay_signing::{Activation, Boot, Epoch, Height, Holder, Pod, Shut};
 use serde_json::{Value, json};

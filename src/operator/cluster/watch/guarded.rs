@@ -113,7 +113,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use mainstay_core::fleet::PodView;
+    use mainstay_core::pod::PodView;
     use mainstay_resources::Network;
 
     fn decoded<K: Kind>(items: &Value) -> Vec<Guarded<K>> {

@@ -23,7 +23,7 @@ pub use store::{Changes, Store};
 
 use super::clients::CacheAge;
 
-pub use mainstay_core::fleet::Key;
+pub use mainstay_core::policy::Key;
 
 /// A kind that can be watched.
 pub trait Kind: DeserializeOwned + Send + Sync + 'static {

@@ -365,7 +365,7 @@ async fn several_namespaces_share_one_store() {
         counters: Arc::new(()),
     };
     let scope = Scope::Namespaces(vec!["b".into(), "a".into(), "b".into()]);
-    let (store, run) = watch::<mainstay_core::fleet::PodView>(&env, &scope);
+    let (store, run) = watch::<mainstay_core::pod::PodView>(&env, &scope);
     let task = tokio::spawn(run);
     tokio::time::sleep(Duration::from_millis(10)).await;
     let mut paths: Vec<_> = fake.requests().iter().map(|request| request.uri.path().to_owned()).collect();

@@ -18,8 +18,8 @@ use mainstay_analysis::{
     signal_history::{FINE, SignalHistory},
 };
 use mainstay_core::{
-    plan::Stop,
     signal::{Mono, Now, Signal, Wall},
+    snapshot::Stop,
 };
 use mainstay_net::ServeError;
 use tokio_util::sync::CancellationToken;

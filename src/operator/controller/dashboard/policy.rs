@@ -3,12 +3,15 @@
 use std::cmp::Reverse;
 
 use mainstay_core::{
-    fleet::{Fleet, Key, Watched},
+    fleet::{Fleet, Watched},
     health::HealthState,
-    plan::Place,
+    plan::{Readiness, steps::Right},
+    pod::Place,
+    policy::{
+        Key,
+        upgrade::{Activation, Scheduled},
+    },
     signal::{Now, Reading, Signal, Value},
-    steps::Right,
-    upgrade::{Activation, Readiness, Scheduled},
 };
 use mainstay_resources::policy::Matching;
 

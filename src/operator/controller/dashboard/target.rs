@@ -5,8 +5,8 @@ use mainstay_analysis::{
     signal_history::{SignalHistory, Window},
 };
 use mainstay_core::{
-    fleet::{Key, Watched},
-    policy::{Condition, Rule, words},
+    fleet::Watched,
+    policy::{Condition, Key, Rule, words},
     signal::{Now, Reading, SIGNALS, Signal, Unknown, Value},
 };
 use mainstay_resources::policy::Severity;

@@ -8,8 +8,8 @@ use std::{
 use kube::ResourceExt;
 use mainstay_core::{
     encoding::hex,
-    fleet::{ChainPod, Fleet, Key},
-    policy::NetworkPlan,
+    fleet::{ChainPod, Fleet},
+    policy::{Key, NetworkPlan},
 };
 use mainstay_resources::{FailoverGroup, Family};
 use mainstay_signing::split;

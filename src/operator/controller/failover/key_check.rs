@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use mainstay_core::{encoding::hex, fleet::PodView, policy::NetworkPlan, signal::Mono};
+use mainstay_core::{encoding::hex, pod::PodView, policy::NetworkPlan, signal::Mono};
 use mainstay_resources::{FailoverGroup, Family};
 use mainstay_signing::{
     Height, Record, Term,

@@ -8,12 +8,7 @@ use std::{
 
 use futures::{StreamExt, stream};
 use kube::Resource;
-use mainstay_core::{
-    encoding::to_hex,
-    fleet::{ChainPod, PodView},
-    policy::NetworkPlan,
-    signal::Mono,
-};
+use mainstay_core::{encoding::to_hex, fleet::ChainPod, pod::PodView, policy::NetworkPlan, signal::Mono};
 use mainstay_resources::reported::{ConditionType, EventAction, EventReason};
 use mainstay_resources::{FailoverGroup, Family, policy::Role};
 use mainstay_signing::{

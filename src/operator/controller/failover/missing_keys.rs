@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use mainstay_core::{fleet::PodView, signal::Mono};
+use mainstay_core::{pod::PodView, signal::Mono};
 use mainstay_net::Deadline;
 
 use super::observe::Observation;

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use mainstay_core::{fleet::PodView, signal::Server};
+use mainstay_core::{pod::PodView, signal::Server};
 use mainstay_resources::{
     FailoverGroup, FailoverGroupSpec, Handover, OrderOutcome, SigningIdentity, SigningOrderStatus, Standby,
 };

@@ -1,16 +1,15 @@
 //! The check before each action: live state, guards and approvals.
 
 use mainstay_core::{
-    fleet::{DecisionContext, PolicySnapshot, TargetSnapshot},
     plan::{
-        self, Approval, Asked, Facts, Guard, GuardResult, Hours, Live, PeerView, PodFacts, Step, all, ledger,
-        ownership,
+        self, Approval, Asked, DecisionContext, Facts, Guard, GuardResult, Hours, Step, all, ledger, ownership,
     },
     policy::Policy,
     remediation::{
         Event,
         entry::{late, unlawful},
     },
+    snapshot::{Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase};
 
@@ -31,7 +30,7 @@ impl RunningRemediation<'_> {
         }
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
-        let protected = |pod: &mainstay_core::fleet::PodView| ctx.installation.is_protected(pod);
+        let protected = |pod: &mainstay_core::pod::PodView| ctx.installation.is_protected(pod);
         // Always asked: only the snapshot below shows whether the target is silent.
         let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
             Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await

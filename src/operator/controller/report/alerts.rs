@@ -11,9 +11,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::incidents::Account;
 use mainstay_core::{
-    fleet::PolicySnapshot,
     health::HealthState,
     signal::{Now, Wall},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::reported::{AlertLabel, Cause, ConditionType, RemediationReason};
 use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase};

@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_analysis::incidents::{Account, PolicyOutages, Progress};
 use mainstay_core::{
-    fleet::Key,
-    outage::Handling,
+    incident::Handling,
     plan::{Outlook, RecordedEvidence, Step},
+    policy::Key,
 };
 use mainstay_resources::{FailoverGroup, IncidentStatus, NodeRemediation, PagedIncident};
 
@@ -16,7 +16,7 @@ use crate::controller::context::Context;
 /// The incidents of one policy in one reconcile.
 pub(super) struct Incidents<'a> {
     outages: PolicyOutages<'a>,
-    handling: &'a BTreeMap<&'a str, Handling<'a>>,
+    handling: &'a BTreeMap<&'a str, Handling>,
     /// By replica, for those with an outage.
     decided: BTreeMap<&'a str, &'a Decided<'a>>,
     open_steps: BTreeMap<&'a str, &'a NodeRemediation>,
@@ -26,7 +26,7 @@ pub(super) struct Incidents<'a> {
 impl<'a> Incidents<'a> {
     pub fn new(
         outages: PolicyOutages<'a>,
-        handling: &'a BTreeMap<&'a str, Handling<'a>>,
+        handling: &'a BTreeMap<&'a str, Handling>,
         decided: &'a [Decided<'a>],
         journal: &'a [Arc<NodeRemediation>],
     ) -> Self {

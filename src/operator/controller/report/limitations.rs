@@ -1,11 +1,12 @@
 //! The condition `Limited`: what a policy could not do if a pod failed now.
 
 use mainstay_core::{
-    fleet::{DecisionContext, Key, PolicySnapshot},
     limitations::{Cluster, limitations},
-    plan::{Hours, Place, Services},
+    plan::{DecisionContext, Hours, steps::Right},
+    pod::{Place, Services},
+    policy::Key,
     signal::Now,
-    steps::Right,
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
     NetworkLedgerSpec,

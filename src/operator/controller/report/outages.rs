@@ -10,12 +10,15 @@ use std::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages};
 use mainstay_core::{
-    fleet::{Key, PolicySnapshot},
     health::HealthState,
-    outage::{self, Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
-    plan::{Decision, Guard, Pace, Step, SyncFacts},
+    incident::{self, Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
+    plan::{
+        Decision, Guard, Step,
+        steps::{acted_at, standby},
+    },
+    policy::Key,
     signal::{Mono, Now, Server},
-    steps::{acted_at, standby},
+    snapshot::{Pace, PolicySnapshot, SyncFacts},
 };
 use mainstay_resources::{
     IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Phase,
@@ -220,7 +223,7 @@ fn handling<'a>(
     journal: &'a [Arc<NodeRemediation>],
     is_down: impl Fn(&str) -> bool,
     now: Now,
-) -> BTreeMap<&'a str, Handling<'a>> {
+) -> BTreeMap<&'a str, Handling> {
     let mut handling = BTreeMap::new();
     for Decided { target, decision, .. } in decided {
         match decision {
@@ -230,7 +233,10 @@ fn handling<'a>(
                 handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
             }
             Decision::Nothing => None,
-            Decision::Refused(refusal) => handling.insert(target.facts.slot.as_str(), Handling::Blocked(refusal)),
+            Decision::Refused(refusal) => handling.insert(
+                target.facts.slot.as_str(),
+                Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
+            ),
         };
     }
     for entry in journal.iter().filter(|entry| is_down(&entry.spec.target.slot)) {
@@ -258,7 +264,7 @@ fn handling<'a>(
                     && target.pod.has_started_since(entry)
                     && target.facts.pace == Some(Pace::InStepWithoutSigning)
             });
-            let patience = if is_idle { outage::patience(snapshot.policy.role) } else { patience };
+            let patience = if is_idle { incident::patience(snapshot.policy.role) } else { patience };
             let patience =
                 if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
             let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
@@ -268,7 +274,8 @@ fn handling<'a>(
             );
         } else if has_just_failed(entry, now)
             && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
-            && matches!(next, Handling::Blocked(refusal) if refusal.guard == Guard::MaxConcurrent || step == Step::Resync)
+            && matches!(next, Handling::Blocked(_))
+            && (step == Step::Resync || awaits_lock(decided, &entry.spec.target.slot))
         {
             *next = Handling::Repairing;
         }
@@ -333,4 +340,11 @@ fn alert(subject: &Subject, listed: &OutageStatus, (title, text): (String, Strin
         .labels
         .extend(alert_labels([(AlertLabel::Pod, listed.pod.clone()), (AlertLabel::Slot, listed.replica.clone())]));
     Some(Alert { sinks, notice: Notice { title, ..notice } })
+}
+
+fn awaits_lock(decided: &[Decided<'_>], replica: &str) -> bool {
+    decided.iter().any(|Decided { target, decision, .. }| {
+        target.facts.slot == replica
+            && matches!(decision, Decision::Refused(refusal) if refusal.guard == Guard::MaxConcurrent)
+    })
 }

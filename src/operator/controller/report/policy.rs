@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
-    fleet::{Excluded, Key, PolicySnapshot, TargetSnapshot},
+    fleet::Excluded,
     health::{Finding, HealthState},
-    plan::{self, Blocked, Decision, Guard, Outlook, Step},
-    policy::{Policy, validate, validate_network},
+    plan::{self, Decision, Guard, Outlook, Step},
+    policy::{Key, Policy, validate, validate_network},
     signal::Now,
+    snapshot::{Blocked, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{

@@ -6,10 +6,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::Resource;
 use mainstay_core::{
-    plan::Step,
+    plan::{Step, steps::Verification},
     remediation::Entry,
     signal::{Now, Server, text::line},
-    steps::Verification,
 };
 use mainstay_resources::reported::{AlertLabel, RemediationReason};
 use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};

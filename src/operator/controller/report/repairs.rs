@@ -3,10 +3,15 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::{Key, NoDiskSignal, PolicySnapshot, TargetSnapshot},
+    fleet::NoDiskSignal,
     health::HealthState,
+    plan::{
+        Step,
+        steps::{acted_at, memory::find_raise},
+    },
+    policy::Key,
     signal::{Mono, Unknown},
-    steps::{Plan, Step, acted_at, memory::find_raise},
+    snapshot::{Plan, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{
     NodeRemediation,

@@ -1,8 +1,8 @@
 //! The conditions about the guarded rollout of a policy's pods.
 
 use mainstay_core::{
-    fleet::{PolicySnapshot, Rollout, RolloutState},
     plan::Decision,
+    snapshot::{PolicySnapshot, Rollout, RolloutState},
 };
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 

@@ -2,9 +2,10 @@
 //! and has an alert when it lasts.
 
 use mainstay_core::{
-    fleet::{Key, PolicySnapshot},
     health::HealthState,
+    policy::Key,
     signal::{Mono, Signal},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 

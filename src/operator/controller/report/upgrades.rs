@@ -2,11 +2,10 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
-    fleet::{Key, NetworkSnapshot},
-    plan::Stop,
+    plan::{Readiness, steps::Right},
+    policy::{Key, upgrade::Scheduled},
     signal::{Now, Upgrade, Wall},
-    steps::Right,
-    upgrade::{Readiness, Scheduled},
+    snapshot::{NetworkSnapshot, Stop},
 };
 use mainstay_resources::{
     UpgradeStatus,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use mainstay_analysis::incidents::{Account, History, find_upstream_policy, signer::describe_signer};
-use mainstay_core::steps::Step;
+use mainstay_core::plan::Step;
 use mainstay_resources::{
     Condition, FailoverGroup, IncidentStatus, Network, NodeHealthPolicy, NodeRemediation,
     reported::{Activity, Attention, Cause, ConditionReason, ConditionType},

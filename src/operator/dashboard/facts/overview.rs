@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeSet};
 
 use jiff::SignedDuration;
-use mainstay_core::steps::Step;
+use mainstay_core::plan::Step;
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
     reported::{Attention, Cause, ConditionType},

@@ -1,6 +1,6 @@
 //! The policies: what each watches, what it would do, and what it could not.
 
-use mainstay_core::{policy::validate, steps::Step};
+use mainstay_core::{plan::Step, policy::validate};
 use mainstay_resources::{
     NodeHealthPolicy,
     policy::{Mode, Role},

@@ -4,12 +4,14 @@ mod transitions;
 
 use mainstay_core::{
     plan::{
-        Approval, Guard, PodFacts, PodPresent, Rotation, Spending, Step,
+        Approval, Guard, Spending, Step,
         ledger::{self, Ask, Claim},
     },
+    pod::Rotation,
     policy::{BudgetLimit, Policy},
     remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome, Progress},
     signal::{Mono, Server},
+    snapshot::{PodFacts, PodPresent},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef};
 

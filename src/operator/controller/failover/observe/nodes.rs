@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use futures::future::join_all;
-use mainstay_core::{encoding::hex, fleet::PodView, signal::Mono};
+use mainstay_core::{encoding::hex, pod::PodView, signal::Mono};
 use mainstay_signing::{Height, Share, split};
 use mainstay_telemetry::cometbft::{allowed_misses as misses, height, key_address, power};
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
-use mainstay_core::{fleet::PodView, signal::Mono};
+use mainstay_core::{pod::PodView, signal::Mono};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     HandOver, Holder, HolderPod, Phase, Pod, Record,

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use mainstay_core::{
-    fleet::PodView,
+    pod::PodView,
     policy::Policy,
     remediation::{Observation, Outcome},
 };

@@ -1,7 +1,7 @@
 //! Changes the image of a pod, for an upgrade or a rollback.
 
 use mainstay_core::{
-    fleet::PodView,
+    pod::PodView,
     remediation::{LANDS_WITHIN, Observation, Outcome},
 };
 

@@ -5,9 +5,9 @@
 //! rest once it runs.
 
 use mainstay_core::{
-    fleet::{ContainerView, PodView},
+    plan::steps::{changed_at, memory::SURVIVES_FOR},
+    pod::{ContainerView, PodView},
     remediation::{Observation, Outcome, Progress},
-    steps::{changed_at, memory::SURVIVES_FOR},
 };
 use mainstay_resources::{MemoryAction, Size};
 

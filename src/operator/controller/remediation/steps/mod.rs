@@ -1,4 +1,4 @@
-//! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::steps`.
+//! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::plan::steps`.
 
 mod clear_packets;
 mod dial_peers;
@@ -20,10 +20,10 @@ mod switch_upstream;
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::PodView,
-    plan::{Step, Stop},
+    plan::{Step, steps::acted_at},
+    pod::PodView,
     remediation::{Event, LANDS_WITHIN, Observation, Outcome, Progress},
-    steps::acted_at,
+    snapshot::Stop,
 };
 use mainstay_resources::{Phase, RestartMethod};
 

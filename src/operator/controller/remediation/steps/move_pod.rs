@@ -1,10 +1,10 @@
 //! Removes the pod, and deletes it by force if its machine stays lost and it stays silent.
 
 use mainstay_core::{
-    fleet::PodView,
-    plan::PeerView,
+    pod::PodView,
     remediation::{Observation, Outcome, Progress},
     signal::PeerObservation,
+    snapshot::PeerView,
 };
 use mainstay_resources::{MoveAction, RestartMethod};
 

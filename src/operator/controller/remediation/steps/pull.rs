@@ -1,7 +1,7 @@
 //! Has the machine of a pod pull an image. The pod's status shows the result, also after the remediation has ended.
 
 use mainstay_core::{
-    fleet::PullState,
+    pod::PullState,
     remediation::{LANDS_WITHIN, Observation, Outcome},
 };
 

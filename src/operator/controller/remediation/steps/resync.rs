@@ -6,10 +6,11 @@ mod swap;
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::PodView,
     health::HealthState,
+    plan::{Step, steps::changed_at},
+    pod::PodView,
     remediation::{Observation, Outcome, Progress},
-    steps::{Plan, Step, changed_at},
+    snapshot::Plan,
 };
 use mainstay_resources::RestartMethod;
 

@@ -1,7 +1,7 @@
 //! Removes an outdated pod, and watches its successor.
 
 use mainstay_core::{
-    fleet::PodView,
+    pod::PodView,
     remediation::{Observation, Outcome},
 };
 

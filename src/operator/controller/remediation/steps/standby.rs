@@ -1,8 +1,8 @@
 //! Scales the target's workload to zero and, once its pod has ended, the other to one.
 
 use mainstay_core::{
+    pod::belongs_to,
     remediation::{Observation, Outcome, Progress},
-    steps::standby::belongs_to,
 };
 use mainstay_resources::StandbyAction;
 

@@ -3,8 +3,8 @@
 use std::hash::{Hash, Hasher};
 
 use mainstay_core::{
+    plan::steps::Class,
     remediation::{Effect, End, Event, Executor, Observation},
-    steps::Class,
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 use stateright::{Model, Property};

@@ -1,7 +1,7 @@
 //! Orders the init container to replace the data: it runs exactly while the node is stopped.
 
 use mainstay_core::{
-    fleet::PodView,
+    pod::PodView,
     remediation::{Observation, Progress},
 };
 use mainstay_resources::{

@@ -1,0 +1,100 @@
+//! Causes that Kubernetes reports: of the machine, the pod and its containers.
+
+use crate::{
+    cause::{Cause, Diagnosis},
+    incident::Case,
+    pod::PodView,
+};
+
+/// A crash is noticed up to a few polls before the kubelet records it, and clocks differ (milliseconds).
+const EXIT_SLACK: u64 = 15_000;
+/// A pod may take this much longer than its grace period to end (milliseconds).
+const ENDING_SLACK: u64 = 30_000;
+
+impl Diagnosis {
+    pub(crate) fn of_repeated_crashes(pod: &PodView) -> Self {
+        Self::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit)).with_advice(
+            "read why with `kubectl logs --previous`; if the chart lets it read logs, Mainstay names the causes that it knows",
+        )
+    }
+}
+
+pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
+    let how = case.lost_machine?;
+    Some(Diagnosis::new(Cause::MachineLost, format!("its Kubernetes node {} {how}", case.target.node)))
+}
+
+pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
+    let pod = &case.symptoms.pod;
+    let exit = pod.known_exit.filter(|_| pod.fatal_exit || has_not_recovered_from_exit(case))?;
+    let line = if exit.line.is_empty() { String::new() } else { format!(" with \"{}\"", exit.line) };
+    let evidence = format!("its container ended{line}: {}", exit.meaning);
+    Some(Diagnosis { lasting: exit.is_fatal(), ..Diagnosis::new(exit.cause, evidence) })
+}
+
+/// Whether the pod has not answered since its last exit. An exit of last week explains no hang of today.
+pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
+    let (symptoms, now) = (case.symptoms, case.now);
+    let Some(exited_at) = symptoms.pod.exited_at else { return false };
+    let ago = now.server.since(exited_at);
+    !symptoms.pod.waiting_reason.is_empty()
+        || symptoms.silent_since.is_some_and(|since| ago <= now.mono.since(since) + EXIT_SLACK)
+}
+
+/// Without a source, the pod's readiness is all that is known.
+pub(super) fn not_ready(case: &Case<'_>) -> Option<Diagnosis> {
+    if !case.policy.sources.is_empty() || case.symptoms.pod.ready {
+        return None;
+    }
+    let has_just_started = case.target.facts.running_for.is_none_or(|age| age < case.policy.limits.warm_up);
+    let diagnosis = if has_just_started {
+        Diagnosis::new(Cause::Starting, "its containers have just started, and its pod is not ready")
+    } else {
+        Diagnosis::new(Cause::Failing, "its pod is not ready")
+    };
+    Some(diagnosis.with_advice("read the pod's log, and why its readiness probe fails: kubectl describe pod"))
+}
+
+pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
+    const EVENTS: &str = "read the pod's events: kubectl describe pod";
+    let pod = &case.symptoms.pod;
+    if pod.terminating {
+        return Some(if case.lasted > pod.grace.saturating_mul(1000).saturating_add(ENDING_SLACK) {
+            Diagnosis::new(Cause::Hung, "the pod is Terminating, and has not ended")
+                .with_advice("check the pod's finalizers and its Kubernetes node")
+        } else {
+            Diagnosis::new(Cause::Starting, "the pod is Terminating, to be replaced or removed")
+                .with_advice(EVENTS)
+        });
+    }
+    Some(match pod.waiting_reason.as_str() {
+        "" if pod.phase != "Pending" => return None,
+        "" if pod.node.is_none() => {
+            Diagnosis::new(Cause::Starting, "the pod is Pending: no Kubernetes node has taken it").with_advice(
+                "read the pod's events for the resource or volume that it lacks: kubectl describe pod",
+            )
+        }
+        "" | "ContainerCreating" => {
+            Diagnosis::new(Cause::Starting, "the pod is Pending: its containers have not started")
+                .with_advice(EVENTS)
+        }
+        "PodInitializing" => Diagnosis::new(Cause::Starting, "an init container runs"),
+        "CrashLoopBackOff" => Diagnosis::of_repeated_crashes(pod),
+        // The kubelet tries again, and a registry may be back by then.
+        reason => Diagnosis {
+            lasting: reason == "InvalidImageName",
+            ..Diagnosis::new(Cause::Configuration, format!("a container cannot start: {reason}"))
+                .with_advice(EVENTS)
+        },
+    })
+}
+
+/// `has_exited`: which of the two kinds of lines counts.
+pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis> {
+    let logged = case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited)?;
+    if has_exited && !has_not_recovered_from_exit(case) && case.symptoms.pod.running_since.is_some() {
+        return None;
+    }
+    let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
+    Some(Diagnosis { lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()), ..diagnosis })
+}

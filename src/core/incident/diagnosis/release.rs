@@ -1,0 +1,41 @@
+//! Causes in the release that a pod runs: one that is too old for its chain, or a new one that fails.
+
+use crate::{
+    cause::{Cause, Diagnosis},
+    incident::Case,
+};
+
+/// A known cause, such as a full disk, explains more than the time of a failure. That of the former release does not.
+pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
+    let (facts, chain) = (&case.target.upgrade, &case.target.chain);
+    let is_vague = found.depth() < 2 || found.cause == Cause::UpgradeNeeded;
+    if let Some(failure) = facts.bad_release.as_ref().filter(|_| is_vague || found.cause == Cause::Configuration) {
+        return Diagnosis::new(Cause::BadRelease, failure);
+    }
+    let is_explained = is_vague || matches!(found.cause, Cause::WrongState | Cause::Upstream);
+    let missed = chain.missed_upgrade.as_ref().filter(|_| is_explained);
+    let found = missed.map_or(found, |evidence| Diagnosis::new(Cause::UpgradeNeeded, evidence));
+    // With the same image, the change may as well be harmless: one restart is worth a try.
+    let fails = case.target.facts.health.firing().next().is_some()
+        && matches!(found.cause, Cause::Hung | Cause::Stalled | Cause::Failing);
+    if facts.is_untried && fails {
+        let evidence = format!("it has not worked since its template changed: {}", found.evidence);
+        return Diagnosis { lasting: false, ..Diagnosis::new(Cause::BadRelease, evidence) };
+    }
+    if found.cause != Cause::UpgradeNeeded {
+        return found;
+    }
+    if facts.is_switched {
+        return Diagnosis {
+            lasting: false,
+            ..found.with_advice("nothing: Mainstay switches it to the declared image")
+        };
+    }
+    match facts.stop.as_ref().filter(|_| case.policy.escalation.upgrade.is_some()) {
+        Some(stop) => found.with_advice(&format!(
+            "declare the image for {} in spec.declaredUpgrades of the Network, or install the release yourself",
+            stop.name
+        )),
+        None => found,
+    }
+}

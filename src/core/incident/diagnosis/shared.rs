@@ -1,0 +1,67 @@
+//! Causes that only the comparison of several pods shows. In one pod alone, each looks like a hang.
+
+use std::collections::BTreeMap;
+
+use crate::{
+    cause::{Cause, Diagnosis},
+    incident::{Case, Symptoms},
+    signal::{Fault, Now},
+    snapshot::{PolicySnapshot, TargetSnapshot},
+};
+
+/// Shorter failures (milliseconds) of all pods may be pauses that coincide.
+const LASTING: u64 = 60_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SharedFault {
+    Overload,
+    /// All pods answered before and are ready, and none accepts Mainstay's connections.
+    Unreachable,
+}
+
+impl SharedFault {
+    /// `symptoms`: those of the targets that are not healthy, by uid.
+    pub fn find(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> Option<Self> {
+        let is_unreachable = |target: &TargetSnapshot| {
+            let symptoms = symptoms.get(&target.facts.uid);
+            symptoms.is_some_and(|of| {
+                of.has_answered && of.pod.ready && of.silent_since.is_some() && of.fault.is_none()
+            })
+        };
+        // A firewall may refuse connections too, but in a lone pod that is more likely a process that has closed its port.
+        let is_unusual = snapshot.targets.len() > 1 || snapshot.targets.iter().any(|target| target.facts.cut_off);
+        if is_unusual && snapshot.targets.iter().all(is_unreachable) {
+            return Some(Self::Unreachable);
+        }
+        (snapshot.is_overloaded(now) || all_time_out_by_turns(snapshot, symptoms, now)).then_some(Self::Overload)
+    }
+}
+
+/// Then no pod is healthy enough for another to leave its Services, and so none can show that it recovers without load.
+fn all_time_out_by_turns(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> bool {
+    let keeps_failing = |target: &TargetSnapshot| {
+        let health = &target.facts.health;
+        health.is_intermittent() && health.critical().any(|of| now.mono.since(of.breach_since) >= LASTING)
+    };
+    snapshot.targets.len() > 1
+        && snapshot.targets.iter().all(keeps_failing)
+        && symptoms.values().any(|of| of.fault == Some(Fault::Hung))
+}
+
+pub(super) fn diagnose(case: &Case<'_>) -> Option<Diagnosis> {
+    match case.shared_fault? {
+        SharedFault::Overload => {
+            let evidence = "it answers only now and then, like other pods";
+            case.target.facts.health.is_intermittent().then(|| Diagnosis::new(Cause::Overloaded, evidence))
+        }
+        SharedFault::Unreachable => {
+            let evidence = "Mainstay can connect to no pod of the policy any more, although all are ready";
+            let advice = "check NetworkPolicies and the network between Mainstay and the pods: they may work well";
+            // A partition may end by itself.
+            Some(Diagnosis {
+                lasting: false,
+                ..Diagnosis::new(Cause::Configuration, evidence).with_advice(advice)
+            })
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Causes that the answers of a target, its rules and its chain show.
+
+use mainstay_resources::policy::{Role, Severity};
+
+use crate::{
+    cause::{Cause, Diagnosis},
+    health::Finding,
+    incident::{Case, diagnosis::has_not_recovered_from_exit},
+    signal::{Fault, Signal, Unknown, Value},
+    snapshot::Start,
+};
+
+/// A shorter breach (milliseconds) may be a pause between two blocks of a slow node.
+const BRIEF: u64 = 60_000;
+const ORACLE_ADVICE: &str =
+    "read the pod's log, and check the nodes and data sources that it reads, and its wallet";
+
+/// The cause that the breach of a rule on a signal shows.
+const fn find_cause(signal: Signal) -> Option<Cause> {
+    use Signal as S;
+    Some(match signal {
+        S::Reachable | S::RpcLatency => Cause::Hung,
+        S::ClientReady => Cause::Failing,
+        S::Head
+        | S::HeadAge
+        | S::Round
+        | S::RoundAge
+        | S::Finalized
+        | S::FinalityLag
+        | S::DerivationAge
+        | S::RelayBacklog
+        | S::RelayBacklogAge
+        | S::RelayWorkers
+        | S::FeedAge
+        | S::FeedOverdue
+        | S::LastSignedAge => Cause::Stalled,
+        S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => Cause::Behind,
+        S::Peers | S::BeaconNodes | S::RelayEventsAge | S::RelayLag | S::L1HeadAge => Cause::Upstream,
+        S::SignerAnswers | S::ExecutionOffline => Cause::Partner,
+        S::DiskUsedRatio => Cause::DiskFull,
+        S::MemoryUsedRatio => Cause::OutOfMemory,
+        S::BlockHash | S::AppHash => Cause::WrongState,
+        S::Outdated => Cause::UpgradeNeeded,
+        S::Jailed | S::Tombstoned | S::MissedBlocks | S::MissedRatio | S::Signing => Cause::Key,
+        S::WalletBalance | S::WalletRunway => Cause::Wallet,
+        S::ClientExpiry | S::ClockOffset => Cause::Configuration,
+        _ => return None,
+    })
+}
+
+/// Where the usual advice for the cause would mislead.
+const fn find_advice(signal: Signal) -> Option<&'static str> {
+    use Signal as S;
+    Some(match signal {
+        S::FeedAge | S::FeedOverdue => ORACLE_ADVICE,
+        S::LastSignedAge => "read the logs of the pod and of its signer, and check its peers and its clock",
+        S::RelayBacklog | S::RelayBacklogAge | S::RelayWorkers => {
+            "read the pod's log, and check the nodes that it reads from, and its wallet"
+        }
+        S::DerivationAge => "read the pod's log, and check its L1 node and its L1 beacon node",
+        S::BeaconNodes => "repair its beacon nodes, or give it others",
+        S::ClientExpiry => "update the light client, and check why the relayer does not",
+        S::ClockOffset => "check the time synchronisation of its machine",
+        _ => return None,
+    })
+}
+
+impl Diagnosis {
+    /// What the breach of a rule shows by itself.
+    pub fn of_finding(finding: &Finding) -> Option<Self> {
+        let signal = finding.signal?;
+        let diagnosis = Self::new(find_cause(signal)?, &finding.evidence);
+        Some(if let Some(advice) = find_advice(signal) { diagnosis.with_advice(advice) } else { diagnosis })
+    }
+}
+
+/// What no restart repairs. A warning is enough, unless it is about the future.
+pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
+    if let Some(Unknown::WrongChain(chain)) = &case.symptoms.problem {
+        let diagnosis = Diagnosis::new(Cause::Configuration, format!("it belongs to another chain: {chain}"));
+        return Some(diagnosis.with_advice("correct the Network's chainId, or the policy's selector"));
+    }
+    if case.symptoms.disk_is_full {
+        return Some(Diagnosis::new(Cause::DiskFull, "at least 99% of its disk is used"));
+    }
+    let counts = |finding: &&Finding| {
+        finding.firing && (finding.severity >= Severity::Critical || finding.signal == Some(Signal::DiskUsedRatio))
+    };
+    let findings = case.target.facts.health.findings.iter();
+    findings.filter(counts).filter_map(Diagnosis::of_finding).find(|diagnosis| diagnosis.lasting)
+}
+
+/// During a halt or an upgrade, every node of the chain stands.
+pub(super) fn dependency(case: &Case<'_>) -> Option<Diagnosis> {
+    let dependency = case.target.facts.dependency.as_ref().filter(|_| chain(case).is_none())?;
+    // Its partner may recover a moment later.
+    if case.target.facts.health.critical().map(|finding| finding.clearing).min() == Some(true) {
+        return None;
+    }
+    let advice =
+        format!("see the status of policy {}: this pod should recover with that one's", dependency.policy);
+    Some(Diagnosis::new(dependency.cause, &dependency.why).with_advice(&advice))
+}
+
+pub(super) fn chain(case: &Case<'_>) -> Option<Diagnosis> {
+    if let Some((name, height)) = &case.target.chain.upgrade {
+        let evidence = format!("the chain upgrades to {name} at height {height}, where older releases halt");
+        return Some(Diagnosis::new(Cause::UpgradeNeeded, evidence));
+    }
+    if case.chain_halted {
+        let evidence = format!("network {} makes no blocks", case.policy.network);
+        return Some(Diagnosis::new(Cause::ChainHalted, evidence));
+    }
+    None
+}
+
+/// A target that gives no answer, or a useless one.
+pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
+    let symptoms = case.symptoms;
+    match &symptoms.problem {
+        Some(Unknown::OurSide(why)) => {
+            let diagnosis = Diagnosis::new(Cause::Configuration, format!("Mainstay cannot ask it: {why}"));
+            return Some(Diagnosis { lasting: false, ..diagnosis });
+        }
+        Some(Unknown::Invalid(why)) => {
+            return Some(Diagnosis::new(Cause::Failing, format!("it answers with errors: {why}")));
+        }
+        _ => {}
+    }
+    symptoms.silent_since?;
+    if has_not_recovered_from_exit(case) {
+        let evidence = format!("it has not answered since its container ended: {}", symptoms.pod.last_exit);
+        return Some(Diagnosis::new(Cause::Starting, evidence));
+    }
+    if symptoms.has_answered && case.target.facts.start == Start::NoAnswerYet {
+        return Some(Diagnosis::new(Cause::Starting, "it has not answered since its container was restarted"));
+    }
+    if symptoms.has_answered {
+        let port =
+            if symptoms.fault == Some(Fault::Hung) { ", although its port accepts connections" } else { "" };
+        let diagnosis = Diagnosis::new(Cause::Hung, format!("it answered before, and no longer does{port}"));
+        let may_be_cut_off = symptoms.fault.is_none() && symptoms.pod.ready;
+        let advice =
+            "it is ready and accepts no connection from Mainstay: check NetworkPolicies, then read the pod's log";
+        return Some(if may_be_cut_off { diagnosis.with_advice(advice) } else { diagnosis });
+    }
+    if case.target.facts.hung {
+        return Some(Diagnosis::new(Cause::Hung, "its port accepts connections, and does not answer"));
+    }
+    let age = symptoms.pod.started.map_or(0, |started| case.now.server.since(started));
+    let warm_up = case.policy.limits.warm_up;
+    Some(if !case.any_answered && age > warm_up {
+        let diagnosis = Diagnosis::new(Cause::Configuration, "no pod of the policy has answered on this port yet");
+        let advice = "check the port in the policy, that the node listens on the pod's address, and that \
+                      NetworkPolicies admit Mainstay; otherwise read the pod's log";
+        // A first start may take hours.
+        Diagnosis { lasting: false, ..diagnosis.with_advice(advice) }
+    } else if age.saturating_sub(case.now.mono.since(case.target.facts.first_seen)) > warm_up {
+        Diagnosis::new(Cause::Hung, "it does not answer")
+    } else {
+        Diagnosis::new(Cause::Starting, "it has not answered since it started")
+    })
+}
+
+/// A target that answers: what its rules have found.
+pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
+    let (symptoms, health) = (case.symptoms, &case.target.facts.health);
+    if let Some(signal) = symptoms.offline_partner {
+        return if case.policy.role == Role::Signer {
+            Diagnosis::new(Cause::Failing, "its own health check fails")
+        } else {
+            let offline = Value::Whole((signal == Signal::ExecutionOffline).into());
+            Diagnosis::new(Cause::Partner, signal.describe(&offline))
+        };
+    }
+    if let Some(joined) = case.target.joined.iter().find(|joined| joined.known && !joined.moves) {
+        let evidence = format!("network {}, which it needs, makes no blocks", joined.network);
+        return Diagnosis::new(Cause::Upstream, evidence);
+    }
+    // A node that stands still falls behind as well, and one that is behind misses signatures.
+    let consequence =
+        |of: &Finding| [Signal::HeadLag, Signal::LastSignedAge].iter().position(|later| of.signal == Some(*later));
+    let critical = health.critical();
+    let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
+    let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
+    let Some(finding) = first else {
+        if let Some((cause, what)) = symptoms.missing_delivery {
+            let diagnosis = Diagnosis::new(cause, what);
+            return match case.policy.role {
+                Role::Oracle => diagnosis.with_advice(ORACLE_ADVICE),
+                Role::Validator => {
+                    diagnosis.with_advice("check the latency of its signer, its peers and its disk, and its clock")
+                }
+                _ => diagnosis,
+            };
+        }
+        if case.target.chain.split {
+            let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");
+            return diagnosis
+                .with_advice("compare its blocks with a public node's, and give the Network references");
+        }
+        // Without another head to compare with, no rule shows a lag.
+        let rises = case.now.mono.since(case.target.facts.head_risen_at) < BRIEF;
+        return if let Some(age) = symptoms.block_age.filter(|age| rises && *age > 2 * BRIEF) {
+            Diagnosis::new(Cause::Behind, format!("its head rises, but its newest block is {} s old", age / 1000))
+        } else if symptoms.has_no_peers && !rises {
+            Diagnosis::new(Cause::Upstream, "it has no peers, and gets no new blocks")
+        } else if symptoms.has_answered || !symptoms.pod.ready {
+            Diagnosis::new(Cause::Unknown, &health.unknown).with_advice("check the policy's telemetry")
+        } else {
+            Diagnosis::new(Cause::Starting, "it has not been observed yet")
+        };
+    };
+    // A rule that is about to clear says less than the failure did: the end of a long start would be called a hang.
+    if let Some(before) = case.before.filter(|_| finding.clearing) {
+        return before.clone();
+    }
+    match Diagnosis::of_finding(finding) {
+        Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
+            Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))
+        }
+        Some(found) => found,
+        None => Diagnosis::new(Cause::Unknown, format!("rule {}: {}", finding.rule, finding.evidence)),
+    }
+}

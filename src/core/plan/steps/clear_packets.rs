@@ -1,0 +1,50 @@
+//! `clearPackets` asks Hermes to relay the packets whose events it has missed.
+
+use mainstay_resources::Action;
+use serde_json::json;
+
+use super::{Situation, StepSpec, Words, request};
+use crate::{signal::Signal, snapshot::TargetSnapshot};
+
+/// A packet and its acknowledgement take a few blocks of each chain (milliseconds).
+const WITHIN: u64 = 60_000;
+/// For this long (milliseconds) a rule on the backlog has to breach: one late packet needs no help.
+const BREACHED_FOR: u64 = 15_000;
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "clearPackets",
+    words: Words {
+        noun: "clearing of packets",
+        doing: "Clearing packets",
+        to_do: "Clear its packets",
+        done: "packets cleared",
+        letter: "C",
+        accepted: "the relayer clears its packets; waiting for its backlog to fall",
+    },
+    limits: |escalation| escalation.clear_packets.as_ref().map(|_| request::limits(WITHIN)),
+    trigger: Some(|situation| situation.find_due(|target| find_backlog(situation, target))),
+    action: |policy, _, _| {
+        let action = policy.escalation.clear_packets.as_ref().map(|_| request::action(WITHIN))?;
+        Some(Action { clear_packets: Some(action), ..Action::default() })
+    },
+    timing: |action| action.clear_packets.as_ref().map(request::timing),
+    write_settings: |escalation, remediation| {
+        if let Some(step) = &escalation.clear_packets {
+            remediation["clearPackets"] = json!(step);
+        }
+    },
+    explain: |escalation| {
+        let line = "clearPackets: when a rule on the backlog breaches, ask Hermes to relay what it has missed";
+        escalation.clear_packets.iter().map(|_| line.into()).collect()
+    },
+    ..request::BASE
+};
+
+fn find_backlog(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+    let backlog = request::find_breaches(target).find(|finding| {
+        matches!(finding.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge))
+            && situation.now.mono.since(finding.breach_since) >= BREACHED_FOR
+    });
+    // The relayer clears its packets when it starts. If that has not helped, a request only delays the standby or the page.
+    backlog.filter(|_| !situation.follows_failed_restart(target)).map(|finding| finding.evidence.clone())
+}

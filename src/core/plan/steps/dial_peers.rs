@@ -1,0 +1,84 @@
+//! `dialPeers` gives a `CometBFT` node the addresses of healthy nodes. It resolves the name of a peer only once, and so loses
+//! a sentry whose pod was replaced (`p2p/switch.go`, 0.38).
+
+use mainstay_resources::Action;
+use serde_json::json;
+
+use super::{Situation, StepSpec, Words, request};
+use crate::{cause::Cause, policy::DialPeersStep, signal::Signal, snapshot::TargetSnapshot};
+
+/// A connection takes a second, and the blocks that the node has missed a few more (milliseconds).
+const WITHIN: u64 = 30_000;
+/// A node dials a lost peer again every 5 s by itself (milliseconds).
+const WITHOUT_PEERS_FOR: u64 = 10_000;
+/// A peer that hangs stays connected (milliseconds).
+const STALLED_FOR: u64 = 15_000;
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "dialPeers",
+    words: Words {
+        noun: "dialling of peers",
+        doing: "Dialling peers",
+        to_do: "Dial healthy peers",
+        done: "peers dialled",
+        letter: "D",
+        accepted: "the node dials the healthy peers; waiting for its blocks",
+    },
+    limits: |escalation| escalation.dial_peers.as_ref().map(|_| request::limits(WITHIN)),
+    trigger: Some(|situation| situation.find_due(|target| find_lack_of_peers(situation, target))),
+    action: |policy, _, _| {
+        let action = policy.escalation.dial_peers.as_ref().map(|_| request::action(WITHIN))?;
+        Some(Action { dial_peers: Some(action), ..Action::default() })
+    },
+    timing: |action| action.dial_peers.as_ref().map(request::timing),
+    write_settings: |escalation, remediation| {
+        if let Some(step) = &escalation.dial_peers {
+            remediation["dialPeers"] = json!(step);
+        }
+    },
+    explain: |escalation| {
+        let line = |step: &DialPeersStep| {
+            format!("dialPeers: without peers or blocks, dial the healthy pods of policy {}", step.from)
+        };
+        escalation.dial_peers.iter().map(line).collect()
+    },
+    ..request::BASE
+};
+
+fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+    let others =
+        situation.snapshot.peers.iter().flat_map(|peers| &peers.pods).filter(|pod| pod.uid != target.facts.uid);
+    let others = others.count() as u64;
+    let found = request::find_breaches(target).filter(|_| others > 0).find(|finding| {
+        let lasted = situation.now.mono.since(finding.breach_since);
+        match (finding.signal, target.peers) {
+            (Some(Signal::Peers), Some(0)) => lasted >= WITHOUT_PEERS_FOR,
+            (Some(Signal::Peers), Some(peers)) => finding.firing && peers < others,
+            (Some(Signal::Head), _) => {
+                lasted >= STALLED_FOR && situation.diagnose(target).is_some_and(|of| may_lack_blocks(of.cause))
+            }
+            _ => false,
+        }
+    });
+    found.map(|finding| finding.evidence.clone())
+}
+
+/// A node also stands with a full disk, without its signer and at an upgrade.
+const fn may_lack_blocks(cause: Cause) -> bool {
+    matches!(cause, Cause::Stalled | Cause::Behind | Cause::Upstream | Cause::ChainHalted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::incident::testing::{Answer, Bench};
+
+    #[test]
+    fn node_that_stands_dials_peers_unless_its_disk_is_full() {
+        for (answer, is_due) in [(Answer::Stuck(10_024), true), (Answer::DiskFull(10_024), false)] {
+            let mut bench = Bench::of(2, &json!({"remediation": {"dialPeers": {"from": "p"}}}));
+            bench.run(60, |_| answer);
+            assert_eq!(bench.has_trigger(), is_due, "{answer:?}");
+        }
+    }
+}

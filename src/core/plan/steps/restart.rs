@@ -1,0 +1,87 @@
+//! `restart` removes a pod, so that its controller recreates it. If data would end with the pod, it restarts only the
+//! container.
+
+use mainstay_resources::{Action, Duration, RestartAction, SeatStep};
+use serde_json::{Value, json};
+
+use super::{Step, StepLimits, StepSpec, Timing, Words, failover, grow};
+use crate::{
+    plan::{Guard, escalation, guards::trial},
+    policy::{Escalation, RestartStep, words::duration},
+    snapshot::{Blocked, TargetSnapshot},
+};
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "restart",
+    words: Words {
+        noun: "restart",
+        doing: "Restarting",
+        to_do: "Restart",
+        done: "restarted",
+        letter: "R",
+        accepted: "the restart was accepted; waiting for a healthy replacement",
+    },
+    lock: Some(SeatStep::Restart),
+    checks: &[
+        (Guard::EphemeralData, |facts| {
+            let data = facts.target.ephemeral_data.as_ref()?;
+            Blocked::because(format!("{}; {}", data.loss, data.container.as_ref().err()?))
+        }),
+        (Guard::TelemetryLost, trial::telemetry_lost),
+        (Guard::NetworkStalled, trial::network_stalled),
+        (Guard::Exhausted, escalation::restarts_exhausted),
+        (Guard::MinHealthy, trial::min_healthy),
+    ],
+    limits: |escalation| {
+        let RestartStep { within, attempts, cooldown, backoff_factor, backoff_max, .. } = escalation.restart?;
+        Some(StepLimits { within, attempts, cooldown, backoff_factor, backoff_max })
+    },
+    is_left: Some(|facts, record| escalation::has_attempt_left(facts, record, Step::Restart)),
+    // A job or another pod may repair what a restart cannot.
+    gives_way: |guard, next| {
+        guard == Guard::Exhausted
+            || (next.spec().moves_the_work && escalation::is_a_detour(Step::Restart, guard))
+            || (matches!(guard, Guard::Cause | Guard::CrashLoop | Guard::EphemeralData) && next != Step::Page)
+    },
+    trigger: Some(|situation| {
+        let is_due = |target: &&TargetSnapshot| !target.pod.terminating && !target.facts.health.quarantined();
+        situation.find_due(|target| {
+            let target = Some(target).filter(is_due)?;
+            let reason = target.restart_reason.clone().or_else(|| failover::find_former_signer(situation, target));
+            reason.or_else(|| grow::find_pending_file_system(situation, target))
+        })
+    }),
+    replaces_the_pod: true,
+    action: |policy, _, _| {
+        let RestartStep { method, within, .. } = policy.escalation.restart?;
+        let (within, clear) = (Duration::from_millis(within), Duration::from_millis(policy.clear_for()));
+        Some(Action {
+            restart: Some(RestartAction { method, container: None, within, clear }),
+            ..Action::default()
+        })
+    },
+    timing: |action| {
+        action.restart.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
+    },
+    describe: |action| {
+        let RestartAction { method, container, within, .. } = action.restart.as_ref()?;
+        let how = container
+            .as_ref()
+            .map_or_else(|| format!("by {method:?}"), |name| format!("only the container {name}"));
+        Some(format!("{how}, healthy again within {within}"))
+    },
+    write_settings,
+    ..StepSpec::BASE
+};
+
+fn write_settings(escalation: &Escalation, remediation: &mut Value) {
+    let Some(step) = escalation.restart else { return };
+    let RestartStep { method: _, within, attempts, only_if_helped, cooldown, backoff_factor, backoff_max } = step;
+    remediation["restart"] = json!({
+        "within": duration(within),
+        "attempts": attempts,
+        "onlyIfHelped": only_if_helped,
+        "cooldown": duration(cooldown),
+        "backoff": {"factor": backoff_factor, "max": duration(backoff_max)},
+    });
+}

@@ -1,0 +1,148 @@
+//! `resync` replaces the data of a node that signs nothing.
+
+mod cause;
+mod history;
+mod proof;
+mod source;
+
+use mainstay_resources::{Action, Duration, Phase, RESET, ResyncAction};
+use serde_json::json;
+
+use super::{
+    Due, Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
+    plan::{self, Obstacle, impossible, waits},
+};
+use crate::{
+    plan::{
+        Guard,
+        guards::{checks, start},
+        ledger,
+    },
+    policy::ResyncStep,
+    snapshot::{Blocked, Plan, TargetSnapshot, WorkloadFacts},
+};
+
+pub(crate) use source::check_room;
+
+/// Those of a swap of volumes. In place there are two.
+pub const STAGES: u8 = 7;
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "resync",
+    words: Words {
+        noun: "resync",
+        doing: "Resyncing",
+        to_do: "Replace its data",
+        done: "data replaced",
+        letter: "Y",
+        accepted: "the new data are ordered; waiting for a healthy replacement",
+    },
+    // Its trigger has evidence of its own that the node neither starts nor catches up, and that its release works.
+    exempt: {
+        use Guard::*;
+        &[CrashLoop, Cause, Unconfirmed, WarmUp, NeverAnswered, Progress, Rerouted, MinHealthy]
+    },
+    checks: &[
+        // The rollout that brings the init container waits for the damaged pod. `proof` rules out the new template.
+        (Guard::Rollout, |facts| {
+            checks::rollout(facts).filter(|_| !matches!(facts.live.workload, WorkloadFacts::Updated(_)))
+        }),
+        (Guard::EphemeralData, checks::ephemeral_data),
+        (Guard::SigningKey, plan::signing_key),
+        (Guard::Precondition, |facts| plan::precondition(facts, Step::Resync)),
+        (Guard::Starting, start::pod_is_pending),
+        (Guard::MaxConcurrent, |facts| {
+            ledger::resync_refused(
+                &facts.locks_of_others(),
+                facts.policy,
+                facts.network.max_concurrent,
+                &facts.target.slot,
+            )
+            .and_then(Blocked::because)
+        }),
+    ],
+    limits: |escalation| {
+        let step = escalation.resync.as_ref()?;
+        let attempts = u32::try_from(step.from.len()).unwrap_or(1);
+        Some(StepLimits { attempts, ..StepLimits::within(step.within.as_millis()) })
+    },
+    trigger: Some(|situation| {
+        let Some(step) = &situation.snapshot.policy.escalation.resync else { return Vec::new() };
+        let evidence = |target: &TargetSnapshot| cause::find(situation, step, target);
+        let plan = |target: &TargetSnapshot, found| plan_resync(situation, step, target, found);
+        let due = situation.plan_due(Step::Resync, evidence, plan);
+        due.into_iter().filter_map(|due| confirm_if_under_way(situation, step, due)).collect()
+    }),
+    is_planned: true,
+    replaces_the_pod: true,
+    timing: |action| {
+        action.resync.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
+    },
+    stages: STAGES,
+    is_slow: true,
+    describe,
+    write_settings: |escalation, remediation| {
+        if let Some(step) = &escalation.resync {
+            remediation["resync"] = json!(step);
+        }
+    },
+    explain: |escalation| {
+        let Some(step) = &escalation.resync else { return Vec::new() };
+        let sources: Vec<_> = step.from.iter().map(|of| of.prepare.as_deref().unwrap_or("a snapshot")).collect();
+        let causes: Vec<_> = step.causes.iter().map(|cause| format!("{cause:?}")).collect();
+        vec![
+            format!("resync: replace the data by {}, for {}", sources.join(", then by "), causes.join(", ")),
+            format!("  the old data are kept for {}; fails after {}", step.keep_old, step.within),
+        ]
+    },
+    ..StepSpec::BASE
+};
+
+fn describe(action: &Action) -> Option<String> {
+    let ResyncAction { prepare, snapshot, keep_old, .. } = action.resync.as_ref()?;
+    Some(match (prepare.as_deref(), snapshot) {
+        (_, Some(swap)) => format!(
+            "claim {} is deleted, the pod is evicted, and both return with a volume of {} from snapshot {}; volume {} is \
+             kept for {keep_old}",
+            swap.claim.name, swap.size, swap.name, swap.volume
+        ),
+        (Some(RESET), _) => {
+            format!("the pod is evicted, and starts without its data, which are kept for {keep_old}")
+        }
+        (command, _) => format!("the pod is evicted, and its init container runs the command {}", command?),
+    })
+}
+
+fn plan_resync(
+    situation: &Situation<'_>,
+    step: &ResyncStep,
+    target: &TargetSnapshot,
+    found: cause::Found,
+) -> Result<Action, Obstacle> {
+    situation.require(Right::Resync)?;
+    if !target.pod.has_ordinal() {
+        return impossible("the next pod would have another name: a resync needs a StatefulSet, or numbered pods");
+    }
+    proof::check(situation, step, target, found)?;
+    let (prepare, snapshot) = source::choose(situation, step, target, found)?;
+    if !found.is_certain {
+        return waits("the next start of its container may succeed");
+    }
+    let clear = Duration::from_millis(situation.snapshot.policy.clear_for());
+    let resync = ResyncAction { prepare, snapshot, keep_old: step.keep_old, within: step.within, clear };
+    Ok(Action { resync: Some(resync), ..Action::default() })
+}
+
+/// An hour or a new process may come between the decision and the change that gives up the data, so the proof has to last.
+fn confirm_if_under_way(situation: &Situation<'_>, step: &ResyncStep, due: Due) -> Option<Due> {
+    let target = &situation.snapshot.targets[due.target];
+    if !situation.entries_of(target, Step::Resync).any(|entry| entry.phase() == Phase::Verifying) {
+        return Some(due);
+    }
+    let (_, found) = cause::find(situation, step, target)?;
+    match proof::check(situation, step, target, found) {
+        Ok(()) => found.is_certain.then_some(due),
+        Err(Obstacle::Waits(_)) => None,
+        Err(Obstacle::Impossible(why)) => Some(Due { plan: Some(Plan::Impossible(why)), ..due }),
+    }
+}

@@ -1,0 +1,100 @@
+//! Whether the data of a node are what is wrong with it.
+
+use mainstay_resources::{policy::ResyncCause, reported::Cause};
+
+use crate::{
+    plan::{Step, steps::Situation},
+    policy::ResyncStep,
+    signal::{Signal, kubernetes::KnownExit},
+    snapshot::{Pace, SyncFacts, TargetSnapshot},
+};
+
+/// The speed of a sync is judged after this time (milliseconds).
+const BEHIND_FOR: u64 = 30 * 60_000;
+/// A node that imports blocks this long after its start (milliseconds) has got over its last exit.
+const RECOVERED_AFTER: u64 = 2 * 60_000;
+/// The kubelet no longer counts the exits before a run of this length (milliseconds).
+const LONG_RUN: u64 = 10 * 60_000;
+
+/// What shows the cause.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Basis {
+    /// The node's own lines and exits.
+    Own,
+    /// Those of other nodes.
+    Hashes,
+    Heads,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Found {
+    pub cause: ResyncCause,
+    pub basis: Basis,
+    /// Whether it has no data yet, and so none to lose.
+    pub lacks_data: bool,
+    /// False after a single exit.
+    pub is_certain: bool,
+}
+
+/// With its evidence.
+pub(super) fn find(
+    situation: &Situation<'_>,
+    step: &ResyncStep,
+    target: &TargetSnapshot,
+) -> Option<(String, Found)> {
+    let diagnosis = situation.diagnose(target).filter(|_| !target.pod.terminating)?;
+    let (health, is_restarted) = (&target.facts.health, situation.follows_failed_restart(target));
+    let logged = target.logged.as_ref().filter(|logged| logged.cause == diagnosis.cause && !logged.is_guess);
+    let container = situation.snapshot.policy.node_container(&target.pod);
+    // An init container that fails has a wrong setting, or a bad download.
+    let has_exited = container.is_some_and(|of| of.failed_at.is_some() && of.failed_at == target.pod.exited_at);
+    let exit = target.pod.known_exit.filter(|exit| exit.cause == diagnosis.cause && !exit.is_guess);
+    let ends_so = has_exited && (exit.is_some() || logged.is_some_and(|logged| logged.has_exited));
+    let lacks_data = exit.is_some_and(KnownExit::lacks_data) || logged.is_some_and(|logged| logged.lacks_data);
+    let fires = |signal| health.firing().any(|of| of.signal == Some(signal) && !of.clearing);
+    let has_no_restart = situation.snapshot.policy.escalation.restart.is_none();
+    let lacks_data = ends_so && lacks_data;
+    let (cause, basis) = match diagnosis.cause {
+        _ if lacks_data => (ResyncCause::Behind, Basis::Own),
+        Cause::DataCorrupt if ends_so || (logged.is_some() && (fires(Signal::Head) || is_restarted)) => {
+            (ResyncCause::DataCorrupt, Basis::Own)
+        }
+        Cause::WrongState if ends_so => (ResyncCause::WrongState, Basis::Own),
+        Cause::WrongState if fires(Signal::AppHash) || fires(Signal::BlockHash) => {
+            (ResyncCause::WrongState, Basis::Hashes)
+        }
+        // A process that rejects a block and keeps running may only have a bad cache, or peers on another chain.
+        Cause::WrongState if logged.is_some() && (is_restarted || (has_no_restart && fires(Signal::Head))) => {
+            (ResyncCause::WrongState, Basis::Heads)
+        }
+        Cause::Behind if is_hopelessly_behind(situation, step, target) => (ResyncCause::Behind, Basis::Heads),
+        Cause::Stalled if is_restarted => (ResyncCause::Stalled, Basis::Heads),
+        Cause::Unknown if is_restarted && has_exited => (ResyncCause::Stalled, Basis::Own),
+        _ => return None,
+    };
+    let runs_for = container.and_then(|of| of.running_since).map(|since| situation.now.server.since(since));
+    let advances = situation.now.mono.since(target.facts.head_risen_at) < RECOVERED_AFTER;
+    if ends_so && runs_for > Some(RECOVERED_AFTER) && advances {
+        return None;
+    }
+    let last_run = container.and_then(|node| Some(node.failed_at?.since(node.failed_start?))).unwrap_or(0);
+    // Restarts of last month say nothing about the next start.
+    let repeats = target.pod.restarts >= 2 && last_run < LONG_RUN;
+    let keeps_ending = runs_for.is_none() && (repeats || target.pod.waiting_reason == "CrashLoopBackOff");
+    // Each start of the container would else withdraw the resync. One that gets further may have been repaired.
+    let is_decided = situation.entries_of(target, Step::Resync).any(|entry| !entry.phase().is_final())
+        && runs_for <= Some(2 * last_run + 1_000);
+    let is_certain = !ends_so || keeps_ending || is_decided;
+    step.causes.contains(&cause).then_some((diagnosis.evidence, Found { cause, basis, lacks_data, is_certain }))
+}
+
+/// Not in a sync that downloads the state first: there the head says nothing about the time that is left.
+fn is_hopelessly_behind(situation: &Situation<'_>, step: &ResyncStep, target: &TargetSnapshot) -> bool {
+    let (facts, within) = (situation.repair_facts(target), step.within.as_millis());
+    let mut lags = target.facts.health.firing().filter(|of| of.signal == Some(Signal::HeadLag));
+    let gains_nothing = matches!(target.facts.pace, Some(Pace::FallsBehind(_)));
+    lags.any(|of| situation.now.mono.since(of.breach_since) >= BEHIND_FOR)
+        && target.facts.sync == SyncFacts::Head
+        && facts.behind_by > Some(within)
+        && (gains_nothing || facts.catches_up_in > Some(within))
+}

@@ -1,0 +1,90 @@
+//! `rollback` gives a pod that has failed in a rollout its former image back, if `rollout.rollbackTo` has that image. The
+//! template keeps the release that failed, so each later pod of that revision gets the same change.
+
+use mainstay_resources::{Action, ImageAction};
+
+use super::{
+    Right, Situation, Step, StepLimits, StepSpec, Words,
+    image::{self, Change},
+    plan,
+    rollout::would_discard_work,
+};
+use crate::{
+    plan::Guard,
+    policy::{Escalation, RolloutStep, upgrade::image::matches},
+    snapshot::TargetSnapshot,
+};
+
+pub(super) const SPEC: StepSpec = StepSpec {
+    name: "rollback",
+    words: Words {
+        noun: "return to the former image",
+        doing: "Rolling back",
+        to_do: "Roll back its image",
+        done: "image rolled back",
+        letter: "B",
+        accepted: "the pod has its former image; waiting for it to work again",
+    },
+    checks: &[
+        (Guard::Precondition, |facts| plan::precondition(facts, Step::Rollback)),
+        (Guard::Evidence, |facts| {
+            let runs = facts.target.bad_release.is_some() && facts.target.running_for.is_some();
+            let evidence = crate::plan::guards::checks::evidence_for(facts, Step::Rollback);
+            evidence.or_else(|| would_discard_work(facts).filter(|_| runs))
+        }),
+        // A dry run replaces no pod, so nothing is rolled back.
+        (Guard::Cooldown, |_| None),
+    ],
+    limits: |escalation| Some(StepLimits::within(settings(escalation)?.within.as_millis())),
+    trigger: Some(|situation| {
+        let policy = &situation.snapshot.policy;
+        let Some(step) = settings(&policy.escalation) else { return Vec::new() };
+        let evidence = |target: &TargetSnapshot| {
+            let (evidence, change) = find_change(situation, target)?;
+            step.rollback_to.iter().any(|safe| matches(safe, &change.to)).then_some((evidence, change))
+        };
+        situation.plan_due(Step::Rollback, evidence, |_, change| {
+            situation.require(Right::Upgrade)?;
+            Ok(Action { rollback: Some(change.into_action(step.within, policy)), ..Action::default() })
+        })
+    }),
+    timing: |action| action.rollback.as_ref().map(image::timing),
+    describe: |action| {
+        let ImageAction { from, to, .. } = action.rollback.as_ref()?;
+        Some(format!("the image changes back from {from} to {to}"))
+    },
+    explain: |escalation| {
+        let line = |step: &RolloutStep| {
+            format!(
+                "rollback: give a pod that fails in a rollout its image back, if that was {}",
+                step.rollback_to.join(" or ")
+            )
+        };
+        settings(escalation).map(line).into_iter().collect()
+    },
+    ..image::SWITCH
+};
+
+fn settings(escalation: &Escalation) -> Option<&RolloutStep> {
+    escalation.rollout.as_ref().filter(|step| !step.rollback_to.is_empty())
+}
+
+fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(String, Change)> {
+    if let Some(made) = situation.find_unrecorded_change(target, Step::Rollback) {
+        return Some(("it has its former image".into(), made));
+    }
+    let (current, revision) = (situation.node_image(target)?, target.pod.revision()?);
+    let before =
+        situation.last_taken(target, Step::Rollback).filter(|(_, of)| of.spec.target.uid != target.facts.uid);
+    let before = before.and_then(|(_, entry)| entry.spec.action.rollback.as_ref());
+    if let Some(before) = before.filter(|before| before.release == revision && before.from == current) {
+        return Some((
+            format!("the pod before has failed with {current}"),
+            Change::new(revision, current, current, &before.to),
+        ));
+    }
+    let failure = target.upgrade.bad_release.as_ref()?;
+    let rollout = situation.last_taken(target, Step::Rollout)?.1.spec.action.rollout.as_ref()?;
+    (rollout.revision == revision && rollout.to == current && rollout.from != current)
+        .then(|| (failure.clone(), Change::new(revision, current, current, &rollout.from)))
+}

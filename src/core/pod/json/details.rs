@@ -1,0 +1,91 @@
+//! Reads [`PodDetails`].
+
+use mainstay_resources::{PREPARE_CONTAINER, PULL_CONTAINER, ResyncReport, Size};
+use serde_json::Value;
+
+use super::raw;
+use crate::{
+    pod::{ContainerView, PodDetails, PullState, is_labelled_as_signer, is_pull_failure},
+    signal::{Server, text},
+};
+
+/// Set by the admission controller of the `VerticalPodAutoscaler`.
+const AUTOSCALED: &str = "vpaUpdates";
+
+pub(super) fn read(pod: &raw::Pod) -> PodDetails {
+    let raw::Pod { metadata, spec, status } = pod;
+    let sidecars = spec.init_containers.iter().filter(|container| container.restart_policy == "Always");
+    let running = || spec.containers.iter().chain(sidecars.clone());
+    let mounts = || running().flat_map(|container| &container.volume_mounts);
+    let writes_to = |volume: &raw::Volume| mounts().any(|mount| mount.name == volume.name && !mount.read_only);
+    let tie_to_machine = if spec.node_selector.contains_key("kubernetes.io/hostname") {
+        Some("its nodeSelector names the machine")
+    } else if spec.volumes.iter().any(|volume| volume.shared.is_some() && writes_to(volume)) {
+        Some("it writes to a volume that several machines can mount, and its former process may still run")
+    } else {
+        let is_local = spec.volumes.iter().any(|volume| volume.host_path.is_some() && writes_to(volume));
+        is_local.then_some("it writes to a hostPath volume, which stays on the machine")
+    };
+    let claim = |volume: &raw::Volume| {
+        Some((volume.name.clone(), volume.persistent_volume_claim.as_ref()?.claim_name.clone()))
+    };
+    let prepared = status.init_container_statuses.iter().find(|of| of.name == PREPARE_CONTAINER);
+    let report: Option<Box<ResyncReport>> =
+        prepared.and_then(|init| serde_json::from_str(&init.state.terminated.as_ref()?.message).ok());
+    let refusal = status.condition("PodResizePending").filter(|of| of.status == "True");
+    let pulls = spec.ephemeral_containers.iter().filter(|container| container.name.starts_with(PULL_CONTAINER));
+    // A collected list has room for four, and most pods have one or two.
+    let mut containers = Vec::with_capacity(running().count());
+    containers.extend(running().map(|container| view(container, status)));
+    PodDetails {
+        containers,
+        claims: spec.volumes.iter().filter_map(claim).collect(),
+        shows_keys: spec.setup.signing.is_some()
+            || report.as_ref().is_some_and(|report| report.signs.is_some())
+            || is_labelled_as_signer(&metadata.labels),
+        setup: spec.setup.clone(),
+        tie_to_machine,
+        is_autoscaled: metadata.annotations.contains_key(AUTOSCALED),
+        resize_refusal: refusal.map(|of| text::line(text::first_chars(&of.message, 200))),
+        prepares: spec.init_containers.iter().any(|container| container.name == PREPARE_CONTAINER),
+        resync_report: report,
+        pulls: pulls.map(|container| (container.image.clone(), pull_state(container, status))).collect(),
+    }
+}
+
+/// The container never runs. Any other failure than that of the pull comes after the pull.
+fn pull_state(container: &raw::Container, status: &raw::Status) -> PullState {
+    let Some(own) = status.ephemeral_container_statuses.iter().find(|of| of.name == container.name) else {
+        return PullState::Pulling;
+    };
+    match own.state.waiting.as_ref().map(|waiting| waiting.reason.as_str()) {
+        Some(reason) if is_pull_failure(reason) => PullState::Failed(text::excerpt(reason.as_bytes())),
+        Some("" | "ContainerCreating" | "PodInitializing") => PullState::Pulling,
+        _ => PullState::Pulled,
+    }
+}
+
+fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
+    let own = status.containers().find(|of| of.name == container.name);
+    let time = |at: jiff::Timestamp| Server(at.as_millisecond());
+    let end = own.and_then(|of| of.state.terminated.as_ref().or(of.last_state.terminated.as_ref()));
+    let failure = end.filter(|end| end.exit_code != 0);
+    let size = |quantity: &Value| quantity.as_u64().map(Size).or_else(|| quantity.as_str()?.parse().ok());
+    ContainerView {
+        name: container.name.clone(),
+        image: container.image.clone(),
+        running_image: own
+            .map(|own| if own.image_id.is_empty() { own.image.clone() } else { own.image_id.clone() })
+            .unwrap_or_default(),
+        restarted_by: own.and_then(|own| own.restarted_by.clone()),
+        is_sidecar: container.restart_policy == "Always",
+        ports: container.ports.iter().map(|port| port.number).take(super::MOST_PORTS).collect(),
+        memory_limit: size(&container.resources.limits.memory),
+        memory_request: size(&container.resources.requests.memory),
+        running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
+        failed_at: failure.and_then(|end| end.finished_at).map(time),
+        failed_start: failure.and_then(|end| end.started_at).map(time),
+        exit_code: failure.map(|end| end.exit_code),
+        was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
+    }
+}

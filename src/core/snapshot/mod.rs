@@ -1,0 +1,20 @@
+//! PURE. A policy and its targets at one instant: all that a diagnosis or a decision rests on.
+
+mod live;
+mod network;
+mod policy;
+mod releases;
+mod repairs;
+mod target;
+
+pub use live::{
+    CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts,
+};
+pub use network::NetworkSnapshot;
+pub use policy::{GroupView, Peers, PolicySnapshot, TargetSnapshot};
+pub use releases::{Rollout, RolloutState, UpgradeFacts, UpgradeStop};
+pub use repairs::{Claim, Inspection, Machine, RepairFacts, VolumeSnapshot};
+pub use target::{
+    Blocked, ChainFacts, Dependency, EphemeralData, JoinedFacts, OutageFacts, Pace, Plan, Start, SyncFacts,
+    TargetFacts, Trigger,
+};

@@ -1,0 +1,59 @@
+//! A network with its head and its upgrades.
+
+use std::sync::Arc;
+
+use mainstay_resources::reported::Cause;
+
+use crate::{
+    chain::{ReferenceHead, Split},
+    policy::{
+        NetworkPlan,
+        upgrade::{Activation, Scheduled},
+    },
+    signal::{Mono, Unknown, Upgrade, Wall},
+};
+
+/// A network at one instant.
+#[derive(Clone, Debug)]
+pub struct NetworkSnapshot {
+    pub plan: Arc<NetworkPlan>,
+    /// Its head according to a quorum.
+    pub head: Option<ReferenceHead>,
+    /// Since when it has stalled.
+    pub stalled_since: Option<Mono>,
+    /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
+    pub lacks_peers: bool,
+    /// The last result of each reference.
+    pub references: Vec<(String, Result<u64, Unknown>)>,
+    /// The next upgrade by height, and whether that is near or reached.
+    pub upgrade: Option<(Upgrade, bool)>,
+    /// The time until then (milliseconds); 0 if the head is unknown.
+    pub until_upgrade: u64,
+    pub passed_upgrade: Option<Upgrade>,
+    /// The Unix time in seconds of the next fork that a client knows.
+    pub next_fork: Option<u64>,
+    /// In milliseconds: as measured, or else as declared.
+    pub block_time: u64,
+    /// The same, once enough blocks have been measured.
+    pub settled_block_time: Option<u64>,
+    /// The disagreement between voters about the chain.
+    pub split: Option<Split>,
+}
+
+impl NetworkSnapshot {
+    /// The next upgrade of any kind, and the time until then (milliseconds).
+    pub fn next_upgrade(&self, now: Wall) -> Option<(Scheduled, u64)> {
+        let by_height = self.upgrade.as_ref().map(|(upgrade, _)| (upgrade.into(), self.until_upgrade));
+        let by_time = self.plan.scheduled().chain(self.next_fork.map(|fork| self.plan.fork_at(fork)));
+        let by_time = by_time.filter_map(|upgrade| match upgrade.activation {
+            Activation::Time(time) => Some((upgrade, u64::try_from(time.0.checked_sub(now.0)?).ok()?)),
+            Activation::Height(_) => None,
+        });
+        by_height.into_iter().chain(by_time).min_by_key(|(_, left)| *left)
+    }
+
+    /// The cause that the alert about a stall names.
+    pub const fn cause_of_stall(&self) -> Cause {
+        if self.lacks_peers { Cause::Upstream } else { Cause::ChainHalted }
+    }
+}

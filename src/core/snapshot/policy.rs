@@ -1,0 +1,80 @@
+//! A policy with its targets.
+
+use std::sync::Arc;
+
+use super::{ChainFacts, Inspection, JoinedFacts, Live, Rollout, TargetFacts, UpgradeFacts};
+use crate::{
+    cause::LoggedCause,
+    pod::PodView,
+    policy::{NetworkPlan, Policy},
+};
+
+/// A policy with its targets, at one instant.
+#[derive(Clone, Debug)]
+pub struct PolicySnapshot {
+    pub policy: Arc<Policy>,
+    pub network: Arc<NetworkPlan>,
+    /// Sorted by name.
+    pub targets: Vec<TargetSnapshot>,
+    /// How many more targets there are than a while ago.
+    pub new_targets: u32,
+    /// Its failover group, if it fails over first.
+    pub group: Option<GroupView>,
+    /// For the step `dialPeers`.
+    pub peers: Option<Peers>,
+    /// For the step `standby`: what shows that something else sets the replicas.
+    pub replicas_reset: Option<String>,
+    pub rollout: Option<Rollout>,
+    /// For the step `rollout`: a pod whose workload does not leave its replacement to Mainstay.
+    pub unguarded_pod: Option<String>,
+}
+
+/// A target at one instant.
+#[derive(Clone, Debug)]
+pub struct TargetSnapshot {
+    pub facts: TargetFacts,
+    pub pod: Arc<PodView>,
+    /// Why it has to be restarted because of a partner, however well it looks.
+    pub restart_reason: Option<String>,
+    /// The blocks that its key has missed alone since its last signature.
+    pub missed_blocks: u64,
+    pub peers: Option<u64>,
+    /// In millionths.
+    pub disk_used: Option<i64>,
+    /// Whether it is a beacon node that has not verified its blocks for more than a pause.
+    pub is_optimistic: bool,
+    /// Whether its process took the last connection, whatever it then answered.
+    pub accepts_connections: bool,
+    /// What its log shows about the present outage.
+    pub logged: Option<LoggedCause>,
+    pub inspection: Option<Arc<Inspection>>,
+    pub upgrade: UpgradeFacts,
+    /// The state of its pod according to the cache.
+    pub live: Live,
+    /// The chain according to the other voters.
+    pub chain: ChainFacts,
+    /// The other networks that the policy depends on.
+    pub joined: Vec<JoinedFacts>,
+    /// The node that it runs on; empty if none.
+    pub node: String,
+    /// The other policies that act on it (`namespace/name`), whatever their priority.
+    pub claimed_by: Vec<String>,
+    /// The zone that it runs in, according to its pod's label; empty if unknown.
+    pub zone: String,
+}
+
+/// A failover group, as its status shows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupView {
+    /// The pod (uid) of the active signer; `None` during a handover.
+    pub signer: Option<String>,
+    pub epoch: i64,
+    pub has_ready_standby: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Peers {
+    pub policy: Arc<Policy>,
+    /// Its healthy pods.
+    pub pods: Vec<Arc<PodView>>,
+}

@@ -1,0 +1,292 @@
+//! What a decision knows of its target.
+
+use mainstay_resources::{Action, reported::Cause};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    cause::{Diagnosis, Effect},
+    health::TargetHealth,
+    policy::{Policy, Step},
+    signal::{Mono, Now, Server},
+};
+
+// The flags are independent of each other.
+#[expect(clippy::struct_excessive_bools)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetFacts {
+    /// The place that it fills, across restarts.
+    pub slot: String,
+    pub pod: String,
+    pub uid: String,
+    #[serde(rename = "verdict")]
+    pub health: TargetHealth,
+    /// Whether the node reports that it is catching up.
+    pub syncing: bool,
+    /// When its head last rose, or when it was first seen.
+    pub head_risen_at: Mono,
+    #[serde(default, skip_serializing_if = "SyncFacts::is_head")]
+    pub sync: SyncFacts,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace: Option<Pace>,
+    #[serde(default, skip_serializing_if = "Start::is_done")]
+    pub start: Start,
+    /// Time since its containers started (milliseconds, API server's clock); `None` if none runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running_for: Option<u64>,
+    /// Whether its port accepts connections, and has not answered once since the problem began.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hung: bool,
+    /// Whether it does not answer and is not ready either, so that the fault is not in Mainstay's network.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub down: bool,
+    /// Whether it is ready and drops connections, and nothing shows that its process is the reason.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_off: bool,
+    /// Whether this pod has not been seen healthy once, or its head has never risen.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub never_healthy: bool,
+    /// When it was first seen with this uid.
+    pub first_seen: Mono,
+    /// How long it had been healthy before (milliseconds), across pods of the slot; 0 if it never was.
+    pub health_before: u64,
+    /// When that health began. Steps since then belong to this incident, however long the health lasted.
+    pub healthy_since: Mono,
+    /// Whether this pod is the result of a restart that is still being verified.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_verification: bool,
+    /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_signed: bool,
+    /// Why it may have one that it has not shown. Only for the same policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub possible_key: Option<String>,
+    /// What a removal of the pod would drop without the consent of its policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ephemeral_data: Option<Box<EphemeralData>>,
+    /// What its log shows, if a restart cannot repair that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub logged_fault: Option<String>,
+    /// How it has failed since its release changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bad_release: Option<String>,
+    /// Whether the step was requested manually, so that the mode does not matter.
+    pub by_hand: bool,
+    /// What stopped the last attempt after its guards had let it pass, if an operator may have to act: a disruption budget,
+    /// a full ledger, or a refusal of the API server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<String>,
+    /// The partner that is at fault if this target fails.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dependency: Option<Dependency>,
+    /// The proposal, its own or that of a validator that needs it, that its restart should wait for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duty: Option<Blocked>,
+    /// What shows that something else sets the replicas of a relayer and its standby.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas_reset: Option<String>,
+    /// Whether the last failover of a relayer has failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_failed_standby: bool,
+    /// The steps whose last attempt was withdrawn a short time ago.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withdrawn: Vec<(Step, Blocked)>,
+    /// The steps that are due whatever its health, the gentlest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub triggers: Vec<Trigger>,
+    #[serde(default, skip_serializing_if = "OutageFacts::is_empty")]
+    pub outage: OutageFacts,
+    /// Whether the rivals have the same priority, so that no policy acts.
+    pub contested: bool,
+    /// Other policies (`namespace/name`) that act on the pod and keep this one from it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rivals: Vec<String>,
+}
+
+impl TargetFacts {
+    /// `None` if the step is not due, or has no plan.
+    pub fn plan_of(&self, step: Step) -> Option<&Plan> {
+        self.triggers.iter().find(|trigger| trigger.step == step)?.plan.as_ref()
+    }
+
+    /// When its last health began, by the API server's clock, if it lasted long enough to end an incident.
+    pub fn long_health(&self, policy: &Policy, now: Now) -> Option<Server> {
+        let ago = i64::try_from(now.mono.since(self.healthy_since)).unwrap_or(i64::MAX);
+        let long = self.health_before > 0 && self.health_before >= policy.limits.new_incident_after;
+        long.then(|| Server(now.server.0.saturating_sub(ago)))
+    }
+}
+
+/// A pod that a target needs, and that fails or has only just recovered.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Dependency {
+    pub cause: Cause,
+    /// The name of its policy.
+    pub policy: String,
+    pub why: String,
+    /// For one that has recovered, when the target should have too.
+    pub until: Option<Mono>,
+}
+
+/// How far a node has come with its start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Start {
+    #[default]
+    Done,
+    /// The pod waits for a machine, an image or its init containers.
+    Pending,
+    /// Its containers run, and it has not answered since they started.
+    NoAnswerYet,
+    /// No target of the policy has answered this process, so the port may be the wrong one.
+    NoPodHasAnswered,
+}
+
+impl Start {
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+    fn is_done(&self) -> bool {
+        *self == Self::Done
+    }
+}
+
+/// What shows the progress of a sync, beside the head.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SyncFacts {
+    /// Only the head.
+    #[default]
+    Head,
+    /// When a number by which the node reports its progress last changed.
+    MovedAt(Mono),
+    /// Not even the head: the node has no block yet and reports no such number.
+    Nothing,
+}
+
+impl SyncFacts {
+    pub(super) fn is_head(&self) -> bool {
+        *self == Self::Head
+    }
+}
+
+/// How a node's head moves compared with the network's, where that changes what counts as progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Pace {
+    /// It follows the chain, and its key signs none of the blocks.
+    InStepWithoutSigning,
+    /// Its key misses blocks, and it was behind a short time ago. Its votes have until then to show in a commit.
+    CatchesUp(Mono),
+    /// Since then its head rises no faster than the network's, which is ahead.
+    FallsBehind(Mono),
+    /// It answers, and is stuck at a block that was slow for the whole network.
+    HeavyBlock,
+    /// It keeps up with the chain and serves clients, or did keep up until it hung as a validator. So a rise of its head is
+    /// no sync that a restart would discard.
+    InStep,
+    /// Its answers are late or missing, and other nodes see that it signs.
+    Signs,
+}
+
+/// The chain as a whole, as seen without the target.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ChainFacts {
+    /// Whether there is a reference head.
+    pub known: bool,
+    pub risen_at: Mono,
+    /// For how long (milliseconds) the head may stand before the chain counts as halted: several blocks and several polls.
+    pub patience: u64,
+    /// Name and height of an upgrade whose height is near or reached: as the target reports it, or else as most nodes do.
+    pub upgrade: Option<(String, u64)>,
+    /// What shows that the target stands at an upgrade which the chain has passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_upgrade: Option<String>,
+    /// The nodes follow different chains, and none has a majority.
+    pub split: bool,
+    /// Whether the target has answered, and its last answer showed no halt.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub moved_at_last_answer: bool,
+    /// What a majority of the witnesses says, if that is a halt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub witnessed_halt: Option<String>,
+}
+
+/// Another network that a relayer or an oracle depends on.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JoinedFacts {
+    pub network: String,
+    pub known: bool,
+    pub moves: bool,
+    /// Whether a node of it is being restarted.
+    #[serde(default)]
+    pub healing: bool,
+}
+
+/// What a decision about a target knows of its outage.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OutageFacts {
+    /// Why it does not work.
+    pub diagnosis: Option<Diagnosis>,
+    /// Whether an alert about it is active, so that the step `page` would only repeat that.
+    pub alerted: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
+}
+
+impl OutageFacts {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EphemeralData {
+    pub loss: String,
+    /// The container that a restart hits instead of the pod, or why none can be restarted alone.
+    pub container: Result<String, String>,
+}
+
+/// A step that is due for a target, whatever its health.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trigger {
+    pub step: Step,
+    pub evidence: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
+}
+
+/// What a due step would do, or why it does not.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Plan {
+    Ready(Box<Action>),
+    /// It needs only time.
+    Waits(String),
+    /// It needs a person.
+    Impossible(String),
+}
+
+/// Why a guard blocks a step.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Blocked {
+    pub why: String,
+    pub until: Option<Mono>,
+}
+
+// The functions of the guards return these as their result.
+#[expect(clippy::unnecessary_wraps)]
+impl Blocked {
+    pub(crate) fn because(why: impl Into<String>) -> Option<Self> {
+        Some(Self { why: why.into(), until: None })
+    }
+
+    pub(crate) fn until(at: Mono, why: impl Into<String>) -> Option<Self> {
+        Some(Self { why: why.into(), until: Some(at) })
+    }
+}

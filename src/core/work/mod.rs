@@ -1,0 +1,3 @@
+//! PURE. What each role has to do.
+
+pub mod optimism;
