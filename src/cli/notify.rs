@@ -73,6 +73,8 @@ async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), Strin
         text: "Sent by `mainstay notify test`. No action is needed.".to_owned(),
         labels: BTreeMap::from([("sink".to_owned(), name.to_owned())]),
         cause: None,
+        incident: None,
+        can_wait: false,
         starts_at: now,
     };
     notify::test(config, sink, notice).await

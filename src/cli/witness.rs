@@ -213,6 +213,8 @@ fn notices(
         text,
         labels: [("network".to_owned(), network.to_owned())].into(),
         cause: None,
+        incident: None,
+        can_wait: false,
         starts_at: now,
     };
     let claim =

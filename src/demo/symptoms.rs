@@ -35,6 +35,8 @@ pub(super) struct Symptoms {
     pub is_archive: bool,
     /// Its own health check fails.
     pub is_unready: bool,
+    /// It is a validator that runs without its key.
+    pub lacks_key: bool,
     /// It is a beacon node whose execution client has not verified its head.
     pub is_optimistic: bool,
     /// The height of the chain when its process started.

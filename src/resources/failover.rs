@@ -1,6 +1,6 @@
 //! `FailoverGroup`: members of which one signs. `SigningOrder`: an order of a user or a policy about them.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -130,6 +130,8 @@ pub struct FailoverGroupStatus {
     pub conditions: Vec<Condition>,
     /// The active signer, or the previous one until its signing term has ended.
     pub holder: Option<String>,
+    /// Since when no other member could take over.
+    pub without_standby_since: Option<Time>,
     /// The identity, if it had a record when it was last read.
     pub identity: Option<String>,
     /// Phase of the signing term.

@@ -10,6 +10,9 @@ use serde_with::skip_serializing_none;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IncidentStatus {
+    /// Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub id: String,
     /// What does not work, such as `val-0 does not sign, 28 blocks missed`.
     pub effect: String,
     /// What still works.
@@ -69,6 +72,9 @@ pub struct IncidentStatus {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PagedIncident {
+    /// Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub id: String,
     /// What did not work at the time of the page.
     pub effect: String,
     /// Its replicas, at most 32.

@@ -81,6 +81,12 @@ pub const FINALIZER: &str = "mainstay.dev/remediation";
 /// Pods with this annotation or label set to `true` are observed but never touched.
 pub const IGNORE: &str = "mainstay.dev/ignore";
 
+/// Annotation of a pod. `false`: its replica is meant to be without the duties that it had.
+pub const EXPECT_DUTIES: &str = "mainstay.dev/expect-duties";
+
+/// Label of a remediation: the id of the incident that has led to it.
+pub const INCIDENT: &str = "mainstay.dev/incident";
+
 /// Label by which Services select pods in rotation: `"true"` in the pod template, `"false"` on a pod that Mainstay took out
 /// of rotation. Without Mainstay every pod stays in rotation: it fails open. Also the condition type of the readiness gate
 /// that pods may use instead: a pod is in rotation only while it is `True`, so it fails closed.

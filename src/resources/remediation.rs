@@ -362,6 +362,12 @@ impl NodeRemediation {
     pub fn serves(&self, policy: &PolicyRef) -> bool {
         self.spec.policy.uid == policy.uid
     }
+
+    /// The id of its incident. Requests, planned steps and the entries of earlier releases have none.
+    #[must_use]
+    pub fn incident(&self) -> Option<&str> {
+        self.metadata.labels.as_ref()?.get(crate::INCIDENT).map(String::as_str)
+    }
 }
 
 /// `requestedBy` of remediations that no user requested.

@@ -144,7 +144,7 @@ impl AnySource {
             SourceKind::Prometheus { .. } => return None,
         };
         if let Some(peer_heads) = source.peer_heads() {
-            peer_heads.is_wanted = references.is_empty();
+            peer_heads.is_wanted = true;
         }
         Some(source)
     }

@@ -25,6 +25,9 @@ const FIRST_ANSWERS_WITHIN: SignedDuration = SignedDuration::from_mins(2);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Account {
+    /// The id of the incident; empty for a planned step, and in the records of earlier releases.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub incident: String,
     /// Such as `val-0 does not sign, 28 blocks missed`.
     pub effect: String,
     /// What still works, in whole sentences.
@@ -52,6 +55,7 @@ impl Account {
     /// Of which only the effect is known so far.
     pub fn new(effect: String) -> Self {
         Self {
+            incident: String::new(),
             effect,
             context: String::new(),
             since: None,
@@ -74,6 +78,7 @@ impl Account {
     pub fn of_status(status: &IncidentStatus) -> Self {
         let find_step = |name: &String| Step::ALL.into_iter().find(|step| step.name() == name);
         Self {
+            incident: status.id.clone(),
             context: status.context.clone(),
             since: status.since.as_ref().map(|at| at.0),
             has_recovered: status.recovered,
@@ -237,6 +242,7 @@ impl Account {
             ("Done", self.describe_done(now)),
             ("Next", self.describe_next(now)),
             ("What to do", self.describe_advice(now)),
+            ("Incident", self.incident.clone()),
         ];
         parts.into_iter().filter(|(_, text)| !text.is_empty()).collect()
     }

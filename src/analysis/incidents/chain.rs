@@ -2,8 +2,9 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
+    incident::make_id,
     signal::{Mono, Now, words::number},
-    snapshot::NetworkSnapshot,
+    snapshot::{NetworkSnapshot, OwnHalt},
 };
 use mainstay_resources::{
     Condition, IncidentStatus, Time,
@@ -80,8 +81,11 @@ pub fn describe_chain(
             .head
             .filter(|_| kind == ChainStalled)
             .map(|head| format!(" at height {}", number(head.height)));
+        let own_halt = network.own_halt.as_ref().filter(|_| kind == ChainStalled);
+        let culprits = own_halt.map(|halt| format!(" without {}", halt.pods.join(", "))).unwrap_or_default();
         Some(IncidentStatus {
-            effect: format!("network {} {}{}", network.plan.name, effect, height.unwrap_or_default()),
+            id: make_id(&network.plan.uid, kind.name(), condition.last_transition_time.0.as_second()),
+            effect: format!("network {} {}{}{culprits}", network.plan.name, effect, height.unwrap_or_default()),
             since: Some(stalled_since.map_or_else(|| condition.last_transition_time.clone(), time_of)),
             condition: kind.name().into(),
             cause_message: words.evidence,
@@ -99,6 +103,26 @@ pub fn describe_chain(
 }
 
 fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bool) -> Words {
+    if let Some(OwnHalt { pods, is_sequencer }) = &network.own_halt {
+        let pods = pods.join(", ");
+        let (evidence, advice) = if *is_sequencer {
+            (
+                format!("its sequencer {pods} makes no blocks"),
+                "read the log of the sequencer, and check whether it was stopped: admin_sequencerActive",
+            )
+        } else {
+            (
+                format!("it cannot go on without the voting power of {pods}, which does not sign"),
+                "repair that validator; start no second one with its key",
+            )
+        };
+        return Words {
+            evidence,
+            next: "that pod gets one restart if it hangs or stands and its policy allows it; no other node does",
+            attention: Attention::Now,
+            advice,
+        };
+    }
     let confirming = network.references.iter().filter(|(_, head)| head.is_ok()).count();
     let next = "nothing: no node is restarted while the chain stands, as that would not help";
     let (evidence, attention, advice) = if is_planned {

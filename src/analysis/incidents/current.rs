@@ -4,7 +4,7 @@ use std::{cmp::Reverse, sync::Arc};
 
 use jiff::Timestamp;
 use mainstay_core::{
-    cause::{Effect, EffectKind, FOR_VALIDATORS},
+    cause::{Effect, EffectKind},
     health::HealthState,
     incident::{Extent, Handling, Outage, Outages, Urgency, patience},
     plan::{Decision, Outlook},
@@ -19,7 +19,7 @@ use mainstay_resources::{
 };
 
 use super::{
-    TOGETHER, name_pods,
+    name_pods,
     next::{Next, Situation},
     rank,
     signer::{describe_signer_unless, find_group},
@@ -70,26 +70,22 @@ impl<'a> PolicyOutages<'a> {
         }
         let all = self.outages.all().map(|(replica, outage)| (replica, outage, progress(replica)));
         let mut members: Vec<_> = all
-            .filter(|(_, outage, of)| outage.fails() || outage.urgency.is_some() || of.open_step.is_some())
+            .filter(|(_, outage, of)| {
+                outage.fails()
+                    || outage.urgency.is_some()
+                    || outage.shared_page.is_some()
+                    || of.open_step.is_some()
+            })
             .collect();
-        members.sort_by_key(|(_, outage, _)| (outage.diagnosis.cause.name(), outage.fault_since));
-        let mut incidents: Vec<Vec<Member<'a>>> = Vec::new();
-        for member in members {
-            let belongs = |first: &Outage| {
-                first.diagnosis.cause == member.1.diagnosis.cause
-                    && member.1.fault_since.since(first.fault_since) <= TOGETHER.unsigned_abs() * 1000
-            };
-            match incidents.last_mut().filter(|last| belongs(last[0].1)) {
-                Some(last) => last.push(member),
-                None => incidents.push(vec![member]),
-            }
-        }
+        members.sort_by_key(|(_, outage, _)| outage.group());
+        let incidents =
+            members.chunk_by(|(_, one, _), (_, other, _)| one.group() == other.group()).map(<[_]>::to_vec);
         let describe = |mut members: Vec<Member<'a>>| {
             members.sort_by_key(|(_, outage, _)| &outage.pod);
-            let is_paged = self.has_sink && members.iter().any(|member| self.is_paged(member));
+            let is_paged = self.has_sink && members.iter().any(is_paged);
             (members[0].1.diagnosis.depth(), self.describe(&members), is_paged)
         };
-        let mut described: Vec<_> = incidents.into_iter().map(describe).collect();
+        let mut described: Vec<_> = incidents.map(describe).collect();
         described.sort_by_key(|(depth, of, _)| {
             Reverse((Attention::parse(&of.attention).map(|of| rank(Attention::ALL, &of)), *depth, of.count))
         });
@@ -104,6 +100,12 @@ impl<'a> PolicyOutages<'a> {
     fn describe_lost_pods(&self) -> Option<IncidentStatus> {
         let shared = self.outages.shared().filter(|shared| shared.extent == Extent::NoPods)?;
         Some(IncidentStatus {
+            id: self
+                .outages
+                .shared_pages()
+                .get(&shared.page)
+                .map(|page| page.incident.clone())
+                .unwrap_or_default(),
             effect: format!("policy {} has lost all its pods", self.name()),
             since: Some(self.time_of(shared.since)),
             count: Some(0),
@@ -149,6 +151,7 @@ impl<'a> PolicyOutages<'a> {
         };
         let dependency = progress.target.and_then(|target| target.facts.dependency.as_ref());
         IncidentStatus {
+            id: members.iter().min_by_key(|(_, outage, _)| outage.since).unwrap_or(first).1.incident.clone(),
             effect: format!("{} {state}", name_pods(&pods, members.len(), &self.name())),
             context: self.describe_context(members, effect),
             since: members.iter().map(|(_, outage, _)| outage.fault_since).min().map(|since| self.time_of(since)),
@@ -192,12 +195,6 @@ impl<'a> PolicyOutages<'a> {
         find_group(self.groups, &self.policy.id.namespace, &outage.pod).is_some_and(|(_, another)| another)
     }
 
-    fn is_paged(&self, (_, outage, progress): &Member<'_>) -> bool {
-        outage.urgency == Some(Urgency::Page)
-            || self.outages.shared().is_some()
-            || (matches!(progress.handling, Handling::Alerted) && progress.awaits_approval().is_none())
-    }
-
     /// `next`: that of `first`.
     fn advise(&self, members: &[Member<'a>], first: &Member<'a>, next: &Next) -> (Attention, String) {
         let (_, outage, progress) = first;
@@ -216,22 +213,11 @@ impl<'a> PolicyOutages<'a> {
         let is_of_the_chain = outage.current.cause == Cause::ChainHalted
             || (outage.current.cause == Cause::UpgradeNeeded && !outage.current.lasting);
         let is_hopeless = self.now.mono >= pages_at || (is_unhealthy && next.activity == Activity::None);
-        if members.iter().any(|member| self.is_paged(member)) || (is_left_alone && is_hopeless && !is_of_the_chain)
-        {
+        if members.iter().any(is_paged) || (is_left_alone && is_hopeless && !is_of_the_chain) {
             // The advice for a crash that follows a stall is the more useful one; that for a start is not.
             let is_later = outage.current.depth() == 0 && outage.current.cause != Cause::Starting;
             let diagnosis = if is_later { &outage.current } else { &outage.diagnosis };
-            let is_replaced = diagnosis.cause == Cause::MachineLost && self.another_signs(outage);
-            let advice = match diagnosis.advice.split_once(FOR_VALIDATORS) {
-                Some((general, caution))
-                    if matches!(self.policy.role, Role::Validator | Role::Signer) && !is_replaced =>
-                {
-                    format!("{general}; {caution}")
-                }
-                Some((general, _)) => general.to_owned(),
-                None => diagnosis.advice.clone(),
-            };
-            return (attention, advice);
+            return (attention, diagnosis.advice.clone());
         }
         let advice = if is_of_the_chain {
             "nothing for this pod".to_owned()
@@ -317,4 +303,10 @@ fn find_worst_health(members: &[Member<'_>]) -> HealthState {
         progress.target.filter(|of| !of.pod.terminating).map_or(HealthState::Unhealthy, |of| of.facts.health.kind)
     };
     members.iter().map(health).min_by_key(|health| rank(&WORST_FIRST, health)).unwrap_or(HealthState::Unknown)
+}
+
+fn is_paged((_, outage, progress): &Member<'_>) -> bool {
+    outage.urgency == Some(Urgency::Page)
+        || outage.shared_page.is_some()
+        || (matches!(progress.handling, Handling::Alerted) && progress.awaits_approval().is_none())
 }

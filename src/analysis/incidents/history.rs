@@ -79,9 +79,7 @@ impl History {
                 let target = &of.entries[0].spec.target;
                 let is_other = replicas.iter().rev().take(32).all(|known| known.slot != target.slot);
                 replicas.push(target);
-                is_other
-                    && of.scope() == first.scope()
-                    && of.began.as_second() - first.began.as_second() <= TOGETHER
+                is_other && of.scope() == first.scope() && of.began_with(first)
             };
             let (together, later) = rest.split_at(1 + rest[1..].iter().take_while(&mut belongs).count());
             incidents.push(describe(together, policies.get(first.entries[0].spec.policy.uid.as_str()).copied()));
@@ -148,6 +146,13 @@ impl<'a> ReplicaSteps<'a> {
         let spec = &self.entries[0].spec;
         let policy = if self.cause == Some(Cause::UpgradeNeeded) { "" } else { &spec.policy.uid };
         (&spec.network, policy, self.cause.map_or("", Cause::name))
+    }
+
+    fn began_with(&self, first: &Self) -> bool {
+        match self.entries[0].incident().zip(first.entries[0].incident()) {
+            Some((one, other)) if self.cause != Some(Cause::UpgradeNeeded) => one == other,
+            _ => self.began.as_second() - first.began.as_second() <= TOGETHER,
+        }
     }
 
     pub fn last(&self) -> &'a NodeRemediation {
@@ -220,6 +225,11 @@ fn continues(before: &NodeRemediation, next: &NodeRemediation) -> bool {
         && next.spec.rules.is_empty()
         && !next.spec.by_hand()
         && before.spec.target.uid == next.spec.target.uid;
+    if let Some((one, other)) =
+        before.incident().zip(next.incident()).filter(|_| !follows_up && next.spec.action.rejoin.is_none())
+    {
+        return one == other;
+    }
     let pause = began(next).as_second() - changed(before).as_second();
     next.spec.action.rejoin.is_some() || pause < if recovers(before) && !follows_up { 0 } else { APART }
 }

@@ -191,6 +191,7 @@ fn describe_record(together: &[ReplicaSteps<'_>], pods: &[String], ended: Option
         since: first.began.round(jiff::Unit::Second).ok(),
         until: ended,
         cause: first.cause,
+        incident: entry.incident().unwrap_or_default().to_owned(),
         evidence: evidence.cloned().unwrap_or_default(),
         ..Account::new(effect)
     };
@@ -219,6 +220,7 @@ pub(super) fn describe_page(policy: &NodeHealthPolicy, page: &PagedIncident) -> 
         until: ended,
         cause: Cause::parse(&page.cause),
         evidence: page.cause_message.clone(),
+        incident: page.id.clone(),
         ..Account::new(page.effect.clone())
     };
     recorded.add_page(Some(page.paged_at.0));

@@ -31,7 +31,7 @@ pub use switches::find_upstream_policy;
 pub use worth::{Recurrence, Worth};
 
 /// Replicas with one cause that stop working within this time (seconds) are one incident.
-const TOGETHER: i64 = 120;
+const TOGETHER: i64 = (mainstay_core::incident::TOGETHER / 1000).cast_signed();
 
 /// `a`, `a and b`, `a, b and c`; more are counted.
 fn name_pods(pods: &[String], count: usize, policy: &str) -> String {

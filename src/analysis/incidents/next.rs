@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use mainstay_core::{
     health::HealthState,
-    incident::{Handling, Outage, Urgency},
+    incident::{Handling, Outage},
     plan::{Decision, Guard, Refusal, Step},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
@@ -78,7 +78,7 @@ impl Situation<'_> {
             _ if Some(*step) == running => false,
             Step::Reroute => running.is_none(),
             Step::Restart => self.outage.current.cause != Cause::MachineLost,
-            Step::Page => self.outage.urgency != Some(Urgency::Page),
+            Step::Page => !self.outage.is_paged(),
             _ => true,
         };
         steps.filter(|step| self.is_relevant(*step) && can_follow(step) && self.policy.mode.acts()).collect()

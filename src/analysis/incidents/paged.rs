@@ -37,6 +37,7 @@ pub fn note_pages(
             }
         } else if *is_paged && !has_recovered {
             records.push(PagedIncident {
+                id: incident.id.clone(),
                 effect: incident.effect.clone(),
                 replicas: incident.replicas.clone(),
                 cause: incident.cause.clone(),

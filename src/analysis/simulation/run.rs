@@ -281,9 +281,8 @@ impl Play {
         };
         self.outages.review(snapshot, policy.escalation.page, handling, now);
         self.paged.retain(|slot| self.outages.of(slot).is_some());
-        let is_shared = self.outages.shared().is_some();
         for (slot, outage) in self.outages.all() {
-            let is_paged = outage.urgency == Some(Urgency::Page) || (is_shared && outage.fails());
+            let is_paged = outage.urgency == Some(Urgency::Page) || outage.shared_page.is_some();
             if is_paged && self.paged.insert(slot.to_owned()) {
                 let attempt = self.attempts.entry(slot.to_owned()).or_default();
                 *attempt += 1;

@@ -61,7 +61,9 @@ impl Effect {
             S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => EffectKind::Behind,
             S::BlockHash | S::AppHash => EffectKind::Diverged,
             S::Jailed | S::Tombstoned => EffectKind::Jailed,
-            S::LastSignedAge | S::Signing | S::SignerAnswers | S::BeaconNodes => EffectKind::NoSignatures,
+            S::LastSignedAge | S::Signing | S::DutiesLost | S::SignerAnswers | S::BeaconNodes => {
+                EffectKind::NoSignatures
+            }
             S::MissedBlocks | S::MissedRatio => EffectKind::MissesBlocks,
             S::RelayBacklog | S::RelayBacklogAge | S::RelayEventsAge | S::RelayWorkers | S::RelayLag => {
                 EffectKind::NoRelaying

@@ -93,8 +93,14 @@ pub const fn label(cause: Cause) -> &'static str {
     }
 }
 
-/// In an advice, what follows this concerns only validators.
-pub const FOR_VALIDATORS: &str = "; for a validator, ";
+/// What a person has to keep in mind beside the advice, if the pod signs.
+pub const fn caution(cause: Cause) -> Option<&'static str> {
+    match cause {
+        Cause::MachineLost => Some("start no second signer before that"),
+        Cause::DataCorrupt | Cause::WrongState => Some("keep its signing state"),
+        _ => None,
+    }
+}
 
 /// What a person can usually do about a cause.
 pub const fn advice(cause: Cause) -> &'static str {
@@ -109,15 +115,11 @@ pub const fn advice(cause: Cause) -> &'static str {
         Cause::Starting => "read the pod's log and events; a restart would begin the start again",
         Cause::Upstream => "check the peers or RPC endpoints that it reads from, and give it others",
         Cause::Partner => "repair the signer or client that it needs, and the connection to it",
-        Cause::MachineLost => {
-            "repair the machine, or remove its Node once it is off; for a validator, start no second signer before that"
-        }
+        Cause::MachineLost => "repair the machine, or remove its Node once it is off",
         Cause::DiskFull => "enlarge the volume, or prune the data",
         Cause::OutOfMemory => "raise the container's memory limit, or reduce its caches",
-        Cause::DataCorrupt => "restore the data from a snapshot; for a validator, keep its signing state",
-        Cause::WrongState => {
-            "compare its release with the chain's, then roll back or restore its data; for a validator, keep its signing state"
-        }
+        Cause::DataCorrupt => "restore the data from a snapshot",
+        Cause::WrongState => "compare its release with the chain's, then roll back or restore its data",
         Cause::UpgradeNeeded => "install the release that the chain needs",
         Cause::BadRelease => {
             "read the pod's log; go back to the former release unless this one has migrated the data, or use a later one"

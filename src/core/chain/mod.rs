@@ -30,9 +30,10 @@ mod tests;
 mod upgrade;
 mod vote;
 
+pub use crate::signal::DOUBT_AFTER;
 pub use blocks::{Comparison, Split};
 pub use network::Chain;
-pub use peer_claim::DOUBT_AFTER;
+pub use network::Motion;
 pub use quorum::lower_median;
 pub use vote::Seen;
 
@@ -103,6 +104,8 @@ pub struct NetworkView {
     pub may_be_forked: bool,
     /// The Unix time of the last fork that any voter has scheduled; 0 if none. The first upgraded client is a minority.
     pub fork: u64,
+    /// In milliseconds.
+    pub block_time: u64,
 }
 
 /// The network's head according to a quorum.

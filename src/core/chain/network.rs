@@ -8,7 +8,7 @@ use std::{
 use mainstay_resources::Family;
 
 use super::{
-    DOUBT_AFTER, NetworkView, ReferenceHead, Seen, Split, Voter, Who,
+    NetworkView, ReferenceHead, Seen, Split, Voter, Who,
     block_time::BlockTime,
     blocks::Blocks,
     peer_claim::PeerClaim,
@@ -20,14 +20,15 @@ use super::{
 };
 use crate::{
     policy::NetworkPlan,
-    signal::{Mono, Unknown},
+    signal::{DOUBT_AFTER, Mono, Unknown},
 };
 
+mod motion;
 mod old_votes;
 mod upgrades;
 
-/// A block that takes this many block times, and a minute, is unusually slow.
-const SLOW_BLOCKS: u64 = 10;
+pub use motion::Motion;
+
 /// Longest time between two counts of the votes (milliseconds).
 const REFRESH_EVERY: u64 = 1_000;
 
@@ -56,7 +57,8 @@ pub struct Chain {
     /// node, for the first node itself.
     witnesses: [Option<Witness>; 2],
     head: Option<ReferenceHead>,
-    stalled: bool,
+    /// The height at which it has stalled, and since when.
+    halt: Option<(u64, Mono)>,
     upgrades: Upgrades,
     measured: BlockTime,
     split: Option<Split>,
@@ -109,7 +111,7 @@ impl Chain {
             ballot: Ballot::default(),
             witnesses: [None, None],
             head: None,
-            stalled: false,
+            halt: None,
             upgrades: Upgrades::default(),
             measured: BlockTime::default(),
             split: None,
@@ -238,7 +240,13 @@ impl Chain {
         }
         let quorum = ballot.count(None);
         let claimed = self.peer_claim.and_then(|claim| claim.ahead_of(quorum.map(|quorum| quorum.height), now));
-        self.peers_head = claimed.filter(|_| !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER)));
+        // Anyone can be a peer, so a reference has to be gone, and not only to refuse some requests.
+        let has_reference = self
+            .references
+            .values()
+            .any(|(_, vote)| vote.witness().is_some_and(|(at, _)| now.since(at) < 2 * DOUBT_AFTER));
+        self.peers_head =
+            claimed.filter(|_| !has_reference && !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER)));
         if self.peers_head.is_none() && self.has_stood_for(self.slow_block(), now) {
             self.paused_at = self.head.map(|head| head.height);
         }
@@ -251,10 +259,10 @@ impl Chain {
         self.ballot = ballot;
         self.witnesses = longest(self.references.values().map(|(_, vote)| vote), self.own_votes());
 
-        let before = (self.head.is_some(), self.stalled, self.upgrades.next.clone(), self.split.is_some());
+        let before = (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some());
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
-        self.stalled = self.stalled_since(now).is_some();
+        self.follow_halt(now);
         self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now) && !self.has_current_reference();
         self.follow_upgrades(now);
         self.split = self.blocks.split(|who| match who {
@@ -262,7 +270,7 @@ impl Chain {
             Who::Own(voter) => voter.target.to_string(),
         });
         self.ask(now);
-        before != (self.head.is_some(), self.stalled, self.upgrades.next.clone(), self.split.is_some())
+        before != (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some())
     }
 
     /// Whether own nodes have a head that no reference is close to.
@@ -283,9 +291,8 @@ impl Chain {
         polls.max(self.block_time.saturating_mul(5)).max(self.stalled_after / 2)
     }
 
-    /// A block that takes longer (milliseconds) is unusually slow, and one that is older is not recent.
     fn slow_block(&self) -> u64 {
-        self.block_time.saturating_mul(SLOW_BLOCKS).max(60_000)
+        crate::signal::slow_block(self.block_time)
     }
 
     /// Excludes references whose block differs from that of most others: they are on another chain, whatever chain id they
@@ -348,11 +355,6 @@ impl Chain {
         self.own.get(subject).is_some_and(|own| own.vote.had_recent_block(self.slow_block()))
     }
 
-    /// Whether a block that is so many below the head is recent.
-    pub fn is_recent(&self, lag: u64) -> bool {
-        lag.saturating_mul(self.block_time) <= self.slow_block()
-    }
-
     /// Heights at which every voter should report its block.
     pub fn asks(&self) -> &[u64] {
         self.blocks.asked()
@@ -411,6 +413,15 @@ impl Chain {
         };
         let mut reference = quorum.filter(|quorum| !is_doubted(quorum)).map(|quorum| quorum.with(record));
         reference = self.peers_head.filter(|_| node.is_some_and(|node| node.heeds_peers)).or(reference);
+        // A node that was seen to lack blocks still lacks them when the others no longer answer.
+        let last = record.last.filter(|(height, at)| {
+            quorum.is_none()
+                && own.is_some_and(|vote| {
+                    vote.has_stood_since(*at)
+                        && vote.fresh(now).is_some_and(|head| height.saturating_sub(head) >= self.old_head().lead)
+                })
+        });
+        reference = reference.or(last.map(|(height, _)| Quorum { height, agree: 0, of: 0 }.with(record)));
         if let (Some(reference), Some(its), Some(vote)) = (&mut reference, its, own) {
             reference.height = self.plausible(reference.height, its, vote);
         }
@@ -428,6 +439,7 @@ impl Chain {
             split: self.split.as_ref().is_some_and(|split| !split.decided),
             may_be_forked: self.split.as_ref().is_some_and(|split| !split.decided && split.divides_own_nodes),
             fork: self.fork,
+            block_time: self.block_time,
         }
     }
 
@@ -438,19 +450,6 @@ impl Chain {
         let within = self.block_time.saturating_mul(3).max(10_000);
         let most = within.saturating_mul(10) / self.block_time.max(1);
         if vote.is_current(within) && reference > its.saturating_add(most) { its } else { reference }
-    }
-
-    /// Since when the network has stalled, once that has lasted for `stalledAfter`.
-    pub fn stalled_since(&self, now: Mono) -> Option<Mono> {
-        (self.peers_head.is_none() && self.has_stood_for(self.stalled_after, now))
-            .then(|| self.whole.stands_since())
-    }
-
-    /// Whether the head has not risen for this long (milliseconds). Not without a quorum, nor with fewer than three votes if
-    /// any voter still rises: the one that does not may be the faulty one.
-    fn has_stood_for(&self, span: u64, now: Mono) -> bool {
-        let head = self.head.filter(|_| now.since(self.whole.stands_since()) >= span);
-        head.is_some_and(|head| head.of >= 3 || !self.votes().any(|vote| vote.rose_within(now, span)))
     }
 
     /// When the next refresh is due if there is no new result.

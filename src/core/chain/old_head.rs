@@ -1,7 +1,7 @@
 //! When a voter's head is so old that it says nothing about the present, given another voter's recent block.
 
-use super::{DOUBT_AFTER, vote::Vote};
-use crate::signal::Mono;
+use super::vote::Vote;
+use crate::signal::{DOUBT_AFTER, Mono};
 
 /// After a slow block, the voter that is polled first leads by the blocks of one interval. These are four (milliseconds).
 const LEAD: u64 = 20_000;

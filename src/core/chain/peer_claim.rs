@@ -3,8 +3,6 @@
 use super::ReferenceHead;
 use crate::signal::Mono;
 
-/// Claims are asked for, and count, when a head has stood for this long (milliseconds).
-pub const DOUBT_AFTER: u64 = 30_000;
 /// A claim outlasts the restart of the node that reported it, so that the chain does not seem to halt meanwhile.
 const COUNTS_FOR: u64 = 300_000;
 

@@ -21,6 +21,8 @@ pub(super) struct Record {
     below_since: Option<Mono>,
     /// Whether there was a head at the last refresh.
     present: bool,
+    /// The last head, and when it was counted. It does not expire.
+    pub last: Option<(u64, Mono)>,
 }
 
 /// The conditions of one refresh, shared by all records.
@@ -46,12 +48,12 @@ impl Record {
             self.below_since = None;
             return;
         };
-        if returned {
-            self.noted_at = now;
-        }
+        self.last = Some((head, now));
         match self.most {
             Some(most) if head == most => self.below_since = None,
             Some(most) if head < most => {
+                // Voters that return with an old block show nothing of the time without a head.
+                self.noted_at = if returned { now } else { self.noted_at };
                 let since = *self.below_since.get_or_insert(now);
                 if now.since(since) >= patience {
                     *self = Self { most: Some(head), noted_at: now, below_since: None, ..*self };

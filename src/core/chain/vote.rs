@@ -80,6 +80,9 @@ impl Vote {
             return;
         }
         self.stale_after = *stale_after;
+        // A rate limit or an error of a proxy says nothing about the chain.
+        let is_missing = !answered && matches!(head, Err(Unknown::Invalid(_)))
+            || matches!(head, Err(Unknown::NoAnswer | Unknown::OurSide(_)));
         self.head = match head {
             Ok(head) => {
                 if let Some((before, at)) = self.head.filter(|(before, _)| *head > *before) {
@@ -93,14 +96,13 @@ impl Vote {
                 }
                 Some((*head, *observed_at))
             }
-            Err(Unknown::NoAnswer | Unknown::OurSide(_)) => self.head,
-            // Invalid answers and other chains cancel the previous vote too.
+            Err(_) if is_missing => self.head,
             Err(_) => None,
         };
         self.reported.clone_from(head);
         self.finalized = finalized.or(self.finalized);
         // It belongs to the head, which outlasts a missing answer.
-        if !matches!(head, Err(Unknown::NoAnswer | Unknown::OurSide(_))) {
+        if !is_missing {
             self.skew = *skew;
         }
         (self.fork, self.next_fork) = (reported.fork, reported.next_fork);
@@ -127,6 +129,11 @@ impl Vote {
     pub fn fresh(&self, now: Mono) -> Option<u64> {
         let fresh = self.head.filter(|(_, at)| now.since(*at) <= self.stale_after && !self.elsewhere);
         fresh.map(|(head, _)| head)
+    }
+
+    /// Whether its head is the one that it had then.
+    pub fn has_stood_since(&self, at: Mono) -> bool {
+        self.reached_at <= at
     }
 
     /// Its last head, however old.

@@ -16,6 +16,7 @@ pub(super) struct Answers {
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
     silence: Option<Silence>,
+    pub timed_out_at: Option<Mono>,
 }
 
 /// The answers of all targets of a policy, since its ports last changed.
@@ -48,7 +49,7 @@ enum Silence {
 impl Answers {
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
-        Self { last: None, first: None, saw_start: is_new, silence: None }
+        Self { last: None, first: None, saw_start: is_new, silence: None, timed_out_at: None }
     }
 
     /// Notes a change of the pod's status.
@@ -87,6 +88,7 @@ impl Answers {
                     (None, _) => Silence::Refused,
                 });
                 let has_accepted = matches!(silence, Silence::Accepted | Silence::NoLongerAccepted);
+                self.timed_out_at = has_accepted.then_some(poll.observed_at).or(self.timed_out_at);
                 (has_accepted && of_policy.ever).then_some(Fault::Hung)
             }
             Err(Unknown::Invalid(_)) => {

@@ -23,3 +23,28 @@ pub(super) fn awaits_first_attestation(entry: &PolicyEntry, target: &TargetEntry
         || last(ATTESTATIONS) == Some(0) && (may_get_duties(target, now) || last(Signal::Signing) != Some(0));
     entry.liveness.awaits_first(target, now).unwrap_or_else(by_counters)
 }
+
+impl PolicyEntry {
+    /// Whether a client had stopped attesting before its restart, and has not attested since although it has duties. Its time
+    /// without work runs from its last attestation.
+    pub(super) fn follow_idle_client(&mut self, uid: &str, now: Mono) -> bool {
+        let Some(target) = self.targets.get(uid).filter(|_| self.policy.counts_attestations()) else {
+            return false;
+        };
+        let (replica, state) = (super::slot_of(&target.pod), &target.state);
+        if state.health().critical().any(|finding| finding.signal == Some(Signal::LastSignedAge)) {
+            self.idle_clients.insert(replica.into_owned());
+            return false;
+        }
+        let Some(duties) =
+            state.latest_values.last_known(Signal::Signing).next().filter(|_| !target.pod.terminating)
+        else {
+            return false;
+        };
+        let waits_for_doppelgangers = duties.micros == 0 && duties.until.since(duties.since) >= EPOCH;
+        if waits_for_doppelgangers || !awaits_first_attestation(self, target, now) {
+            self.idle_clients.remove(&*replica);
+        }
+        duties.micros != 0 && self.idle_clients.contains(&*replica)
+    }
+}

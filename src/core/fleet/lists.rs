@@ -9,6 +9,7 @@ use crate::{
     health::HealthState,
     policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Mono, PeerObservation, Reading, Signal, Unknown},
+    work::{Episode, Loss},
 };
 
 impl Fleet {
@@ -69,9 +70,18 @@ impl Fleet {
     /// This process's observation of a pod (uid) under a policy (uid), for replicas that observe it from elsewhere.
     pub fn peer_observation(&self, policy: &str, pod: &str, now: Mono) -> PeerObservation {
         let known = self.policies.iter().find(|(_, entry)| entry.policy.id.uid == policy);
-        let Some((key, _)) = known.filter(|(_, entry)| entry.targets.contains_key(pod)) else {
+        let Some((key, entry)) = known.filter(|(_, entry)| entry.targets.contains_key(pod)) else {
             return PeerObservation::Unknown { why: "this replica does not watch the pod".into() };
         };
+        // Two replicas rarely have a failed poll of such a pod at the same moment.
+        let record = &entry.targets[pod].state.work.record;
+        if let Some(Episode { worst, .. }) =
+            record.episode().filter(|_| record.is_unreliable() && record.is_losing(now))
+            && worst.loss == Loss::Answers
+            && worst.is_proven
+        {
+            return PeerObservation::Silent { age: now.since(worst.observed_at) };
+        }
         let target = TargetKey { policy: key.clone(), uid: pod.to_owned() };
         PeerObservation::of(&self.read(&target, Signal::Reachable, now), now)
     }

@@ -17,9 +17,7 @@ use mainstay_resources::{
     Family,
     policy::{ReplicaRecord, Role},
 };
-use missing_work::missing_work;
 use port_search::PolledSources;
-use relay_lag::RelayLags;
 use seen::seen;
 use signatures::Signatures;
 use sizes::Sizes;
@@ -32,10 +30,10 @@ use crate::{
     health::{HealthState, TargetState},
     plan::steps::Right,
     pod::PodView,
-    policy::{Key, NetworkPlan, Policy, SourceKind},
+    policy::{Key, NetworkPlan, Policy},
     signal::{Arrival, Mono, Poll, Signal, Unknown},
     snapshot::Inspection,
-    work::optimism,
+    work::{ExpectedDuties, MissingWork, WorkRecord, optimism},
 };
 
 mod admission;
@@ -47,22 +45,22 @@ mod disks;
 mod doubt;
 mod duties;
 mod ephemeral_data;
-mod feed;
 mod former_releases;
+mod halts;
 mod history;
 mod inspection;
 mod labelling;
 mod lists;
 mod liveness;
-mod missing_work;
+mod lost_duties;
 mod needs;
 mod observers;
 mod peers;
 mod pod_index;
 mod port_search;
+mod priority;
 mod probes;
 mod queries;
-mod relay_lag;
 mod releases;
 mod repair_facts;
 mod replica_records;
@@ -129,6 +127,7 @@ pub struct Fleet {
     urgent_policies: BTreeSet<Key>,
     /// By namespace and pod.
     standbys: BTreeSet<Key>,
+    group_members: BTreeSet<Key>,
     memory: Memory,
     granted: Vec<Right>,
 }
@@ -137,6 +136,7 @@ pub struct Fleet {
 struct NetworkEntry {
     plan: Arc<NetworkPlan>,
     chain: Chain,
+    own_halt: Option<halts::KnownHalt>,
 }
 
 #[derive(Debug)]
@@ -158,6 +158,12 @@ struct PolicyEntry {
     history: SlotHistory,
     signatures: Signatures,
     liveness: Liveness,
+    expected_duties: ExpectedDuties,
+    /// The validator clients (replicas) that have stopped attesting, until they or their next pods do.
+    idle_clients: BTreeSet<String>,
+    voting_powers: halts::VotingPowers,
+    /// For the next pods of the replicas whose last one was unreliable.
+    passed_records: BTreeMap<String, WorkRecord>,
     /// Those of its validators, and when they were read.
     proposals: Option<(Proposals, Mono)>,
     /// The replicas that have ever shown a signing key.
@@ -191,19 +197,12 @@ struct TargetEntry {
     /// See [`Fleet::note_peer_question`].
     doubted_until: Mono,
     answers: Answers,
-    relay_lags: RelayLags,
     /// Whether it has only been `Suspect` since it was last healthy, and too briefly for any step.
     only_suspected: bool,
     /// Whether the chain has risen since the problem began that calls for a step.
     chain_has_risen: bool,
     /// For a target without a head: whether a pod that it needs fails.
     need_fails: bool,
-    /// For a Solana validator: whether it has stopped voting with much of the stake.
-    misses_with_many: bool,
-    /// Whether it is a validator that signs only now and then.
-    misses_often: bool,
-    /// For an oracle: whether its feed was last read from references that are behind.
-    has_outdated_feed: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
     unexecuted: Option<UnexecutedBlock>,
@@ -290,20 +289,17 @@ impl Fleet {
         target.state.file(poll, rank, asked.stale_after());
         entry.polled_sources.note(rank, poll);
         target.run.note(poll, target.state.health().kind);
-        if let Some(lag) = target.relay_lags.measure(poll, &entry.policy, &self.networks) {
-            target.state.file(&lag, rank, asked.stale_after());
+        let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
+        for derived in target.state.work.role.note_poll(poll, &asked.kind, &entry.policy, &networks) {
+            target.state.file(&derived, rank, asked.stale_after());
         }
         target.due = now;
-        if matches!(asked.kind, SourceKind::Feed { .. }) {
-            let network = self.networks.get(&entry.policy.network);
-            target.has_outdated_feed = network.is_some_and(|network| feed::is_outdated(poll, &network.chain));
-        }
         let values = &mut target.state.latest_values;
         if values.rank_of(Signal::Reachable) == Some(rank) {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
-        target.state.missing_work = missing_work(&entry.policy, target);
+        target.note_missing_work(&entry.policy, now);
         if entry.voting == Some(rank) {
             if entry.policy.family == Family::EthereumConsensus {
                 let was_lasting = target.optimism.is_lasting();
@@ -335,6 +331,7 @@ impl Fleet {
         }
         if entry.policy.role == Role::Validator {
             self.note_validator_poll(key, source, poll, now);
+            self.note_duties(key, source, poll, now);
         } else if signers::shows_key(poll) {
             self.note_signer(&key.uid);
         }
@@ -367,19 +364,15 @@ impl Fleet {
             }
         }
         self.note_failing_needs(now);
+        self.follow_own_halts(now, &mut touched);
         for (key, PolicyEntry { policy, targets, history, head, .. }) in &mut self.policies {
             let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
             let is_one_of_many = targets.len() >= MANY_NODES;
             let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
-            let mut any_flaps = false;
             for target in targets.values_mut().filter(|target| are_all_due || target.due <= now) {
                 let view = view(&self.networks, policy, &target.voter, now);
                 target.evaluate(key, &view, history, now, &mut touched);
                 target.set_due(is_one_of_many, now);
-                any_flaps |= target.state.is_flapping();
-            }
-            if any_flaps {
-                share_flapping(targets);
             }
         }
         touched
@@ -401,6 +394,20 @@ impl Fleet {
 }
 
 impl TargetEntry {
+    /// Call it after each poll and each change of its pod.
+    fn note_missing_work(&mut self, policy: &Policy, now: Mono) {
+        let state = &mut self.state;
+        state.work.is_starting =
+            self.answers.last.is_none() && state.latest_values.rank_of(Signal::Reachable).is_some();
+        state.missing_work = if self.need_fails && !policy.needs.is_empty() && !policy.votes() {
+            Some(MissingWork::unexplained("a pod that it needs fails"))
+        } else if policy.sources.is_empty() {
+            (!self.pod.ready).then_some(MissingWork::unexplained("its pod is not ready"))
+        } else {
+            state.work.role.find_missing_work(policy, &state.latest_values, self.answers.first, now)
+        };
+    }
+
     /// Call it after an evaluation.
     fn set_due(&mut self, is_one_of_many: bool, now: Mono) {
         let health = self.state.health();
@@ -452,16 +459,6 @@ impl TargetEntry {
             HealthState::Suspect => self.only_suspected && problem_since.is_none(),
             HealthState::Unhealthy | HealthState::Unknown => false,
         };
-    }
-}
-
-/// Where most pods answer only now and then, a few good answers of another one that fails are luck too.
-fn share_flapping(targets: &mut BTreeMap<String, Box<TargetEntry>>) {
-    let flapping = targets.values().filter(|target| target.state.is_flapping()).count();
-    if flapping >= targets.len().div_ceil(2).max(2) {
-        for target in targets.values_mut() {
-            target.state.assume_flapping();
-        }
     }
 }
 

@@ -8,9 +8,10 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, missing_work, seen::sync, slot_of};
+use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, seen::sync, slot_of};
 use crate::{
     health::{Finding, HealthState},
+    plan::steps::acted_at,
     pod::PodView,
     policy::{Key, Policy, reads_op_node, two_epochs},
     signal::{Fault, Mono, Now, Reading, Server, Signal, Unknown, Value, Wall},
@@ -32,6 +33,8 @@ const RECOVERS_WITHIN: u64 = 60_000;
 const SIGNER_IS_NEXT_FOR: u64 = 900_000;
 /// Within this time (milliseconds) a poll shows whether the port of a pod that is no longer ready has closed.
 const POLLED_WITHIN: u64 = 10_000;
+/// In an hour. After so many, restarts for a switch count like any other.
+const MOST_RECONNECTS: usize = 6;
 /// The kubelet reports the start of a container in whole seconds.
 const SECOND: u64 = 1_000;
 
@@ -121,7 +124,7 @@ impl Fleet {
             let Some(entry) = self.policies.get_mut(&key) else { continue };
             let Some(target) = entry.targets.get_mut(&uid) else { continue };
             (target.need_fails, target.due) = (!target.need_fails, now);
-            target.state.missing_work = missing_work(&entry.policy, target);
+            target.note_missing_work(&entry.policy, now);
         }
     }
 
@@ -231,6 +234,21 @@ impl<'a> Partners<'a> {
             (true, _) if self.entry.policy.role == Role::Signer => self.find_idle_validator(target, link),
             _ => None,
         })
+    }
+
+    /// Whether its restart follows a switch of its upstream, and so uses up none of the preset's limits.
+    pub fn only_reconnects(&self, target: &TargetEntry) -> bool {
+        let policy = &self.entry.policy;
+        let mut upstreams =
+            self.links.iter().filter(|link| !link.is_reverse && link.matching == Matching::Serving);
+        let is_recent = |step: &&Arc<NodeRemediation>| {
+            step.serves(&policy.id)
+                && step.spec.target.slot == slot_of(&target.pod)
+                && acted_at(step).is_some_and(|at| self.now.server.since(at) < 3_600_000)
+        };
+        !policy.written.restart_limits
+            && upstreams.any(|link| self.find_old_connection(target, link).is_some())
+            && self.journal.iter().filter(is_recent).count() < MOST_RECONNECTS
     }
 
     /// By network, when its head last rose without the vote of an upstream that fails and no longer serves. Among few votes a

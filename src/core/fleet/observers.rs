@@ -96,6 +96,13 @@ impl Fleet {
         }
         // A reference that claims a far higher head must not displace the own nodes.
         let highest = nodes.iter().map(|(head, _)| *head).max().max(network.chain.head().map(|head| head.height));
+        // Among two votes, that of a stalled validator holds the head.
+        let stalled = entry
+            .targets
+            .values()
+            .filter(|target| target.state.health().critical().any(|finding| finding.signal == Some(Signal::Head)));
+        let others = stalled.filter_map(|target| network.chain.view_without_blocks(&target.voter, now).reference);
+        let highest = highest.max(others.map(|head| head.height).max());
         for (name, head) in network.chain.references() {
             let reference = network.plan.references.iter().find(|reference| reference.name == name);
             let known = head.ok().zip(reference);

@@ -17,7 +17,7 @@ impl<'a> PodIndex<'a> {
         let used: BTreeSet<_> =
             policies.iter().flat_map(|policy| policy.selector.required()).map(|(key, _)| key).collect();
         let mut index = BTreeMap::<_, Vec<_>>::new();
-        for pod in pods.iter().filter(|pod| !pod.finished) {
+        for pod in pods.iter().filter(|pod| !pod.finished || pod.blocks_its_replacement()) {
             let labels = pod.labels.iter().map(|(key, value)| (key.as_str(), value.as_str()));
             for (key, value) in labels.filter(|(key, _)| used.contains(key)).chain([("", "")]) {
                 index.entry((pod.namespace.as_str(), key, value)).or_default().push(pod);

@@ -49,7 +49,10 @@ impl From<&NetworkPlan> for ProbedNetwork {
 /// the owner of the `Network` has to allow it, and the pod has to declare its ports: else a policy could name any port of the
 /// machine.
 pub(super) fn why_not_polled(pod: &PodView, network: &NetworkPlan) -> Option<&'static str> {
-    if !pod.host_network {
+    if pod.finished {
+        // Another pod may have its address by now.
+        Some("its pod has ended")
+    } else if !pod.host_network {
         None
     } else if !network.allows_host_network(&pod.namespace) {
         Some(

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::{PortName, Role};
-use recent_misses::RecentMisses;
 
 use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
@@ -12,9 +11,9 @@ use crate::{
     policy::{Key, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
     snapshot::{GroupView, Pace},
+    work::{Downtime, Loss, ValidatorWork},
 };
 
-mod recent_misses;
 pub(super) mod vote_accounts;
 
 /// Shortest time between two commits while all keys sign (milliseconds).
@@ -76,7 +75,10 @@ struct KeyRecord {
     unsigned_for: u64,
     /// The number of these blocks.
     missed_blocks: u64,
-    recent_misses: RecentMisses,
+    /// What the newest commit or vote shows it to have missed alone.
+    miss: Option<Downtime>,
+    /// A time after which it has signed, however long ago.
+    last_signed_at: Mono,
     /// How many validators were absent at its last signature. On some chains a tenth always is.
     usually_absent: usize,
     /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
@@ -102,6 +104,10 @@ fn spread(block_time: u64) -> u64 {
     2 + 5_000 / block_time.max(1)
 }
 
+fn missed_for(millis: u64, now: Mono) -> Downtime {
+    Downtime { from: Mono(now.0.saturating_sub(millis)), ..Downtime::at(Loss::Signatures, now) }
+}
+
 impl Policy {
     /// The port and the path of the `CometBFT` RPC of its targets.
     pub fn find_rpc(&self) -> Option<(&PortName, &str)> {
@@ -119,20 +125,21 @@ impl Policy {
 
 impl KeyRecord {
     /// `since`: the blocks and the milliseconds since the commit that was read before.
-    fn note_votes(&mut self, votes: &Votes, since: (u64, u64)) {
+    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), now: Mono) {
+        self.miss = None;
         let (blocks, millis) = since;
         let elapsed = millis.clamp(1, LONGEST_BLOCK);
         let newly_absent = votes.absent.saturating_sub(self.usually_absent);
         let has_own_fault = self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1;
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
-            self.recent_misses.note(elapsed, 0);
         } else if has_own_fault || !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
             // It may have signed all blocks before the first that it is known to have missed.
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
             self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
             self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
-            self.recent_misses.note(elapsed, elapsed);
+            // One commit stands for all since the one that was read before.
+            self.miss = Some(missed_for(elapsed, now));
         }
     }
 }
@@ -212,12 +219,18 @@ impl Signatures {
         self.fresh(block_time, now).and(self.duty_of(target))?.signed_at
     }
 
-    pub fn misses_often(&self, target: &TargetEntry) -> bool {
-        self.duty_of(target).is_some_and(|key| key.recent_misses.are_frequent())
+    /// Whether the chain shows its signatures now, and has shown one after this time.
+    pub fn has_signed_since(&self, target: &TargetEntry, since: Mono, block_time: u64, now: Mono) -> bool {
+        self.fresh(block_time, now).and(self.duty_of(target)).is_some_and(|key| key.last_signed_at > since)
     }
 
-    pub fn misses_with_many(&self, target: &TargetEntry) -> bool {
-        self.duty_of(target).is_some_and(|key| key.misses_with_many)
+    pub fn find_work(&self, target: &TargetEntry, block_time: u64, now: Mono) -> ValidatorWork {
+        let Some(&KeyRecord { miss, misses_with_many, .. }) =
+            self.fresh(block_time, now).and(self.duty_of(target))
+        else {
+            return ValidatorWork::default();
+        };
+        ValidatorWork { is_seen_on_chain: true, miss, misses_with_many, owes_attestation: false }
     }
 
     /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.
@@ -227,6 +240,13 @@ impl Signatures {
         firing.peek()?;
         if !firing.all(|finding| finding.signal == Some(Signal::LastSignedAge)) {
             return None;
+        }
+        // One that keeps falling behind would always be catching up.
+        if target.state.work.record.is_unreliable()
+            && target.state.latest_values.heads.was_near_the_head() != Some(false)
+            && target.state.work.record.episode().is_some_and(|episode| episode.fires)
+        {
+            return Some(Pace::InStepWithoutSigning);
         }
         let is_recent = |at: Mono| now.since(at) <= latency(block_time);
         let rises = target.state.latest_values.last_rise(Signal::Head).is_some_and(is_recent);
@@ -244,7 +264,7 @@ impl Fleet {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
             signatures.keys.values_mut().for_each(|key| {
                 (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
-                key.recent_misses = RecentMisses::default();
+                key.miss = None;
             });
         }
         signatures.group = group;
@@ -296,9 +316,10 @@ impl Fleet {
         let counts = !signatures.awaits_first_signature(votes);
         for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
-            key.note_votes(votes, since);
+            key.note_votes(votes, since, now);
             if votes.voted.contains(&key.address) {
-                key.signed_at = Some(Mono(now.0.saturating_sub(2 * block_time + READ_EVERY)));
+                key.last_signed_at = Mono(now.0.saturating_sub(2 * block_time + READ_EVERY));
+                key.signed_at = Some(key.last_signed_at);
             } else {
                 // A single miss is ordinary.
                 key.signed_at.take_if(|at| key.missed_blocks > 1 || now.since(*at) > latency(block_time));
@@ -411,7 +432,7 @@ mod tests {
             if *has_voted {
                 voted[0] = "A".into();
             }
-            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000));
+            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000), Mono(0));
         }
         key.unsigned_for / 1000
     }

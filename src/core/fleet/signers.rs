@@ -44,6 +44,7 @@ impl Fleet {
     /// Notes the pods that sign according to their manifest, a policy's role, or the members of failover groups by namespace
     /// and pod.
     pub fn note_declared_signers(&mut self, members: &BTreeSet<Key>) {
+        self.group_members.clone_from(members);
         let mut found = Vec::new();
         for entry in self.policies.values() {
             let signs = matches!(entry.policy.role, Role::Validator | Role::Signer);

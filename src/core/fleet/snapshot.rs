@@ -2,24 +2,25 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::NodeRemediation;
+use mainstay_resources::{Family, NodeRemediation, Phase, policy::Role};
 
 use super::{
     Fleet, NetworkEntry, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync, slot_of,
     validators::has_stopped_answering_and_signing,
 };
 use crate::{
-    chain::{ReferenceHead, Split},
-    health::{Finding, HealthState},
-    plan::steps::{Due, Situation, standby},
+    chain::{Chain, ReferenceHead, Split},
+    health::HealthState,
+    plan::steps::{Due, Situation, acted_at, standby},
     pod::PodView,
     policy::{Key, Policy},
-    signal::{Fault, Mono, Now, Server, Signal, Unknown, Upgrade, Wall},
+    signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Upgrade, Wall},
     snapshot::{
         ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NetworkSnapshot, NodeFacts, Pace, PeerView,
         PodFacts, PodPresent, PolicySnapshot, Start, Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts,
         WorkloadFacts,
     },
+    work::RoleWork,
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -50,13 +51,15 @@ impl Fleet {
         self.snapshot_with_journal(key, &[], Now { mono: now, wall: Wall(server.0), server })
     }
 
-    /// `journal`: the remediations of the policy's namespace.
+    /// `all`: the remediations of all namespaces.
     pub fn snapshot_with_journal(
         &self,
         key: &Key,
-        journal: &[Arc<NodeRemediation>],
+        all: &[Arc<NodeRemediation>],
         at: Now,
     ) -> Option<PolicySnapshot> {
+        let here = all.iter().filter(|step| step.metadata.namespace.as_ref() == Some(&key.namespace));
+        let journal = &here.cloned().collect::<Vec<_>>();
         let (now, server) = (at.mono, at.server);
         let entry = self.policies.get(key)?;
         let network = self.networks.get(&entry.policy.network)?;
@@ -79,6 +82,9 @@ impl Fleet {
                 facts: TargetFacts {
                     bad_release: upgrade.bad_release.clone(),
                     dependency: partners.find_dependency(target),
+// The budget of a network is never a preset's, and a dry run would be due again at once.
+only_reconnects: network.plan.budget.is_empty() && entry.policy.mode.acts() && partners.only_reconnects(target),
+restart_has_failed: target.state.health().kind != HealthState::Healthy && has_last_restart_failed(&entry.policy, &target.pod, journal),
                     ..target_facts(self, entry, target, network, any_cut_off, now, server)
                 },
                 pod: Arc::clone(&target.pod),
@@ -91,11 +97,15 @@ impl Fleet {
                     .and_then(|used| used.value.micros()?.try_into().ok()),
                 is_optimistic: target.optimism.is_lasting(),
                 accepts_connections: target.answers.accepts_connections(),
-                logged: target.logged_cause().cloned(),
+                timed_out_at: target.answers.timed_out_at,
+logged: target.logged_cause().cloned(),
                 inspection: target.inspection.clone(),
                 restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
-                live: cached(&target.pod, server),
+                is_unreliable: target.state.work.record.is_unreliable(),
+owes_attestation: matches!(target.state.work.role, RoleWork::Validator(work) if work.owes_attestation),
+overtaken_at: target.state.latest_values.heads.overtaken_at(),
+live: cached(&target.pod, server),
                 chain: chain_facts(self, network, entry, target, &upgrade, &rises, now),
                 upgrade,
                 joined: joined(&self.networks, &entry.policy, target, &rises, now),
@@ -117,12 +127,20 @@ impl Fleet {
         };
         snapshot.note_triggers(self, journal, at);
         self.note_switches(&mut snapshot, journal);
+        self.note_priority(entry, &mut snapshot, all, at);
         Some(snapshot)
     }
 
     pub fn network(&self, name: &str, now: Mono) -> Option<NetworkSnapshot> {
         let entry = self.networks.get(name)?;
-        let stalled_since = entry.chain.stalled_since(now);
+        // At an upgrade, validators stop on purpose.
+        let is_planned = entry
+            .chain
+            .upgrade()
+            .is_some_and(|upgrade| is_near(upgrade, entry.chain.last_head().unwrap_or(0), entry));
+        let (stands_since, own_halt) =
+            entry.own_halt.as_ref().filter(|_| !is_planned).map(|known| (known.since, known.halt.clone())).unzip();
+        let stalled_since = entry.chain.stalled_since(now).or(stands_since);
         let is_unconfirmed = stalled_since.is_some() && entry.chain.references().all(|(_, head)| head.is_err());
         // Nodes may exit at an upgrade.
         let (chain, head) = (&entry.chain, entry.chain.head().map(|head| head.height).or(entry.chain.last_head()));
@@ -131,6 +149,7 @@ impl Fleet {
             plan: Arc::clone(&entry.plan),
             head: entry.chain.head(),
             stalled_since,
+            own_halt,
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
             until_upgrade: chain.time_for(blocks),
@@ -195,6 +214,10 @@ fn chain_facts(
         moved_at_last_answer: target.answers.last.is_some()
             && (!policy.votes() || network.chain.had_recent_block(&target.voter)),
         witnessed_halt: None,
+        needs_target: network.own_halt.is_some()
+            && policy.role == Role::Validator
+            && target.state.health().kind != HealthState::Healthy
+            && fleet.halts_the_chain(entry, target, now),
     }
 }
 
@@ -241,6 +264,30 @@ pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: M
         || awaits_first_attestation(entry, target, now)
 }
 
+/// Whether the rises of an unhealthy node's head were no catching up that a restart would discard.
+fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now: Mono) -> bool {
+    let (health, heads) = (target.state.health(), &target.state.latest_values.heads);
+    let fires = |signal| health.firing().any(|finding| finding.signal == Some(signal) && !finding.clearing);
+    let was_near = || heads.was_near_the_head() == Some(true) || chain.had_recent_block(&target.voter);
+    let lags =
+        health.findings.iter().any(|finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag)));
+    match heads.progress() {
+        _ if health.kind != HealthState::Unhealthy => false,
+        Progress::Stands { .. } if fires(Signal::Head) || fires(Signal::Reachable) => was_near(),
+        _ if !policy.serves_clients() && !has_stopped_answering_and_signing(policy, target, now) => false,
+        Progress::Loses { .. } if fires(Signal::Reachable) => true,
+        _ => !lags && was_near(),
+    }
+}
+
+fn has_last_restart_failed(policy: &Policy, pod: &PodView, journal: &[Arc<NodeRemediation>]) -> bool {
+    let replica = slot_of(pod);
+    let restarts = journal.iter().filter(|step| {
+        step.spec.action.restart.is_some() && step.serves(&policy.id) && step.spec.target.slot == replica
+    });
+    restarts.max_by_key(|step| acted_at(step)).is_some_and(|last| last.phase() == Phase::Failed)
+}
+
 fn target_facts(
     fleet: &Fleet,
     entry: &PolicyEntry,
@@ -254,25 +301,24 @@ fn target_facts(
     let health = entry.history.health[target.slot];
     let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
     let values = &target.state.latest_values;
+    // Agave reports that it is behind, whether or not it catches up.
+    let has_stopped = matches!(values.heads.progress(), Progress::Stands { .. })
+        && values.heads.was_near_the_head() == Some(true);
+    let syncing = syncing && !(policy.family == Family::Solana && has_stopped);
     let head = || values.read(Signal::Head, now).whole();
     let heavy = chain.heavy_heights().is_some_and(|heights| head().is_some_and(|head| heights.contains(&head)));
-    let lags = |finding: &Finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag));
     let pace = if heavy {
         Some(Pace::HeavyBlock)
     } else if let Some(pace) = entry.signatures.pace(target, fleet.block_time(policy), now) {
         Some(pace)
     } else if fleet.fails_only_to_answer(entry, target, now) {
         Some(Pace::Signs)
-    } else if (policy.serves_clients() || has_stopped_answering_and_signing(policy, target, now))
-        && target.state.health().kind == HealthState::Unhealthy
-        && !syncing
-        && !target.state.health().findings.iter().any(lags)
-        // An error cancels its vote, and with it the time of its last block.
-        && (chain.had_recent_block(&target.voter) || values.lag.last().is_some_and(|lag| chain.is_recent(lag)))
-    {
+    } else if !syncing && has_no_sync_to_lose(policy, target, chain, now) {
         Some(Pace::InStep)
+    } else if let Progress::Loses { since } = values.heads.trend() {
+        Some(Pace::FallsBehind(since))
     } else {
-        values.lag.behind_since().map(Pace::FallsBehind)
+        None
     };
     // A sync that starts over has time for its first progress.
     let risen_at =
@@ -309,6 +355,9 @@ fn target_facts(
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         bad_release: None,
+        restart_has_failed: false,
+        only_reconnects: false,
+        outranks: Vec::new(),
         by_hand: false,
         stopped: None,
         follows_failed_standby: false,

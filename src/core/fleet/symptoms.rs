@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::reported::Cause;
 
-use super::{Fleet, TargetEntry, missing_work::explain_missing_delivery, view};
+use super::{Fleet, TargetEntry, view};
 use crate::{
     cause::Diagnosis,
     chain::NetworkView,
@@ -59,12 +59,11 @@ impl Fleet {
         let case = Case {
             policy,
             target,
-            symptoms: &symptoms(policy, entry, &view(&self.networks, policy, &entry.voter, now.mono), now.mono),
+            symptoms: &symptoms(entry, &view(&self.networks, policy, &entry.voter, now.mono), now.mono),
             lost_machine: None,
             chain_halted: self.networks.get(&policy.network)?.chain.stalled_since(now.mono).is_some(),
             shared_fault: None,
             any_answered: self.any_answered(&key),
-            lasted: now.mono.since(health.since),
             before: None,
             now,
         };
@@ -80,7 +79,7 @@ impl Fleet {
             let target = entry.targets.get(&of.facts.uid)?;
             let is_doubtful = of.facts.health.kind != HealthState::Healthy || target.pod.terminating;
             let view = is_doubtful.then(|| view(&self.networks, policy, &target.voter, now))?;
-            Some((of.facts.uid.clone(), symptoms(policy, target, &view, now)))
+            Some((of.facts.uid.clone(), symptoms(target, &view, now)))
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
         let chain_alert = self.network(&policy.network, now).and_then(|network| {
@@ -89,7 +88,7 @@ impl Fleet {
             } else if is_witnessed {
                 Some(Cause::ChainHalted)
             } else if network.stalled_since.is_some() {
-                Some(network.cause_of_stall())
+                Some(if network.own_halt.is_some() { Cause::ChainHalted } else { network.cause_of_stall() })
             } else {
                 network.split.filter(|split| !split.decided).map(|_| Cause::WrongState)
             }
@@ -109,7 +108,7 @@ fn has_answered(target: &TargetEntry) -> bool {
     values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0) || values.peak(Signal::Head).is_some()
 }
 
-fn symptoms(policy: &Policy, target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
+fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
     let values = &target.state.latest_values;
     let micros = |signal| target.state.read(signal, view, now).known().and_then(|sample| sample.value.micros());
     let problem = |signal| match values.read(signal, now) {
@@ -128,7 +127,9 @@ fn symptoms(policy: &Policy, target: &TargetEntry, view: &NetworkView, now: Mono
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
-        missing_delivery: explain_missing_delivery(policy, target, now),
+        missing_work: target.state.missing_work,
+        work: target.state.work.record.clone(),
+        trend: values.heads.trend(),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]
             .into_iter()

@@ -7,9 +7,8 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PolicyAnswers, PolicyEntry, RelayLags,
-    Selected, Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, missing_work, probes,
-    slot_of, votes::voters,
+    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PolicyAnswers, PolicyEntry, Selected,
+    Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, probes, slot_of, votes::voters,
 };
 use crate::{
     chain::{Chain, Voter},
@@ -17,10 +16,10 @@ use crate::{
     pod::PodView,
     policy::{NetworkPlan, POD_STALE_AFTER, Policy},
     signal::{
-        Mono,
+        Mono, Signal,
         kubernetes::{self, PodHealth},
     },
-    work::optimism::Optimism,
+    work::{ExpectedDuties, RECOVERY, RoleWork, optimism::Optimism},
 };
 
 /// A new process may list the policies before the pods, which are not new because of that (milliseconds).
@@ -69,7 +68,8 @@ impl Fleet {
                 }
                 _ => {
                     let chain = Chain::new(&plan);
-                    self.networks.insert(plan.name.clone(), NetworkEntry { plan: Arc::new(plan), chain });
+                    self.networks
+                        .insert(plan.name.clone(), NetworkEntry { plan: Arc::new(plan), chain, own_halt: None });
                 }
             }
         }
@@ -83,12 +83,17 @@ impl Fleet {
                 Some(entry) if entry.policy.id == policy.id => {
                     if *entry.policy != *policy {
                         // Latest values are stored by the position of their source, which may have changed.
-                        let moved = entry.policy.sources != policy.sources;
+                        let moved = entry.policy.sources != policy.sources || entry.policy.role != policy.role;
                         for target in entry.targets.values_mut() {
                             if moved {
                                 target.state.latest_values.forget_from(1);
-                                target.has_outdated_feed = false;
+                                // No poll may come that would correct what the former sources have shown.
+                                (target.state.work.role, target.optimism, target.unexecuted) =
+                                    (RoleWork::new(policy), Optimism::default(), None);
+                                (target.state.latest_values.heads, target.state.latest_values.fault) =
+                                    Default::default();
                             }
+                            target.need_fails &= entry.policy.needs == policy.needs && !moved;
                             target.state.adopt(policy, now);
                             target.due = now;
                         }
@@ -116,6 +121,10 @@ impl Fleet {
                             history: SlotHistory::default(),
                             signatures: Signatures::default(),
                             liveness: Liveness::default(),
+                            expected_duties: ExpectedDuties::default(),
+                            idle_clients: BTreeSet::new(),
+                            passed_records: BTreeMap::new(),
+                            voting_powers: super::halts::VotingPowers::new(),
                             proposals: None,
                             signers: BTreeSet::new(),
                             replicas: BTreeMap::new(),
@@ -134,6 +143,7 @@ impl Fleet {
         for Selected { key, pods: mine, .. } in selected {
             let Some(entry) = self.policies.get_mut(key) else { continue };
             let slots = entry.number_slots(mine);
+            entry.pass_on_records(now);
             let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
             let PolicyEntry { policy, targets, former_releases, .. } = entry;
             for (_, gone) in targets.iter().filter(|(uid, _)| !uids.contains(uid.as_str())) {
@@ -158,21 +168,19 @@ impl Fleet {
                 let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
                 let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
                 let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
+                    let mut state = TargetState::clone(&new);
+                    state.work.record = entry.passed_records.remove(&*slot_of(pod)).unwrap_or_default();
                     Box::new(TargetEntry {
                         pod: Arc::clone(pod),
                         slot,
-                        state: TargetState::clone(&new),
+                        state,
                         first_seen: now,
                         first_head: None,
                         doubted_until: Mono(0),
-                        relay_lags: RelayLags::default(),
                         answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
                         only_suspected: false,
                         chain_has_risen: false,
                         need_fails: false,
-                        misses_with_many: false,
-                        misses_often: false,
-                        has_outdated_feed: false,
                         optimism: Optimism::default(),
                         unexecuted: None,
                         former_release: entry.former_releases.find(policy, pod),
@@ -196,6 +204,7 @@ impl Fleet {
                 if target.pod.images != pod.images {
                     target.unexecuted = None;
                 }
+                target.state.work.record.note_crashes(count_new_crashes(policy, target, pod), now);
                 target.answers.follow(&target.pod, pod);
                 target.run.follow(policy, pod);
                 if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
@@ -207,7 +216,7 @@ impl Fleet {
                 }
                 target.rivals = claims.rivals(&pod.uid, key, policy);
                 target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
-                target.state.missing_work = missing_work(policy, target);
+                target.note_missing_work(policy, now);
                 let network = self.networks.get(&policy.network);
                 if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
                     // What was polled before the consent was withdrawn must not hide the reason.
@@ -236,6 +245,18 @@ impl Fleet {
 }
 
 impl PolicyEntry {
+    /// Call it before pods come and go. A restart that has little time cannot wait for the proof.
+    fn pass_on_records(&mut self, now: Mono) {
+        self.passed_records.retain(|_, record| now.since(record.lost_until()) < RECOVERY);
+        if self.policy.escalation.restart.is_none_or(|restart| restart.within >= 3 * RECOVERY) {
+            let records = self
+                .targets
+                .values()
+                .filter_map(|target| Some((target.state.work.record.pass_on(now)?, slot_of(&target.pod))));
+            self.passed_records.extend(records.map(|(record, replica)| (replica.into_owned(), record)));
+        }
+    }
+
     /// Returns the number of each pod's slot. Slots that still have a pod keep their last period of health.
     fn number_slots(&mut self, pods: &[&Arc<PodView>]) -> Vec<usize> {
         let former = std::mem::take(&mut self.history.health);
@@ -262,6 +283,18 @@ fn health_of(pod: &PodView) -> PodHealth {
         waiting_reason: pod.waiting_reason.clone(),
         last_exit: pod.last_exit.clone(),
         fatal: pod.fatal_exit,
+    }
+}
+
+/// By the kubelet's count, since a poll may miss a crash. The kubelet also ends a container to change its image.
+fn count_new_crashes(policy: &Policy, target: &TargetEntry, pod: &Arc<PodView>) -> u64 {
+    let is_first_look = target.state.latest_values.latest(Signal::Ready).is_none();
+    if is_first_look && pod.waiting_reason == "CrashLoopBackOff" {
+        policy.count_exits(pod)
+    } else if Arc::ptr_eq(&target.pod, pod) || pod.terminating || target.pod.images != pod.images {
+        0
+    } else {
+        policy.count_exits(pod).saturating_sub(policy.count_exits(&target.pod))
     }
 }
 

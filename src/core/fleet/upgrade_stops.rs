@@ -62,7 +62,7 @@ pub(super) struct StopSearch<'a> {
 
 impl StopSearch<'_> {
     pub fn find(&self) -> Option<UpgradeStop> {
-        let Self { policy, target, network: NetworkEntry { plan, chain }, .. } = self;
+        let Self { policy, target, network: NetworkEntry { plan, chain, .. }, .. } = self;
         if target.state.health().kind == HealthState::Healthy && !self.is_halted() {
             return None;
         }

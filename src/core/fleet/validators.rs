@@ -1,10 +1,11 @@
 //! What follows for a validator from its signatures as other nodes see them, whatever its chain.
 
-use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, Touched, missing_work, slot_of};
+use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, Touched, slot_of};
 use crate::{
     health::Finding,
     policy::{Key, Policy, Source, SourceKind, Trigger},
     signal::{Fault, Mono, Poll, Signal, Unknown, Value},
+    work::{RoleWork, ValidatorWork},
 };
 
 #[cfg(test)]
@@ -28,8 +29,14 @@ pub(super) fn has_stopped_answering_and_signing(policy: &Policy, target: &Target
 impl PolicyEntry {
     /// Gives a target its `last_signed_age`. Without duties or answers it has none, and is judged by its own sources.
     fn report_age(&mut self, uid: &str, block_time: u64, now: Mono) {
+        let owes_attestation = self.follow_idle_client(uid, now);
         let Self { policy, targets, signatures, liveness, .. } = self;
         let Some(target) = targets.get_mut(uid) else { return };
+        let work = ValidatorWork { owes_attestation, ..signatures.find_work(target, block_time, now) };
+        if let RoleWork::Validator(known) = &mut target.state.work.role {
+            *known = work;
+        }
+        target.note_missing_work(policy, now);
         let (age, rank) = if policy.reads_commits() {
             (signatures.age(target, block_time, now), AFTER_SOURCES)
         } else if policy.reads_vote_accounts() {
@@ -45,9 +52,6 @@ impl PolicyEntry {
         let values = vec![(Signal::LastSignedAge, age.map(Value::of_millis).ok_or(Unknown::Unsupported))];
         let stale_after = policy.sources.iter().map(Source::stale_after).max().unwrap_or(0);
         target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, rank, stale_after);
-        target.misses_with_many = age.is_some() && signatures.misses_with_many(target);
-        target.misses_often = age.is_some() && signatures.misses_often(target);
-        target.state.missing_work = missing_work(policy, target);
     }
 }
 
@@ -106,9 +110,21 @@ impl Fleet {
 
     /// Whether a validator signs, and only its answers are late or missing.
     pub(super) fn fails_only_to_answer(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+        // The time of its silence must not count for a short pause in its signatures: those have their own rule.
+        let is_judged_by_signatures =
+            || {
+                let rule = entry.policy.rules.iter().any(|rule| {
+                    (rule.signal, rule.severity)
+                        == (Signal::LastSignedAge, mainstay_resources::policy::Severity::Critical)
+                });
+                let block_time = self.block_time(&entry.policy);
+                rule && target.state.health().firing().all(|finding| {
+                    entry.signatures.has_signed_since(target, finding.breach_since, block_time, now)
+                })
+            };
         let mut firing = target.state.health().firing().peekable();
         firing.peek().is_some()
             && firing.all(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::RpcLatency)))
-            && self.still_signs(entry, target, target, now)
+            && (self.still_signs(entry, target, target, now) || is_judged_by_signatures())
     }
 }

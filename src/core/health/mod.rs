@@ -6,8 +6,8 @@
 //! that every `for` ends and every sample goes stale exactly when due.
 
 mod absent;
-mod flapping;
 mod hold;
+mod lost_work;
 mod over_time;
 mod rule;
 mod stalled;

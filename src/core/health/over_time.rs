@@ -3,7 +3,7 @@
 use super::stalled::AHEAD;
 use crate::chain::{Comparison, NetworkView};
 use crate::signal::{
-    Arrival, Fault, LagTrend, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value,
+    Arrival, Fault, HeadHistory, Latest, LatestValues, Mono, Reading, Sample, Signal, Unknown, Value,
 };
 
 /// A sample and how time alone changes it: it goes stale, and an age grows.
@@ -53,7 +53,7 @@ impl AgingSample {
             {
                 (asked_at, Err(Unknown::NoWitness))
             }
-            Ok(value) => (asked_at, derive(signal, value, &latest, &seen.lag, view)),
+            Ok(value) => (asked_at, derive(signal, value, &latest, &seen.heads, view)),
             Err(Unknown::Invalid(why)) if signal == Signal::Reachable && seen.fault == Some(Fault::Errors) => {
                 (asked_at, Ok(AgingValue::Unusable(why.clone())))
             }
@@ -137,7 +137,7 @@ fn derive(
     signal: Signal,
     value: &Value,
     latest: &Latest<'_>,
-    trend: &LagTrend,
+    trend: &HeadHistory,
     view: &NetworkView,
 ) -> Result<AgingValue, Unknown> {
     match signal {

@@ -18,14 +18,9 @@ use crate::{
     signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value},
 };
 
-/// A node that fails only most of the time leaves its Services after this many times `reroute.after`.
-const INTERMITTENT: u64 = 6;
-
 /// How a rule of the preset treats a node. `waits_for_sync` applies to every role, the rest to those that serve clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Serving {
-    /// An answer now and then does not end a breach.
-    bridges_gaps: bool,
     /// A node that syncs has to come as close to the head as one whose rule has fired.
     waits_for_sync: bool,
     /// A breach that has lasted longer (milliseconds) takes the node out of its Services before the rule fires.
@@ -43,7 +38,6 @@ impl Serving {
             of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
         });
         Self {
-            bridges_gaps: applies && rule.signal == Signal::Reachable && matches!(rule.trigger, Trigger::For(_)),
             waits_for_sync: is_critical && rule.signal == Signal::HeadLag,
             reroute_after: after.filter(|_| applies && affects_clients),
         }
@@ -73,7 +67,7 @@ impl RuleState {
             course: AgingSample::not_yet(now),
             mark: None,
             arrival: None,
-            hold: Hold::new(serving.bridges_gaps, now),
+            hold: Hold::new(now),
             serving,
             evidence: String::new(),
             evidence_at: now,
@@ -89,20 +83,24 @@ impl RuleState {
     /// Its history stays.
     pub fn with(mut self, serving: Serving) -> Self {
         self.serving = serving;
-        self.hold.bridges_gaps = serving.bridges_gaps;
         self
+    }
+
+    pub const fn reroute_after(&self) -> Option<u64> {
+        self.serving.reroute_after
+    }
+
+    pub const fn sample(&self) -> &AgingSample {
+        &self.course
+    }
+
+    /// Whether it breaches or fires, and not only until enough samples are good.
+    pub fn is_breached(&self) -> bool {
+        self.hold.phase() != Phase::Calm && self.hold.rule_match() != RuleMatch::Clear
     }
 
     pub fn phase(&self) -> Phase {
         self.hold.phase()
-    }
-
-    pub fn is_flapping(&self) -> bool {
-        self.hold.is_flapping()
-    }
-
-    pub fn assume_flapping(&mut self) {
-        self.hold.assume_flapping();
     }
 
     /// Whether the rule cannot be evaluated although it should be. A preset rule on a signal that the node's software does
@@ -115,8 +113,7 @@ impl RuleState {
             Err(Unknown::NoReference) => has_fresh_head,
             _ => false,
         };
-        self.hold.is_in_doubt()
-            || (self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset()))
+        self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset())
     }
 
     /// Whether it is blind for lack of a value. A wallet that spends nothing has no runway, which is no fault.
@@ -131,9 +128,6 @@ impl RuleState {
     }
 
     pub fn blindness(&self) -> String {
-        if self.hold.rule_match() == RuleMatch::Clear {
-            return "it answers, but polls have failed a short time ago".into();
-        }
         if (self.rule.signal, self.course.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
             return "its port does not offer the API of the policy's source: check the family and the port".into();
         }
@@ -204,9 +198,6 @@ impl RuleState {
         if let Some(course) = arrival {
             self.course = course;
             self.follow_heads(now);
-            if matches!(self.course.shows, Err(Unknown::Invalid(_) | Unknown::NoWitness)) {
-                self.hold.note_unproven_failure(began);
-            }
         }
         let reading = self.rule_match(now);
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
@@ -218,9 +209,9 @@ impl RuleState {
         }
         match self.hold.phase() {
             Phase::Calm => self.evidence.clear(),
-            Phase::Breaching { since, .. } | Phase::Firing { since } => {
+            Phase::Breaching { .. } | Phase::Firing { .. } => {
                 if has_advanced || (is_new && matches!(reading, RuleMatch::Breach | RuleMatch::Between)) {
-                    self.evidence = self.sentence(since, now);
+                    self.evidence = self.sentence(now);
                 }
             }
         }
@@ -242,8 +233,8 @@ impl RuleState {
             severity: self.rule.severity,
             firing,
             clearing: self.hold.rule_match() == RuleMatch::Clear,
-            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(breach_since, ready)),
-            intermittent: self.hold.is_intermittent(breach_since, self.evidence_at),
+            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(ready)),
+            intermittent: false,
             breach_since,
             observed_at: self.evidence_at,
             evidence: self.evidence.clone(),
@@ -251,7 +242,7 @@ impl RuleState {
     }
 
     /// Whether the samples prove that the node has failed its clients for `reroute.after`.
-    fn has_failed_clients(&self, breach_since: Mono, ready_since: Mono) -> bool {
+    fn has_failed_clients(&self, ready_since: Mono) -> bool {
         let Some(after) = self.serving.reroute_after else { return false };
         // The closed port of a start has failed no client, and is open once the pod is ready. A lag is still there.
         let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
@@ -259,7 +250,6 @@ impl RuleState {
         let since =
             self.hold.run_since().map(|run| self.mark.as_deref().and_then(Mark::overtaken_at).unwrap_or(run));
         since.is_some_and(|since| lasted(since) >= after)
-            || (self.hold.bridges_gaps && lasted(breach_since) >= after.saturating_mul(INTERMITTENT))
     }
 
     fn follow_heads(&mut self, now: Mono) {
@@ -303,15 +293,12 @@ impl RuleState {
         }
     }
 
-    fn sentence(&self, since: Mono, now: Mono) -> String {
+    fn sentence(&self, now: Mono) -> String {
         let signal = self.rule.signal;
         match (self.rule.condition, &self.course.shows, &self.mark) {
             (_, Ok(AgingValue::LagOfSync(lag)), _) => format!("it syncs, and is {} behind", signal.format(lag)),
             (Condition::Below(_), Ok(AgingValue::Unusable(why)), _) => {
                 format!("its answers are unusable, while those of other pods are not: {why}")
-            }
-            (Condition::Below(_), Ok(_), _) if self.hold.bridges_gaps && self.hold.run_since() > Some(since) => {
-                "it answers only now and then".into()
             }
             (Condition::Above(_) | Condition::Below(_), Ok(shows), _) => {
                 threshold::sentence(&self.rule, &shows.value(now), self.hold.breaches())
@@ -328,7 +315,7 @@ impl RuleState {
     }
 }
 
-fn is_syncing(seen: &LatestValues) -> bool {
+pub(super) fn is_syncing(seen: &LatestValues) -> bool {
     seen.latest(Signal::Syncing).is_some_and(|syncing| *syncing.value == Ok(Value::Whole(1)))
 }
 

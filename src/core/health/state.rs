@@ -48,7 +48,7 @@ pub struct Finding {
     /// Whether it does not fire yet, but has lasted for `reroute.after`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reroutes: bool,
-    /// Whether the node has answered since the breach began, and not long ago.
+    /// Whether the pod has worked since the breach began, and not long ago.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub intermittent: bool,
     /// When the first breaching request was sent.
@@ -82,7 +82,8 @@ impl TargetHealth {
 
     /// Whether its only fault is that it answers only now and then.
     pub fn is_intermittent(&self) -> bool {
-        self.critical().next().is_some() && self.critical().all(|finding| finding.intermittent)
+        self.critical().next().is_some()
+            && self.critical().all(|finding| finding.intermittent && finding.signal == Some(Signal::Reachable))
     }
 
     /// The findings that make the target unhealthy.

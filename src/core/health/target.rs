@@ -7,12 +7,16 @@ use mainstay_resources::policy::Severity;
 use super::{
     Finding, HealthState, TargetHealth,
     hold::Phase,
+    lost_work::LostWork,
     over_time::AgingSample,
     rule::{RuleState, Serving},
 };
-use crate::chain::NetworkView;
-use crate::policy::{Condition, Limit, Policy, Rule};
-use crate::signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown};
+use crate::{
+    chain::NetworkView,
+    policy::{Condition, Limit, Policy, Rule},
+    signal::{Arrival, LatestValues, Mono, Poll, Progress, Reading, Signal, Unknown},
+    work::{Loss, MissingWork, RoleWork},
+};
 
 /// The observations and the health of one target: one pod uid under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -20,7 +24,8 @@ pub struct TargetState {
     /// The latest observation of every signal.
     pub latest_values: LatestValues,
     /// What it has to do before it can be healthy, although no rule objects.
-    pub missing_work: Option<&'static str>,
+    pub missing_work: Option<MissingWork>,
+    pub work: LostWork,
     rules: Vec<RuleState>,
     health: TargetHealth,
     /// Up to when health has been evaluated.
@@ -33,6 +38,7 @@ impl TargetState {
     pub fn new(policy: &Policy, now: Mono) -> Self {
         let mut state = Self::of_rules(&[], now);
         state.adopt(policy, now);
+        state.work.role = RoleWork::new(policy);
         state
     }
 
@@ -40,6 +46,7 @@ impl TargetState {
         Self {
             latest_values: LatestValues::default(),
             missing_work: None,
+            work: LostWork::default(),
             rules: rules.iter().map(|rule| RuleState::new(rule, Serving::default(), now)).collect(),
             health: TargetHealth {
                 kind: HealthState::Unknown,
@@ -54,6 +61,7 @@ impl TargetState {
 
     /// Applies a changed policy. Unchanged rules keep their history; the others start over.
     pub fn adopt(&mut self, policy: &Policy, now: Mono) {
+        self.work.adopt(policy);
         let mut before = std::mem::take(&mut self.rules);
         self.rules = Vec::with_capacity(policy.rules.len());
         for rule in &policy.rules {
@@ -86,9 +94,9 @@ impl TargetState {
     pub fn evaluate(&mut self, view: &NetworkView, now: Mono) -> bool {
         let before = self.outline();
         self.has_fresh_head = view.has_fresh_head;
-        if let (Some((head, risen_at)), Some(reference)) = (self.latest_values.peak(Signal::Head), view.reference)
-        {
-            self.latest_values.lag.note(reference.height.saturating_sub(head), risen_at);
+        let head = self.latest_values.last_known(Signal::Head).next();
+        if let Some(head) = head {
+            self.latest_values.heads.note(head, view.reference.map(|head| head.height), view.block_time, now);
         }
         let mut arrivals: Vec<_> =
             self.rules.iter().map(|rule| rule.look(&self.latest_values, view, now)).collect();
@@ -101,8 +109,9 @@ impl TargetState {
             self.conclude(at);
         }
         self.evaluated_at = self.evaluated_at.max(now);
+        self.work.note(&self.rules, &self.latest_values, self.find_other_loss(), view.block_time, now);
         self.conclude(now);
-        self.report();
+        self.report(now);
         before != self.outline()
     }
 
@@ -129,16 +138,6 @@ impl TargetState {
         (self.health.kind == HealthState::Healthy).then_some(self.health.since)
     }
 
-    /// Whether it has failed again and again, and has not recovered yet.
-    pub fn is_flapping(&self) -> bool {
-        self.health.kind != HealthState::Healthy && self.rules.iter().any(RuleState::is_flapping)
-    }
-
-    /// If it fails now, it needs as many good answers as if it had failed again and again.
-    pub fn assume_flapping(&mut self) {
-        self.rules.iter_mut().for_each(RuleState::assume_flapping);
-    }
-
     /// The current reading of a signal. Derived signals are computed, and an unconfirmed missing answer is unknown.
     pub fn read(&self, signal: Signal, view: &NetworkView, now: Mono) -> Reading {
         super::rule::read(signal, &self.latest_values, view, now)
@@ -151,17 +150,32 @@ impl TargetState {
         reported.chain(due).min().map(|at| at.max(self.evaluated_at))
     }
 
+    /// What the rules alone show to be lost.
+    fn find_other_loss(&self) -> Option<Loss> {
+        if self.rules.iter().any(|state| state.rule().severity >= Severity::Critical && state.is_breached()) {
+            let catches_up = super::rule::is_syncing(&self.latest_values)
+                || self.latest_values.heads.progress() == Progress::Gains;
+            return Some(if catches_up || self.work.is_starting { Loss::Unjudged } else { Loss::Other });
+        }
+        (self.missing_work.is_some() || self.find_blind_rule().is_some()).then_some(Loss::Unjudged)
+    }
+
     /// Updates the health state.
     fn conclude(&mut self, at: Mono) {
         let critical = || self.rules.iter().filter(|state| state.rule().severity >= Severity::Critical);
-        let kind = if critical().any(|state| matches!(state.phase(), Phase::Firing { .. })) {
+        let by_work = self.work.health(&self.rules);
+        let kind = if by_work == HealthState::Unhealthy
+            || critical().any(|state| matches!(state.phase(), Phase::Firing { .. }))
+        {
             HealthState::Unhealthy
-        } else if critical().any(|state| matches!(state.phase(), Phase::Breaching { .. })) {
+        } else if by_work == HealthState::Suspect
+            || critical().any(|state| matches!(state.phase(), Phase::Breaching { .. }))
+        {
             HealthState::Suspect
         } else if self.find_blind_rule().is_some() || self.missing_work.is_some() {
             HealthState::Unknown
         } else {
-            HealthState::Healthy
+            by_work
         };
         if kind != self.health.kind {
             self.health.kind = kind;
@@ -190,9 +204,10 @@ impl TargetState {
     }
 
     /// Updates the findings, and the reason for `Unknown`.
-    fn report(&mut self) {
+    fn report(&mut self, now: Mono) {
         let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
         let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(ready_since)).collect();
+        self.work.add_finding(&mut findings, &self.rules, ready_since.is_some(), now);
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
         // What is lowest now need not be what runs out first.
         let is_forecast = |name: &str| {
@@ -217,7 +232,8 @@ impl TargetState {
                 format!("rule {} cannot be evaluated: {}", rule.name, state.blindness())
             };
         } else if self.health.kind == HealthState::Unknown {
-            self.health.unknown.extend(self.missing_work);
+            self.health.unknown =
+                self.missing_work.map_or_else(|| self.work.describe(now), |missing| missing.what.into());
         }
     }
 
@@ -229,11 +245,22 @@ impl TargetState {
             .map(|ready| ready.since)
     }
 
-    fn outline(&self) -> (HealthState, Vec<(String, bool, bool)>) {
+    fn outline(&self) -> (HealthState, Vec<(String, [bool; 3])>) {
         let findings = self.health.findings.iter();
         (
             self.health.kind,
-            findings.map(|finding| (finding.rule.clone(), finding.firing, finding.reroutes)).collect(),
+            findings
+                .map(|finding| {
+                    (
+                        finding.rule.clone(),
+                        [
+                            finding.firing,
+                            finding.reroutes,
+                            finding.firing && finding.intermittent && !finding.clearing,
+                        ],
+                    )
+                })
+                .collect(),
         )
     }
 }

@@ -4,7 +4,8 @@
 //! outage silent. [`Outages::observe`] comes before the decisions about steps, and [`Outages::review`] after them.
 
 mod diagnosis;
-mod repeats;
+mod id;
+mod pages;
 mod replica;
 mod shared;
 #[cfg(test)]
@@ -14,31 +15,28 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_resources::policy::{Role, Severity};
-use repeats::RecentOutages;
-use replica::{RECOVERY, State};
+use mainstay_resources::policy::{OutageStatus, Role, Severity};
+use replica::State;
 
 use crate::{
     cause::{Cause, Diagnosis, Effect, EffectKind},
     health::{Finding, HealthState},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
-    snapshot::{OutageFacts, PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{PodFacts, PolicySnapshot, TargetSnapshot},
 };
 
 pub use diagnosis::{Case, SharedFault, Symptoms, diagnose};
+pub use id::{TOGETHER, make_id};
+pub use pages::{Handling, Obstacle, SharedPage, Urgency};
 pub use replica::Outage;
-pub use shared::{Extent, SharedOutage};
+pub use shared::{Extent, POLICY_PAGE, SharedOutage};
 
 const MINUTE: u64 = 60_000;
 /// The longest [`patience`].
 pub const LONGEST_PATIENCE: u64 = 10 * MINUTE;
-/// A step that is due at the same moment as an alert comes first.
-const STEP_FIRST: u64 = 1_000;
 /// The Kubernetes node or the workload of a replica is read when it has not worked for this long.
 const LOOK_UP_AFTER: u64 = MINUTE / 2;
-/// A standby that has started works after this time.
-const TAKES_OVER_WITHIN: u64 = 3 * MINUTE;
 /// For how long a replica without a pod is remembered if its workload cannot be read, and the same after a repair.
 const ABSENT_FOR: u64 = 2 * MINUTE;
 const ABSENT_AFTER_REPAIR_FOR: u64 = 60 * MINUTE;
@@ -57,7 +55,8 @@ pub const fn patience(role: Role) -> u64 {
 pub struct Outages {
     /// Every replica, so that one without a pod is noticed.
     replicas: BTreeMap<String, Option<Box<Outage>>>,
-    recent: RecentOutages,
+    /// By the end of their keys.
+    shared_pages: BTreeMap<String, SharedPage>,
     shared: Option<SharedOutage>,
     /// Since when no target works.
     idle_since: Option<Mono>,
@@ -68,12 +67,12 @@ pub struct Outages {
     failing: usize,
     has_worked: bool,
     had_pods: bool,
+    /// Whether the policy alerts about single targets.
+    pages: bool,
     /// The cause of the network's alert, while it has one.
     chain_alert: Option<Cause>,
     /// When it last had one.
     chain_alert_at: Option<Mono>,
-    /// When an alert about the network or the whole policy was last active.
-    covered_at: Option<Mono>,
     observed_at: Mono,
 }
 
@@ -89,37 +88,18 @@ pub struct Observations {
     pub lost_machines: BTreeMap<String, String>,
     /// For replicas without a pod: whether their workload wants one, if that is known.
     pub wanted: BTreeMap<String, bool>,
+    /// By pod.
+    pub of_other_policies: BTreeMap<String, OtherIncident>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Urgency {
-    /// It makes progress, and another pod does its work.
-    Message,
-    Page,
-}
-
-/// What is being done about a replica.
-#[derive(Clone, Copy, Debug)]
-pub enum Handling {
-    /// A step is under way.
-    Repairing,
-    /// A restart has been verified for longer than any outage may last.
-    Verifying,
-    /// It is the standby to which a step has just moved the work.
-    TakingOver,
-    /// A remediation has an active alert about it.
-    Alerted,
-    Blocked(Obstacle),
-    Nothing,
-}
-
-/// What blocks a step.
-#[derive(Clone, Copy, Debug)]
-pub struct Obstacle {
-    /// `None` if it may end at any moment.
-    pub lasts_until: Option<Mono>,
-    /// The time without work (milliseconds) after which the policy wants a page about it.
-    pub pages_after: Option<u64>,
+/// The incident that another policy has on the same pod.
+#[derive(Clone, Debug, Default)]
+pub struct OtherIncident {
+    pub id: String,
+    /// Whether the sinks of this policy have its page.
+    pub is_paged: bool,
+    /// Whether they get it unless a step helps, with a cause other than its partner.
+    pub will_be_paged: bool,
 }
 
 impl Outages {
@@ -129,17 +109,24 @@ impl Outages {
     }
 
     /// Continues an outage that another process reported.
-    pub fn resume_outage(
-        &mut self,
-        replica: &str,
-        pod: &str,
-        since: Mono,
-        cause: Cause,
-        urgency: Option<Urgency>,
-    ) {
-        let outage =
-            Outage::begin(since, pod, Diagnosis::new(cause, "as reported before Mainstay's leader changed"));
-        self.replicas.insert(replica.to_owned(), Some(Box::new(outage.with_urgency(urgency))));
+    pub fn resume_outage(&mut self, listed: &OutageStatus, since: Mono, urgency: Option<Urgency>) {
+        let cause = Cause::parse(&listed.cause).unwrap_or(Cause::Unknown);
+        let mut outage = Outage::begin(
+            since,
+            &listed.pod,
+            Diagnosis::new(cause, "as reported before Mainstay's leader changed"),
+        );
+        (outage.incident, outage.urgency, outage.is_unreliable) =
+            (listed.incident.clone(), urgency, listed.intermittent);
+        outage.shared_page = Some(listed.shared_page.clone()).filter(|key| !key.is_empty());
+        if let Some((shared, key)) = self.shared.as_mut().zip(outage.shared_page.as_ref()) {
+            shared.page.clone_from(key);
+        }
+        self.replicas.insert(listed.replica.clone(), Some(Box::new(outage)));
+    }
+
+    fn all_mut(&mut self) -> impl Iterator<Item = &mut Outage> {
+        self.replicas.values_mut().filter_map(Option::as_deref_mut)
     }
 
     /// The outages by replica, including those that seem to be over but have not been for long.
@@ -191,8 +178,6 @@ impl Outages {
         self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
-        // Two polls, of the node and of the network, and two blocks that may be on their way.
-        let noise = 2 + 10_000 / snapshot.network.block_time.max(1);
 
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
         let mut chosen = representatives(policy, &snapshot.targets);
@@ -203,7 +188,6 @@ impl Outages {
             .collect();
         chosen.retain(|replica, _| !replaced.contains(replica));
         self.replicas.retain(|replica, _| !replaced.contains(replica.as_str()));
-        self.recent.forget_old(now.mono);
         let pods = || snapshot.targets.iter().map(|target| &*target.pod);
         self.replicas.retain(|replica, _| {
             chosen.contains_key(replica.as_str()) || !policy.is_idle_workload(replica, pods())
@@ -218,7 +202,8 @@ impl Outages {
             }
             let Some(entry) = self.replicas.get_mut(slot) else { continue };
             let symptoms = seen.symptoms.get(&target.facts.uid);
-            let since = entry.as_ref().map_or_else(|| failing_since(target, now.mono), |outage| outage.since);
+            let since =
+                entry.as_ref().map_or_else(|| failing_since(target, symptoms, now.mono), |outage| outage.since);
             let before = entry.as_ref().map(|outage| outage.current.clone());
             let case = symptoms.map(|symptoms| Case {
                 policy,
@@ -228,7 +213,6 @@ impl Outages {
                 chain_halted: seen.chain_alert == Some(Cause::ChainHalted),
                 shared_fault,
                 any_answered: seen.any_answered || self.has_worked,
-                lasted: now.mono.since(since),
                 before: before.as_ref(),
                 now,
             });
@@ -245,32 +229,33 @@ impl Outages {
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
                 let outage = entry.get_or_insert_with(begin);
-                if let Some(repetition) = self.recent.note(outage, &case).filter(|_| !outage.keeps_crashing()) {
-                    outage.repetition = Some((target.facts.uid.clone(), repetition));
-                }
-                let explains_less = outage.keeps_crashing() && diagnosis.depth() < 2;
-                let diagnosis =
-                    if explains_less { Diagnosis::of_repeated_crashes(&case.symptoms.pod) } else { diagnosis };
                 outage.effect = effect.unwrap_or_default();
-                outage.note_failure(&case, diagnosis, noise);
+                outage.note_failure(&case, diagnosis);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
-                let recovery = if outage.repetition.is_some() { repeats::RECOVERY } else { RECOVERY };
-                if outage.in_state(now.mono) >= recovery {
-                    *entry = None;
+                // A new pod that is stuck is healthy until its second poll.
+                if self.shared.is_none()
+                    && !outage.flaps()
+                    && outage.repetition.is_none()
+                    && !target.facts.never_healthy
+                {
+                    outage.shared_page = None;
                 }
+                entry.take_if(|outage| outage.is_over(now.mono));
             }
         }
         self.failing = self.all().filter(|(_, outage)| !outage.recovers()).count();
+        self.assign_ids(policy, seen, now);
+        self.note_cover(seen, now.mono);
         self.shared = self.shared_outage(snapshot, working, now.mono);
-        if self.shared.is_some() || self.chain_alert.is_some() {
-            self.covered_at = Some(now.mono);
+        self.follow_shared_pages(policy, now.mono);
+        for target in &mut snapshot.targets {
+            target.facts.outage = self.describe_for_steps(policy, &target.facts, now.mono);
         }
         for (index, diagnosis, effect) in diagnosed_targets {
-            let facts = &mut snapshot.targets[index].facts;
-            let outage = self.of(&facts.slot);
-            let alerted = outage.is_some_and(|of| of.urgency == Some(Urgency::Page)) || self.covers(&diagnosis);
-            facts.outage = OutageFacts { diagnosis: Some(diagnosis), alerted, effect };
+            let facts = &mut snapshot.targets[index].facts.outage;
+            facts.alerted |= self.chain_covers(&diagnosis);
+            (facts.diagnosis, facts.effect) = (Some(diagnosis), effect);
         }
     }
 
@@ -289,93 +274,11 @@ impl Outages {
             let wanted = seen.wanted.get(replica).copied();
             let is_missing = wanted.unwrap_or(outage.was_repaired || outage.state == State::Missing);
             outage.enter(if is_missing { State::Missing } else { State::Absent }, now);
-            outage.note_diagnosis(gone());
+            outage.note_diagnosis(gone(), now);
             (outage.effect, outage.gets_requests) = (EffectKind::Down.into(), false);
             let absent_for = now.since(*outage.absent_since.get_or_insert(now));
             wanted.unwrap_or(absent_for < if is_missing { ABSENT_AFTER_REPAIR_FOR } else { ABSENT_FOR })
         });
-    }
-
-    /// Whether the alert of the network, or that of the whole policy, says all that is known of a target.
-    fn covers(&self, diagnosis: &Diagnosis) -> bool {
-        self.chain_covers(diagnosis) || self.shared.as_ref().is_some_and(|shared| shared.cause == diagnosis.cause)
-    }
-
-    fn chain_covers(&self, diagnosis: &Diagnosis) -> bool {
-        self.chain_alert.is_some_and(|cause| cause == diagnosis.cause || !diagnosis.lasting)
-    }
-
-    /// Decides what is sent about each outage, given what is being done. `pages`: whether the policy alerts about single
-    /// targets. Returns when the next alert is due if nothing changes.
-    pub fn review(
-        &mut self,
-        snapshot: &PolicySnapshot,
-        pages: bool,
-        handling: impl Fn(&str) -> Handling,
-        now: Mono,
-    ) -> Option<Mono> {
-        let policy = &snapshot.policy;
-        let patience = patience(policy.role) + STEP_FIRST;
-        // Validators have keys of their own, unless they are members of a failover group.
-        let is_replaceable = policy.role != Role::Validator || policy.escalation.failover.is_some();
-        let another_serves = is_replaceable && self.idle_since.is_none();
-        // After an outage that they shared, pods recover one by one.
-        let was_shared = self.covered_at.is_some_and(|at| now.since(at) < RECOVERY);
-        for (replica, outage) in &mut self.replicas {
-            if let Some(outage) = outage.as_mut().filter(|outage| outage.absent_since.is_some()) {
-                outage.was_repaired |= matches!(handling(replica), Handling::Repairing | Handling::Verifying);
-            }
-        }
-        let failing = self.all().filter(|(_, outage)| outage.fails());
-        let failing: Vec<_> = failing
-            .map(|(replica, outage)| {
-                let is_covered = self.covers(&outage.current) || (was_shared && !outage.current.lasting);
-                (replica.to_owned(), is_covered)
-            })
-            .collect();
-        let doubtful = snapshot.targets.iter().filter(|target| target.facts.outage.diagnosis.is_some());
-        let targets: BTreeMap<_, _> = doubtful.map(|target| (target.facts.slot.as_str(), target)).collect();
-        let mut next = self.next_shared(policy, now);
-        for (replica, is_covered) in failing {
-            let Some(Some(outage)) = self.replicas.get_mut(&replica) else { continue };
-            let (target, handling) = (targets.get(replica.as_str()).copied(), handling(&replica));
-            // A policy with a higher priority watches the pod, or the conflict has its own alert.
-            if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
-                outage.urgency = None;
-                continue;
-            }
-            let deadline = outage.since.plus(patience);
-            next = next.into_iter().chain(Some(deadline).filter(|at| *at > now)).min();
-            let is_hopeless = match handling {
-                Handling::Repairing | Handling::Alerted => continue,
-                Handling::Verifying if outage.progresses => continue,
-                Handling::Verifying => false,
-                // The work has stood since its primary failed, and no step is left.
-                Handling::TakingOver => {
-                    let crashes =
-                        target.is_some_and(|of| matches!(&of.live.pod, PodFacts::Present(pod) if pod.crash_loop));
-                    outage.current.cause != Cause::Starting
-                        && outage.in_state(now)
-                            >= if crashes || outage.current.lasting { MINUTE } else { TAKES_OVER_WITHIN }
-                }
-                Handling::Blocked(obstacle) => {
-                    let is_late = obstacle.pages_after.is_some_and(|within| now.since(outage.since) >= within);
-                    target.is_some_and(|target| target.facts.health.kind == HealthState::Unhealthy)
-                        && (obstacle.lasts_until > Some(deadline) || is_late)
-                }
-                Handling::Nothing => outage.current.lasting && outage.in_state(now) >= MINUTE,
-            };
-            if outage.urgency == Some(Urgency::Page) || is_covered {
-                continue;
-            }
-            let is_overdue = outage.is_overdue(patience, now);
-            if outage.progresses && another_serves {
-                outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
-            } else if is_overdue || is_hopeless || outage.repetition.is_some() {
-                outage.urgency = Some(Urgency::Page);
-            }
-        }
-        next
     }
 }
 
@@ -399,7 +302,7 @@ fn is_terminating(target: &TargetSnapshot) -> bool {
     matches!(&target.live.pod, PodFacts::Present(pod) if pod.terminating)
 }
 
-/// Whether a pod that had failed is only left over, as on a lost machine: its workload has created another since. One with a
+/// Whether a pod is only left over, as on a lost machine: its workload has created another since. One with a
 /// key stays an outage, because it may still sign.
 fn is_replaced(snapshot: &PolicySnapshot, target: &TargetSnapshot) -> bool {
     let has_key = matches!(snapshot.policy.role, Role::Validator | Role::Signer);
@@ -407,7 +310,8 @@ fn is_replaced(snapshot: &PolicySnapshot, target: &TargetSnapshot) -> bool {
         return false;
     }
     let failed_at = target.facts.health.firing().map(|finding| finding.breach_since).min();
-    let Some((failed_at, workload)) = failed_at.zip(target.pod.workload()) else { return false };
+    let failed_at = failed_at.unwrap_or(target.facts.first_seen);
+    let Some(workload) = target.pod.workload() else { return false };
     let siblings = snapshot.targets.iter().filter(|of| of.pod.workload().as_ref() == Some(&workload));
     let (ending, running): (Vec<_>, Vec<_>) = siblings.partition(|of| is_terminating(of));
     running.iter().filter(|of| of.facts.first_seen > failed_at).count() >= ending.len()
@@ -426,10 +330,17 @@ fn representatives<'a>(policy: &Policy, targets: &'a [TargetSnapshot]) -> BTreeM
     chosen
 }
 
-fn failing_since(target: &TargetSnapshot, now: Mono) -> Mono {
+fn failing_since(target: &TargetSnapshot, symptoms: Option<&Symptoms>, now: Mono) -> Mono {
     let health = &target.facts.health;
     if health.kind == HealthState::Healthy {
         return now;
     }
-    health.critical().map(|finding| finding.breach_since).fold(health.since, Mono::min)
+    let missing_since = symptoms.and_then(|symptoms| symptoms.missing_work?.since);
+    let lost_since = symptoms.and_then(|symptoms| Some(symptoms.work.episode()?.since));
+    health
+        .critical()
+        .map(|finding| finding.breach_since)
+        .chain(missing_since)
+        .chain(lost_since)
+        .fold(health.since, Mono::min)
 }

@@ -1,35 +1,33 @@
 //! The outage of one replica: how long it has lasted across pods and short recoveries, and whether it makes progress.
 
-use std::collections::VecDeque;
-
 use mainstay_resources::policy::Role;
 
-use super::{MINUTE, Urgency, repeats::Repetition};
+use super::{
+    LONGEST_PATIENCE, MINUTE, Urgency,
+    diagnosis::{find_crash_loop, has_not_recovered_from_exit},
+    patience,
+};
 use crate::{
     cause::{Cause, Diagnosis, Effect},
-    incident::{Case, diagnosis::has_not_recovered_from_exit},
+    incident::Case,
     pod::Place,
-    signal::Mono,
+    signal::{HeadHistory, Mono, Progress},
     snapshot::SyncFacts,
+    work::PAUSE,
 };
 
 /// An outage is over when the replica has worked for this long without interruption.
 pub(super) const RECOVERY: u64 = MINUTE;
-/// A replica that works now and then is reported once it has failed for this long in all.
-const FAILED_IN_ALL: u64 = 3 * MINUTE;
-/// After fewer failures, the current one has to be a relapse before it is reported.
-const FLAPPING: u32 = 3;
-/// A shorter failure is a pause, and does not add to the time without work: a pause of 10 s is `Suspect` for up to 25 s.
-pub(super) const RELAPSE: u64 = MINUTE / 2;
-/// The lag is noted once a minute, and compared with the oldest of this many.
-const LAGS: usize = 6;
-/// Without a lag, a sync makes progress if it moved within this time.
-const MOVED_WITHIN: u64 = 5 * MINUTE;
+/// The same for a pod with repeated outages, so that its alert does not end and begin again with each.
+const RECOVERY_FROM_REPEATS: u64 = 30 * MINUTE;
 /// Kubernetes does not show whether an init container gets on. It counts as progress for this long.
 const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Outage {
+    /// The id of its incident.
+    pub incident: String,
     pub since: Mono,
     /// What a person is shown as its start: later than `since` if the replica had only started or paused then.
     pub fault_since: Mono,
@@ -41,14 +39,23 @@ pub struct Outage {
     pub effect: Effect,
     /// Whether it is a full node to which Services still send the requests of clients.
     pub gets_requests: bool,
-    /// What is sent about it.
+    /// Its own alert.
     pub urgency: Option<Urgency>,
+    /// The key of the page that it shares with other replicas.
+    pub shared_page: Option<String>,
+    /// Whether a remediation has an alert about it.
+    pub(super) has_step_page: bool,
+    /// When an alert of its network, or of another policy on its pod, last covered it.
+    pub(super) covered_at: Option<Mono>,
     pub(super) state: State,
     state_since: Mono,
-    /// The time without work before `state_since`, and the number of failures.
-    failed_before: u64,
-    failures: u32,
-    lags: VecDeque<(Mono, u64)>,
+    /// Since when `current` has had its cause.
+    current_since: Mono,
+    /// Whether it loses work now, and has lost enough for a page once its time is up.
+    has_lost_enough: bool,
+    pub(super) is_unreliable: bool,
+    /// Whether it crashes again and again, and no step of its policy can end that.
+    pub(super) crashes_in_vain: bool,
     /// When an init container was last seen running.
     initialised_at: Option<Mono>,
     /// Whether it starts or catches up.
@@ -72,11 +79,22 @@ pub(super) enum State {
     Missing,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Repetition {
+    Crashes,
+    /// The outages of one pod add up to more than a single one may last.
+    Failures,
+}
+
 impl Outage {
     pub(super) fn begin(since: Mono, pod: &str, diagnosis: Diagnosis) -> Self {
         Self {
+            incident: String::new(),
             since,
             fault_since: since,
+            shared_page: None,
+            has_step_page: false,
+            covered_at: None,
             pod: pod.to_owned(),
             current: diagnosis.clone(),
             diagnosis,
@@ -85,9 +103,10 @@ impl Outage {
             urgency: None,
             state: State::Failing,
             state_since: since,
-            failed_before: 0,
-            failures: 1,
-            lags: VecDeque::new(),
+            current_since: since,
+            has_lost_enough: true,
+            is_unreliable: false,
+            crashes_in_vain: false,
             initialised_at: None,
             progresses: false,
             repetition: None,
@@ -97,17 +116,27 @@ impl Outage {
         }
     }
 
-    pub(super) fn with_urgency(self, urgency: Option<Urgency>) -> Self {
-        Self { urgency, ..self }
-    }
-
     /// Whether it has worked in between several times.
     pub const fn flaps(&self) -> bool {
-        self.failures >= FLAPPING || matches!(self.repetition, Some((_, Repetition::Failures)))
+        self.is_unreliable || matches!(self.repetition, Some((_, Repetition::Failures)))
     }
 
     pub(super) const fn keeps_crashing(&self) -> bool {
         matches!(self.repetition, Some((_, Repetition::Crashes)))
+    }
+
+    /// Whether a person has a page about it from its own policy.
+    pub fn is_paged(&self) -> bool {
+        self.urgency == Some(Urgency::Page) || self.shared_page.is_some() || self.has_step_page
+    }
+
+    pub(super) fn is_over(&self, now: Mono) -> bool {
+        let recovery = match self.repetition {
+            Some(_) => RECOVERY_FROM_REPEATS,
+            None if self.is_unreliable => crate::work::RECOVERY,
+            None => RECOVERY,
+        };
+        self.recovers() && self.in_state(now) >= recovery
     }
 
     /// Whether it fails right now.
@@ -121,20 +150,21 @@ impl Outage {
     }
 
     pub(super) fn enter(&mut self, state: State, now: Mono) {
-        match (self.state == State::Working, state == State::Working) {
-            (true, false) => {
-                let was_harmless = self.failed_before == 0 || (self.failures == 1 && self.diagnosis.depth() == 0);
-                if was_harmless && !self.flaps() && self.urgency.is_none() {
-                    self.fault_since = now;
-                }
-                (self.failures, self.state_since) = (self.failures.saturating_add(1), now);
+        if self.recovers() != (state == State::Working) {
+            let (was_short, was_start) =
+                (self.state_since.since(self.fault_since) < PAUSE, self.diagnosis.depth() == 0);
+            if self.recovers()
+                && (was_short || was_start)
+                && !self.flaps()
+                && self.urgency.is_none()
+                && !self.is_paged()
+            {
+                self.fault_since = now;
+                self.since = if was_short && was_start { now } else { self.since };
             }
-            (false, true) => {
-                let failed = Some(self.in_state(now)).filter(|failed| *failed >= RELAPSE).unwrap_or(0);
-                (self.failed_before, self.state_since) = (self.failed_before + failed, now);
-            }
-            _ => {}
+            self.state_since = now;
         }
+        (self.has_lost_enough, self.crashes_in_vain) = (true, false);
         (self.state, self.progresses, self.silent_on) = (state, false, None);
         if matches!(state, State::Working | State::Failing) {
             (self.absent_since, self.was_repaired) = (None, false);
@@ -146,28 +176,44 @@ impl Outage {
         now.since(self.state_since)
     }
 
-    /// While it fails.
-    pub(super) const fn time_without_work(&self, now: Mono) -> u64 {
-        self.failed_before + self.in_state(now)
-    }
-
     pub(super) fn is_overdue(&self, patience: u64, now: Mono) -> bool {
         self.fails()
             && now.since(self.since) >= patience
-            && self.time_without_work(now) >= patience.min(FAILED_IN_ALL)
-            && (self.flaps() || self.in_state(now) >= RELAPSE)
+            && self.has_lost_enough
+            && (self.flaps() || self.in_state(now) >= PAUSE)
     }
 
-    /// `noise`: the blocks by which the lags of two polls differ by chance.
-    pub(super) fn note_failure(&mut self, case: &Case<'_>, diagnosis: Diagnosis, noise: u64) {
+    pub(super) fn note_failure(&mut self, case: &Case<'_>, diagnosis: Diagnosis) {
         let pod = &case.symptoms.pod;
         self.enter(State::Failing, case.now.mono);
         // A poll may fail before the kubelet reports the exit that explains it.
-        if self.diagnosis.cause == Cause::Hung && self.urgency.is_none() && has_not_recovered_from_exit(case) {
+        if self.diagnosis.cause == Cause::Hung && !self.is_paged() && has_not_recovered_from_exit(case) {
             self.diagnosis = diagnosis.clone();
         }
-        self.note_diagnosis(diagnosis);
-        self.note_progress(case, noise);
+        self.note_lost_work(case);
+        // What a process shows between its crashes, such as a lack of peers, is their consequence.
+        let explains_exit = |found: &Diagnosis| {
+            found.lasting
+                || matches!(
+                    found.cause,
+                    Cause::OutOfMemory | Cause::MachineLost | Cause::Partner | Cause::UpgradeNeeded
+                )
+        };
+        let is_in_a_loop = find_crash_loop(case).is_some();
+        let diagnosis = if self.keeps_crashing() && !is_in_a_loop && !explains_exit(&diagnosis) {
+            Diagnosis::of_repeated_crashes(pod)
+        } else {
+            diagnosis
+        };
+        if is_in_a_loop
+            && !pod.terminating
+            && !explains_exit(&self.diagnosis)
+            && (!self.is_paged() || self.diagnosis.depth() < 2)
+        {
+            self.diagnosis = diagnosis.clone();
+        }
+        self.note_diagnosis(diagnosis, case.now.mono);
+        self.progresses = !self.keeps_crashing() && self.makes_progress(case);
         let is_in_services = pod.ready && !pod.terminating && case.target.live.pod.place() != Place::Out;
         self.gets_requests = case.policy.role == Role::FullNode && is_in_services;
         let is_silent = case.symptoms.silent_since.is_some() || pod.terminating || !pod.ready;
@@ -177,16 +223,40 @@ impl Outage {
         }
     }
 
+    fn note_lost_work(&mut self, case: &Case<'_>) {
+        let (work, policy, facts, now) = (&case.symptoms.work, case.policy, &case.target.facts, case.now.mono);
+        self.is_unreliable = work.is_unreliable() || (self.is_unreliable && self.is_paged());
+        self.has_lost_enough = case.symptoms.pod.terminating
+            || (work.is_losing(now) && work.lost_since(self.since, now) + PAUSE >= patience(Role::Validator));
+        // The minute lets the log be read, which may name the cause.
+        if let Some(first) = find_crash_loop(case).filter(|first| now.since(*first) >= MINUTE) {
+            self.crashes_in_vain = facts.dependency.is_none() && !policy.escalation.may_end_crashes();
+            if work.lost_since(first, now) + PAUSE < now.since(first) {
+                self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
+            }
+        } else if self.repetition.is_none()
+            && work.lost_since(self.since, now) + PAUSE <= work.lost_in_repeated_failures(now)
+            && work.lost_in_repeated_failures(now) >= LONGEST_PATIENCE
+        {
+            self.repetition = Some((facts.uid.clone(), Repetition::Failures));
+        }
+    }
+
     /// The cause of a page changes only for one that explains more, because each change is sent.
-    pub(super) fn note_diagnosis(&mut self, current: Diagnosis) {
-        let known = &self.diagnosis;
-        let is_better = if self.urgency == Some(Urgency::Page) {
+    pub(super) fn note_diagnosis(&mut self, current: Diagnosis, now: Mono) {
+        if current.cause != self.current.cause {
+            self.current_since = now;
+        }
+        let (known, has_lasted) = (&self.diagnosis, now.since(self.current_since) >= PAUSE);
+        let is_better = if self.is_paged() {
             // A halt does not explain a hang that had its page before.
-            current.depth() > known.depth() && (known.cause, current.cause) != (Cause::Hung, Cause::ChainHalted)
+            current.depth() > known.depth()
+                && (has_lasted || current.lasting)
+                && (known.cause, current.cause) != (Cause::Hung, Cause::ChainHalted)
         } else {
             let has_passed =
                 known.cause == Cause::ChainHalted || (known.cause == Cause::UpgradeNeeded && !known.lasting);
-            current.depth() > 0 || known.depth() == 0 || has_passed
+            current.depth() >= known.depth() || (current.depth() > 0 && has_lasted) || has_passed
         };
         if is_better || current.cause == known.cause {
             self.diagnosis = current.clone();
@@ -194,40 +264,28 @@ impl Outage {
         self.current = current;
     }
 
-    fn note_progress(&mut self, case: &Case<'_>, noise: u64) {
-        let (symptoms, facts, now) = (case.symptoms, &case.target.facts, case.now.mono);
-        if let Some(lag) = symptoms.lag.filter(|_| self.lags.back().is_none_or(|(at, _)| now.since(*at) >= MINUTE))
-        {
-            self.lags.push_back((now, lag));
-            if self.lags.len() > LAGS {
-                self.lags.pop_front();
-            }
-        }
-        let is_recent = |at: Mono| now.since(at) <= MOVED_WITHIN;
-        let rises = is_recent(facts.head_risen_at) && facts.sync != SyncFacts::Nothing;
-        // A node that is busy with its sync misses polls, so the last lag that it reported counts.
-        let lag = symptoms.lag.or_else(|| self.lags.back().map(|(_, lag)| *lag));
-        let catches_up = match (lag, self.lags.front()) {
-            (Some(lag), Some((at, before))) => {
-                (lag + noise < *before || now.since(*at) < 2 * MINUTE) && self.diagnosis_is_a_lag(facts.syncing)
-            }
-            _ => facts.syncing,
+    fn makes_progress(&mut self, case: &Case<'_>) -> bool {
+        let (facts, now) = (&case.target.facts, case.now.mono);
+        let rises = HeadHistory::is_moving(facts.head_risen_at, now) && facts.sync != SyncFacts::Nothing;
+        let catches_up = match case.symptoms.trend {
+            Progress::Gains => !self.current.lasting && (facts.syncing || self.current.cause == Cause::Behind),
+            Progress::Unknown => facts.syncing,
+            Progress::InStep => facts.syncing && now.since(facts.head_risen_at) < PAUSE,
+            Progress::Loses { .. } | Progress::Stands { .. } => false,
         };
         // In some stages of a sync the head stands still, and another number moves.
-        let works_on_a_stage =
-            facts.syncing && !rises && matches!(facts.sync, SyncFacts::MovedAt(at) if is_recent(at));
-        let starts = self.current.cause == Cause::Starting && self.start_is_in_time(case);
-        self.progresses = !self.keeps_crashing() && (starts || works_on_a_stage || (rises && catches_up));
-    }
-
-    fn diagnosis_is_a_lag(&self, syncing: bool) -> bool {
-        !self.current.lasting && (syncing || self.current.cause == Cause::Behind)
+        let works_on_a_stage = facts.syncing
+            && !rises
+            && matches!(facts.sync, SyncFacts::MovedAt(at) if HeadHistory::is_moving(at, now));
+        (self.current.cause == Cause::Starting && self.start_is_in_time(case))
+            || works_on_a_stage
+            || (rises && catches_up)
     }
 
     /// A node has `warmUp` from the end of its init containers, but not anew with each crash or each pod that fails.
     fn start_is_in_time(&mut self, case: &Case<'_>) -> bool {
         let (pod, now) = (&case.symptoms.pod, case.now.mono);
-        if pod.initialises() && pod.restarts == 0 && case.lasted < LONGEST_INITIALISATION {
+        if pod.initialises() && pod.restarts == 0 && now.since(self.since) < LONGEST_INITIALISATION {
             self.initialised_at = Some(now);
             return true;
         }

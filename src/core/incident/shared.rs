@@ -2,13 +2,14 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{MINUTE, Outage, Outages, is_replaced, patience, replica::RELAPSE};
+use super::{MINUTE, Outage, Outages, is_replaced, patience};
 use crate::{
     cause::{Cause, Diagnosis},
     health::HealthState,
     policy::Policy,
     signal::Mono,
     snapshot::PolicySnapshot,
+    work::PAUSE,
 };
 
 /// Unless all targets are unhealthy, none must have worked for this long: replicas may compact their data at the same
@@ -18,6 +19,8 @@ const IDLE_FOR: u64 = MINUTE + MINUTE / 2;
 const MOST_ALERTS: usize = 10;
 /// Pods that are named for each cause.
 const NAMED: usize = 4;
+/// The end of the key of its page, as in every release.
+pub const POLICY_PAGE: &str = "TelemetryLost";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
@@ -30,6 +33,8 @@ pub enum Extent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedOutage {
     pub extent: Extent,
+    /// The end of the key of its page.
+    pub page: String,
     pub since: Mono,
     /// The most frequent of the causes that explain most.
     pub cause: Cause,
@@ -40,9 +45,10 @@ pub struct SharedOutage {
 }
 
 impl SharedOutage {
-    pub(super) const fn resumed(since: Mono) -> Self {
+    pub(super) fn resumed(since: Mono) -> Self {
         Self {
             extent: Extent::All,
+            page: POLICY_PAGE.into(),
             since,
             cause: Cause::Unknown,
             text: String::new(),
@@ -74,11 +80,25 @@ impl Outages {
         let kept = known.filter(|known| known.depth >= first.depth() && known.cause != Cause::Unknown);
         Some(SharedOutage {
             extent,
+            page: known.map_or_else(|| self.choose_page(), |known| known.page.clone()),
             since: known.map_or(now, |known| known.since),
             cause: kept.map_or(first.cause, |kept| kept.cause),
             depth: kept.map_or(first.depth(), |kept| kept.depth),
             text,
             advice: first.advice,
+        })
+    }
+
+    /// That of the same incident, if it has one. The page of an earlier incident may last, and would wake no person.
+    fn choose_page(&self) -> String {
+        let outages = || self.all().map(|(_, outage)| outage);
+        let new = outages().find(|outage| outage.fails() && !outage.is_paged());
+        let is_same =
+            |other: &&Outage| new.is_none_or(|new| new.incident == other.incident || new.group() == other.group());
+        outages().filter(is_same).find_map(|outage| outage.shared_page.clone()).unwrap_or_else(|| {
+            new.filter(|_| self.shared_pages.contains_key(POLICY_PAGE))
+                .map_or(POLICY_PAGE, |new| &new.incident)
+                .to_owned()
         })
     }
 
@@ -96,7 +116,7 @@ impl Outages {
         let count = |kind| targets.iter().filter(|target| target.facts.health.kind == kind).count();
         let is_certain = is_idle || count(HealthState::Unhealthy) == targets.len();
         // After a halt, the pods of one policy are seen to work a poll before those of another.
-        let resumes = self.chain_alert_at.is_some_and(|at| now.since(at) < RELAPSE);
+        let resumes = self.chain_alert_at.is_some_and(|at| now.since(at) < PAUSE);
         let is_unexplained = unexplained().any(|outage| outage.current.lasting || !resumes);
         if working == 0 && (known.is_some() || (is_several && is_certain && is_unexplained)) {
             return Some(Extent::All);

@@ -173,7 +173,7 @@ impl Bench {
     /// The active pages, about single replicas and about the policy.
     pub fn count_pages(&self) -> usize {
         let own = self.outages.all().filter(|(_, outage)| outage.urgency == Some(Urgency::Page));
-        own.count() + usize::from(self.outages.shared().is_some())
+        own.count() + self.outages.shared_pages().len()
     }
 
     pub fn outage(&self) -> &Outage {

@@ -103,7 +103,7 @@ fn errors_and_flapping_are_outages() {
 fn short_outages_of_one_pod_add_up_to_one_page() {
     let mut bench = Bench::full_nodes(2);
     let paged_after = bench.run(3_600, |second| if second % 240 < 100 { Silent } else { Well });
-    assert!(paged_after.is_some_and(|seconds| (1_000..1_400).contains(&seconds)), "{paged_after:?}");
+    assert!(paged_after.is_some_and(|seconds| (600..1_400).contains(&seconds)), "{paged_after:?}");
     assert_eq!(bench.count_pages(), 1, "it has worked for two minutes, as before each outage");
 }
 
@@ -191,9 +191,12 @@ fn all_targets_down_is_one_page_also_during_a_repair() {
     let shared = bench.outages.shared().unwrap();
     assert_eq!((bench.count_pages(), shared.extent, shared.cause), (1, Extent::All, Cause::Hung));
     assert!(shared.text.starts_with("Hung (node-0, node-1, node-2): "), "{}", shared.text);
-    bench.run(30, |_| Silent);
-    assert_eq!(bench.count_pages(), 0, "the last one has a minute to follow the others");
-    assert!(bench.run(60, |_| Silent).is_some());
+    bench.run(900, |_| Silent);
+    assert_eq!((bench.count_pages(), bench.outage().urgency), (1, None), "the last one keeps that page");
+    bench.run_all(100, |_, _| Hung);
+    assert_eq!(bench.count_pages(), 2, "the next outage of all is another incident");
+    bench.run(60, |_| Well);
+    assert_eq!(bench.count_pages(), 0);
 }
 
 #[test]
@@ -252,4 +255,27 @@ fn policy_that_only_observes_pages_only_about_itself() {
 fn rule_with_a_long_for_is_no_outage_before_it_fires() {
     let rules = json!({"rules": [{"name": "preset/silent", "signal": "reachable", "below": 1, "for": "30m"}]});
     assert_eq!(Bench::of(2, &rules).run(1_900, |_| Silent), Some(1_800));
+}
+
+#[test]
+fn pods_that_stop_together_have_one_id_and_one_page_and_a_later_one_has_its_own() {
+    let mut bench = Bench::full_nodes(7);
+    bench.run_all(
+        1_000,
+        |pod, second| if [0, 60, 300].get(pod).is_some_and(|from| second >= *from) { Hung } else { Well },
+    );
+    let ids: Vec<_> = bench.outages.all().map(|(_, outage)| &outage.incident).collect();
+    assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
+    assert_eq!(bench.count_pages(), 2);
+}
+
+#[test]
+fn failed_pod_that_keeps_its_name_is_an_outage_and_its_restart_is_due() {
+    let mut bench = Bench::full_nodes(3);
+    (bench.pods[0].finished, bench.pods[0].phase, bench.pods[0].ready) = (true, "Failed".into(), false);
+    bench.run(20, |_| NotAsked);
+    assert!(!bench.has_trigger(), "its controller may replace it");
+    bench.run(20, |_| NotAsked);
+    assert!(bench.has_trigger());
+    assert_eq!(bench.diagnosis().evidence, "its pod is Failed, and its controller has not replaced it");
 }

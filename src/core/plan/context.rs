@@ -13,6 +13,7 @@ use crate::{
         propose,
     },
     pod::Place,
+    policy::Step,
     signal::Now,
     snapshot::{Live, PodFacts, PolicySnapshot, TargetSnapshot},
 };
@@ -21,8 +22,6 @@ use crate::{
 const RELIEF: u64 = 15_000;
 /// For this long (milliseconds) after its return it shows that the fleet is overloaded.
 const OVERLOAD: u64 = 120_000;
-/// The same while the pods keep failing now and then. Afterwards another one leaves, to show whether that still holds.
-const LASTING_OVERLOAD: u64 = 300_000;
 
 /// The input of all decisions about a policy's targets, at one instant. Targets are decided one by one, in the order of
 /// their names; each decision sees the concurrency locks that the previous ones are about to take.
@@ -134,18 +133,13 @@ impl PolicySnapshot {
             step: claim.step,
             services: Vec::new(),
             simulated: false,
+            is_free: claim.step == Step::Restart && target.is_some_and(|target| target.facts.only_reconnects),
+            outranked: Vec::new(),
             long_health: target.and_then(|target| target.facts.long_health(&self.policy, now)),
             // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
             deadline: now.server.plus(2 * within),
             now: now.server,
         }
-    }
-
-    /// Whether many targets answer only now and then, and one has lately recovered outside its Services.
-    pub(crate) fn is_overloaded(&self, now: Now) -> bool {
-        let intermittent = self.targets.iter().filter(|target| target.facts.health.is_intermittent()).count();
-        intermittent >= self.targets.len().div_ceil(2).max(2)
-            && Census::of(self, &NetworkLedgerSpec::default(), now).all.any_relieved
     }
 }
 
@@ -159,13 +153,13 @@ impl<'a> Census<'a> {
             .collect();
         let mut census = Self { locked, policy: &snapshot.policy.id.uid, ..Self::default() };
         census.all.trial_allowed = !has_failed_restart(snapshot, ledger, now);
+        census.all.overloaded = snapshot.is_overloaded(now.mono);
         census.all.new_targets = snapshot.new_targets;
         for target in &snapshot.targets {
             census.all.targets += 1;
-            let (just_left, relieved) = census.rerouting_of(target, OVERLOAD);
+            let (just_left, relieved) = census.rerouting_of(target);
             census.all.just_left += u32::from(just_left);
             census.all.relieved += u32::from(relieved);
-            census.all.any_relieved |= census.rerouting_of(target, LASTING_OVERLOAD).1;
             match target.facts.health.kind {
                 HealthState::Unknown => census.all.unknown += 1,
                 HealthState::Suspect => census.all.suspect += 1,
@@ -203,8 +197,8 @@ impl<'a> Census<'a> {
     }
 
     /// Whether the policy has only just taken a target out of rotation, and whether it recovered after that and has been
-    /// back for less than `back_for` (milliseconds).
-    fn rerouting_of(&self, target: &TargetSnapshot, back_for: u64) -> (bool, bool) {
+    /// back for a short time.
+    fn rerouting_of(&self, target: &TargetSnapshot) -> (bool, bool) {
         let PodFacts::Present(pod) = &target.live.pod else { return (false, false) };
         let (rotation, health) = (&pod.rotation, &target.facts.health);
         if rotation.by != self.policy || pod.terminating {
@@ -213,7 +207,7 @@ impl<'a> Census<'a> {
         let works = health.kind != HealthState::Unknown && health.grounds().all(|finding| finding.clearing);
         match rotation.place {
             Place::Out => (!works && rotation.since < RELIEF, works),
-            Place::In => (false, rotation.since < back_for),
+            Place::In => (false, rotation.since < OVERLOAD),
             Place::Nowhere => (false, false),
         }
     }
@@ -223,7 +217,7 @@ impl<'a> Census<'a> {
         // A pod whose zone is not known is in none.
         let zone = self.zones.get(subject.zone.as_str()).filter(|_| !subject.zone.is_empty());
         let (unhealthy_in_zone, well_in_zone) = zone.copied().unwrap_or_default();
-        let (just_left, relieved) = self.rerouting_of(subject, OVERLOAD);
+        let (just_left, relieved) = self.rerouting_of(subject);
         FleetFacts {
             just_left: self.all.just_left - u32::from(just_left),
             relieved: self.all.relieved - u32::from(relieved),
@@ -240,7 +234,11 @@ impl<'a> Census<'a> {
 /// Whether a target was restarted in its current incident, and its pod has not been healthy since.
 fn has_failed_restart(snapshot: &PolicySnapshot, ledger: &NetworkLedgerSpec, now: Now) -> bool {
     let policy = &snapshot.policy;
-    let mut suspects = snapshot.targets.iter().map(|target| &target.facts).filter(|facts| facts.never_healthy);
+    let mut suspects = snapshot
+        .targets
+        .iter()
+        .map(|target| &target.facts)
+        .filter(|facts| facts.never_healthy || facts.restart_has_failed);
     !ledger.slots.is_empty()
         && suspects.any(|facts| {
             let record = ledger::record(ledger, &policy.id.uid, &facts.slot, !policy.mode.acts());

@@ -33,8 +33,13 @@ pub(crate) fn dry_run_wait(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// A second restart follows only a first that has helped, unless the policy asks for more.
 pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
+    if facts.target.only_reconnects {
+        return None;
+    }
     let only_if_helped = facts.policy.escalation.restart.is_some_and(|restart| restart.only_if_helped);
-    let in_vain = current_record(facts).restarts > 0 && facts.target.never_healthy && !facts.target.by_hand;
+    let in_vain = current_record(facts).restarts > 0
+        && (facts.target.never_healthy || facts.target.restart_has_failed)
+        && !facts.target.by_hand;
     exhausted(facts, Step::Restart).or_else(|| failover_was_in_vain(facts)).or_else(|| {
         Blocked::because("the last restart changed nothing, and another would only discard what the node has done")
             .filter(|_| only_if_helped && in_vain)
@@ -60,7 +65,7 @@ pub(super) fn exhausted(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
 }
 
 /// Whether the slot is in the cooldown after the last step of this kind.
-pub(super) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+pub(crate) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
     let tries = Tries::of(step, &facts.policy.escalation, &current_record(facts))?;
     if let Some(held) = dry_run_wait(facts) {
         return Some(held);

@@ -66,9 +66,9 @@ pub struct FleetFacts {
     /// Others that recovered after they had left their Services, a short time ago.
     #[serde(default)]
     pub relieved: u32,
-    /// Whether any target, also this one, recovered outside its Services in the last minutes.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub any_relieved: bool,
+    /// Whether the targets share an overload.
+    #[serde(rename = "anyRelieved", default, skip_serializing_if = "std::ops::Not::not")]
+    pub overloaded: bool,
 }
 
 /// Whether the policy's windows allow steps now.

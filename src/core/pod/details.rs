@@ -11,12 +11,15 @@ use crate::{client::PodSetup, policy::Policy, signal::Server};
 const USUAL_VOLUMES: [&str; 5] = ["data", "storage", "chain-data", "ledger", "datadir"];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct PodDetails {
     pub containers: Vec<ContainerView>,
     /// The name of each volume that is a claim, and that of the claim.
     pub claims: Vec<(String, String)>,
     /// Whether its settings, files or labels are those of a pod with a signing key.
     pub shows_keys: bool,
+    /// Whether its owner has said that it needs no duties.
+    pub expects_no_duties: bool,
     pub setup: PodSetup,
     /// What ties it to its machine, other than a claim.
     pub tie_to_machine: Option<&'static str>,
@@ -67,6 +70,8 @@ pub struct ContainerView {
     pub exit_code: Option<i32>,
     /// Whether the kernel ended it then.
     pub was_killed_for_memory: bool,
+    /// Its restarts, and one more while it waits for the next.
+    pub exits: u64,
 }
 
 impl ContainerView {
@@ -114,6 +119,11 @@ impl Policy {
         let port = port.and_then(|port| pod.ports.iter().find(|declared| port.means(declared))).map(|(_, of)| *of);
         let containers = &pod.details.containers;
         containers.iter().find(|of| port.is_some_and(|port| of.ports.contains(&port))).or(containers.first())
+    }
+
+    /// How often the node has ended, or an init container while that keeps it from starting.
+    pub fn count_exits(&self, pod: &PodView) -> u64 {
+        self.node_container(pod).filter(|_| !pod.is_pending()).map_or(pod.restarts, |container| container.exits)
     }
 
     /// The claim that holds the chain, or why there is none.

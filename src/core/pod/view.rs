@@ -178,6 +178,12 @@ impl PodView {
         self.labels.get(SERVING).is_some_and(|value| value == "true")
     }
 
+    /// Whether it has ended for good, and still has the name that its replacement needs.
+    pub fn blocks_its_replacement(&self) -> bool {
+        let is_named_by = |owner: &Owner| owner.kind != "Job" && (self.has_ordinal() || owner.name == self.name);
+        self.finished && !self.terminating && self.owner.as_ref().is_some_and(is_named_by)
+    }
+
     /// Whether it waits for a machine, an image or its init containers.
     pub fn is_pending(&self) -> bool {
         self.phase == "Pending"

@@ -71,6 +71,11 @@ pub struct RerouteStep {
     pub add_label: bool,
 }
 
+impl RerouteStep {
+    /// The `attempts` of the preset: the last one would leave a failing pod in its Services.
+    pub const UNLIMITED: u32 = u32::MAX;
+}
+
 /// Remove the pod, so that its workload recreates it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -125,6 +130,18 @@ pub struct FailoverStep {
 }
 
 impl Escalation {
+    /// The kubelet restarts a container that crashes, so only the further steps can help.
+    pub const fn may_end_crashes(&self) -> bool {
+        self.grow.is_some()
+            || self.memory.is_some()
+            || self.upgrade.is_some()
+            || self.rollout.is_some()
+            || self.resync.is_some()
+            || self.job.is_some()
+            || self.failover.is_some()
+            || self.standby.is_some()
+    }
+
     pub fn fails_over_first(&self) -> bool {
         self.failover.as_ref().is_some_and(|step| step.first)
     }

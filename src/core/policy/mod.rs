@@ -82,12 +82,26 @@ pub struct Policy {
     /// No decision depends on it, so it is not recorded.
     #[serde(skip)]
     pub anomalies: Anomalies,
+    #[serde(default)]
+    pub written: Written,
     /// The allowed steps, gentlest first.
     #[serde(rename = "ladder")]
     pub escalation: Escalation,
     pub limits: Limits,
     /// Notification sinks for remediations and pages.
     pub sinks: Vec<String>,
+}
+
+/// The parts of its preset that a policy has replaced. They mean exactly what was written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is about other fields")]
+pub struct Written {
+    pub silence_rule: bool,
+    pub head_rules: bool,
+    pub signature_rule: bool,
+    pub restart_limits: bool,
+    pub warm_up: bool,
 }
 
 /// A line by which the policy recognises a cause.

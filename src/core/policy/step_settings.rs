@@ -22,7 +22,7 @@ pub const LONGEST: u64 = 168 * HOUR;
 pub const MEASURED_WITHIN: u64 = 10 * MINUTE;
 /// For how long (milliseconds) the upstream may fail its clients, in a policy without `reroute.after`.
 pub const FAILED_FOR: u64 = 10_000;
-/// Each switch restarts the relayers, whose attempts are available again after an hour of health.
+/// Each switch restarts the relayers.
 const STAY: u64 = 3_600_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

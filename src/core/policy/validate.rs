@@ -10,7 +10,7 @@ use mainstay_resources::{
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limit, Limits, OwnLine, Policy, Rule, Selector, Source, SourceKind,
-    StormLimit, Trigger, Window, escalation::escalation, preset, selector::Term, validate_sources,
+    StormLimit, Trigger, Window, Written, escalation::escalation, preset, selector::Term, validate_sources,
 };
 use crate::signal::{Signal, Unit, text::line};
 
@@ -83,6 +83,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         disposable_volumes: spec.disposable_volumes.clone(),
         without_keys: spec.without_keys.unwrap_or_default(),
         log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
+        written: find_written(spec),
         anomalies: spec.anomalies.unwrap_or_default(),
         escalation,
         limits,
@@ -183,7 +184,7 @@ fn rules(written: &[HealthRule], mut rules: Vec<Rule>, sources: &[Source]) -> Re
 
 /// Whether a source of the policy, or the kubelet, provides the signal.
 fn offered(signal: Signal, sources: &[Source]) -> bool {
-    let of = signal.input();
+    let of = if signal == Signal::DutiesLost { Signal::Signing } else { signal.input() };
     let is_in_commits =
         |source: &Source| of == Signal::LastSignedAge && matches!(source.kind, SourceKind::CometBft { .. });
     POD_SIGNALS.contains(&of)
@@ -343,4 +344,20 @@ pub(super) fn count(written: Option<i32>, base: u32, least: u32, place: &str) ->
             .filter(|number| *number >= least)
             .ok_or_else(|| Problem::new(place, format!("write a whole number of at least {least}")))
     })
+}
+
+fn find_written(spec: &mainstay_resources::NodeHealthPolicySpec) -> Written {
+    let has_rule = |name: &str| spec.rules.iter().any(|rule| rule.name == name);
+    let (restart, guard) = (spec.remediation.as_ref().and_then(|steps| steps.restart.as_ref()), &spec.guard);
+    Written {
+        silence_rule: has_rule("preset/silent"),
+        head_rules: has_rule("preset/stalled") || has_rule("preset/behind"),
+        signature_rule: has_rule("preset/unsigned"),
+        restart_limits: restart
+            .is_some_and(|step| step.attempts.is_some() || step.cooldown.is_some() || step.backoff.is_some())
+            || guard.budget.is_some()
+            || guard.budget_per_target.is_some()
+            || guard.storm.is_some(),
+        warm_up: guard.warm_up.is_some(),
+    }
 }

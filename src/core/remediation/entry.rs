@@ -57,7 +57,17 @@ pub fn entry(
     let name = name(&policy.id.uid, &facts.slot, &facts.uid, attempt);
     let mut object = NodeRemediation::new(&name, spec);
     object.metadata.namespace = Some(policy.id.namespace.clone());
-    object.metadata.labels = Some([("mainstay.dev/policy".to_owned(), label(&policy.id.name))].into());
+    let labels = [
+        ("mainstay.dev/policy", label(&policy.id.name)),
+        (mainstay_resources::INCIDENT, facts.outage.incident.clone()),
+    ];
+    object.metadata.labels = Some(
+        labels
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(key, value)| (key.to_owned(), value))
+            .collect(),
+    );
     object
 }
 

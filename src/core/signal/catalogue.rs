@@ -185,6 +185,8 @@ catalogue! {
     L1HeadAge = "l1_head_age", Seconds;
     /// For how long a rollup node has derived nothing from the new blocks of its L1 node.
     DerivationAge = "derivation_age", Seconds;
+    /// 1: the replica has signed before, and has no duties now, or those of another key.
+    DutiesLost = "duties_lost", Flag;
 }
 
 /// The longest name after `custom/`.

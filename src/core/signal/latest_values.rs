@@ -1,7 +1,7 @@
 //! The latest values of one target: one record per signal and source. No clock, no I/O.
 
 use super::{
-    LagTrend, LastKnown, Mono, Poll, Reading, SIGNALS, Sample, Signal, Unit, Unknown, Value,
+    HeadHistory, LastKnown, Mono, Poll, Reading, SIGNALS, Sample, Signal, Unit, Unknown, Value,
     past_numbers::PastNumbers,
 };
 
@@ -23,7 +23,7 @@ pub struct LatestValues {
     subjects: Vec<(Signal, String)>,
     /// See [`super::Reported::balances`].
     pub balances: Box<[(String, i64)]>,
-    pub lag: LagTrend,
+    pub heads: HeadHistory,
     /// What shows that the newest failed poll is the target's fault, other than a successful probe elsewhere.
     pub fault: Option<Fault>,
 }

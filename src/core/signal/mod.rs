@@ -3,8 +3,8 @@
 mod arrival;
 mod catalogue;
 pub mod float;
+mod head_history;
 pub mod kubernetes;
-mod lag_trend;
 mod latest_values;
 pub mod metrics;
 mod past_numbers;
@@ -17,7 +17,7 @@ pub mod words;
 
 pub use arrival::Arrival;
 pub use catalogue::{CustomName, SIGNALS, Signal, Unit};
-pub use lag_trend::LagTrend;
+pub use head_history::{DOUBT_AFTER, HeadHistory, Progress, slow_block};
 pub use latest_values::{Fault, Latest, LatestValues};
 pub use past_numbers::LastKnown;
 pub use peer_observation::PeerObservation;

@@ -58,6 +58,11 @@ impl Server {
 }
 
 impl Now {
+    /// The instant of a past time that another process has stored.
+    pub fn mono_of(&self, at: Wall) -> Mono {
+        Mono(self.mono.0.saturating_sub(u64::try_from(self.wall.0.saturating_sub(at.0)).unwrap_or(0)))
+    }
+
     /// The wall time of a monotonic instant, by the current difference between the two clocks.
     pub fn wall_of(&self, at: Mono) -> Wall {
         let back = i64::try_from(self.mono.since(at)).unwrap_or(i64::MAX);

@@ -2,6 +2,7 @@
 
 mod live;
 mod network;
+mod overload;
 mod policy;
 mod releases;
 mod repairs;
@@ -10,7 +11,7 @@ mod target;
 pub use live::{
     CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts,
 };
-pub use network::NetworkSnapshot;
+pub use network::{NetworkSnapshot, OwnHalt};
 pub use policy::{GroupView, Peers, PolicySnapshot, TargetSnapshot};
 pub use releases::{Rollout, RolloutState, UpgradeFacts, UpgradeStop};
 pub use repairs::{Claim, Inspection, Machine, RepairFacts, VolumeSnapshot};

@@ -23,6 +23,7 @@ pub struct NetworkSnapshot {
     pub stalled_since: Option<Mono>,
     /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
     pub lacks_peers: bool,
+    pub own_halt: Option<OwnHalt>,
     /// The last result of each reference.
     pub references: Vec<(String, Result<u64, Unknown>)>,
     /// The next upgrade by height, and whether that is near or reached.
@@ -40,6 +41,14 @@ pub struct NetworkSnapshot {
     pub split: Option<Split>,
 }
 
+/// The pods without which a stalled chain cannot go on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnHalt {
+    /// As `namespace/name`.
+    pub pods: Vec<String>,
+    pub is_sequencer: bool,
+}
+
 impl NetworkSnapshot {
     /// The next upgrade of any kind, and the time until then (milliseconds).
     pub fn next_upgrade(&self, now: Wall) -> Option<(Scheduled, u64)> {
@@ -54,6 +63,11 @@ impl NetworkSnapshot {
 
     /// The cause that the alert about a stall names.
     pub const fn cause_of_stall(&self) -> Cause {
-        if self.lacks_peers { Cause::Upstream } else { Cause::ChainHalted }
+        match &self.own_halt {
+            Some(halt) if halt.is_sequencer => Cause::Stalled,
+            Some(_) => Cause::Hung,
+            None if self.lacks_peers => Cause::Upstream,
+            None => Cause::ChainHalted,
+        }
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     cause::LoggedCause,
     pod::PodView,
     policy::{NetworkPlan, Policy},
+    signal::Mono,
 };
 
 /// A policy with its targets, at one instant.
@@ -31,6 +32,7 @@ pub struct PolicySnapshot {
 
 /// A target at one instant.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct TargetSnapshot {
     pub facts: TargetFacts,
     pub pod: Arc<PodView>,
@@ -38,6 +40,12 @@ pub struct TargetSnapshot {
     pub restart_reason: Option<String>,
     /// The blocks that its key has missed alone since its last signature.
     pub missed_blocks: u64,
+    /// Whether it loses work again and again.
+    pub is_unreliable: bool,
+    /// Whether it replaces a validator client that had stopped attesting, and has not attested either.
+    pub owes_attestation: bool,
+    /// Since when the network has had a block that it lacks.
+    pub overtaken_at: Option<Mono>,
     pub peers: Option<u64>,
     /// In millionths.
     pub disk_used: Option<i64>,
@@ -45,6 +53,8 @@ pub struct TargetSnapshot {
     pub is_optimistic: bool,
     /// Whether its process took the last connection, whatever it then answered.
     pub accepts_connections: bool,
+    /// When it last took one and did not answer in time.
+    pub timed_out_at: Option<Mono>,
     /// What its log shows about the present outage.
     pub logged: Option<LoggedCause>,
     pub inspection: Option<Arc<Inspection>>,

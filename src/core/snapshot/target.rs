@@ -46,6 +46,15 @@ pub struct TargetFacts {
     /// Whether this pod has not been seen healthy once, or its head has never risen.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_healthy: bool,
+    /// Whether the last restart of its replica has ended as a failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restart_has_failed: bool,
+    /// Whether its restart only ends its connections to a former upstream, and so is no attempt to repair it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_reconnects: bool,
+    /// The remediations (uids) whose concurrency lock it may take over.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outranks: Vec<String>,
     /// When it was first seen with this uid.
     pub first_seen: Mono,
     /// How long it had been healthy before (milliseconds), across pods of the slot; 0 if it never was.
@@ -191,6 +200,7 @@ pub enum Pace {
 /// The chain as a whole, as seen without the target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "recorded decisions have these fields")]
 pub struct ChainFacts {
     /// Whether there is a reference head.
     pub known: bool,
@@ -207,6 +217,9 @@ pub struct ChainFacts {
     /// Whether the target has answered, and its last answer showed no halt.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moved_at_last_answer: bool,
+    /// Whether the chain stands, and cannot go on without the target.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_target: bool,
     /// What a majority of the witnesses says, if that is a halt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witnessed_halt: Option<String>,
@@ -232,6 +245,14 @@ pub struct OutageFacts {
     pub diagnosis: Option<Diagnosis>,
     /// Whether an alert about it is active, so that the step `page` would only repeat that.
     pub alerted: bool,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub incident: String,
+    /// Whether a page about more than this replica, or of another policy, covers it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shares_page: bool,
+    /// Whether it has failed again and again, so that some health ends nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub relapses: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
 }

@@ -1,3 +1,115 @@
-//! PURE. What each role has to do.
+//! PURE. Whether a pod does the work of its role: one file for each role, and one record of what was lost.
 
+mod expected_duties;
+mod node;
 pub mod optimism;
+mod oracle;
+mod record;
+mod relay_lag;
+mod relayer;
+#[cfg(test)]
+mod tests;
+mod validator;
+
+pub use expected_duties::ExpectedDuties;
+pub use node::Observed;
+pub use record::{Downtime, Episode, Loss, PAUSE, RECOVERY, REPEATED, WorkRecord};
+pub use validator::ValidatorWork;
+
+use crate::{
+    chain::Chain,
+    policy::{NetworkPlan, Policy, SourceKind, reads_op_node},
+    signal::{LatestValues, Mono, Poll},
+};
+use mainstay_resources::{policy::Role, reported::Cause};
+
+/// Finds a network by its name.
+pub type Networks<'a> = &'a dyn Fn(&str) -> Option<(&'a NetworkPlan, &'a Chain)>;
+
+/// What the sources of a pod have shown of its work. It begins anew when they change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub enum RoleWork {
+    /// Also a signer, whose work is to answer.
+    #[default]
+    Node,
+    Sequencer,
+    Validator(ValidatorWork),
+    Relayer(Box<relayer::RelayerWork>),
+    Oracle(oracle::OracleWork),
+}
+
+/// What keeps a pod from being healthy although no rule breaches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct MissingWork {
+    /// `None` if more than the role is needed to find it.
+    pub cause: Option<Cause>,
+    pub what: &'static str,
+    /// If that is earlier than it has shown.
+    pub since: Option<Mono>,
+}
+
+impl MissingWork {
+    pub const fn new(cause: Cause, what: &'static str) -> Self {
+        Self { cause: Some(cause), what, since: None }
+    }
+
+    pub const fn unexplained(what: &'static str) -> Self {
+        Self { cause: None, what, since: None }
+    }
+}
+
+impl RoleWork {
+    pub fn new(policy: &Policy) -> Self {
+        match policy.role {
+            Role::FullNode | Role::Sentry | Role::Signer => Self::Node,
+            Role::Validator if reads_op_node(&policy.sources) => Self::Sequencer,
+            Role::Validator => Self::Validator(ValidatorWork::default()),
+            Role::Relayer => Self::Relayer(Box::default()),
+            Role::Oracle => Self::Oracle(oracle::OracleWork::default()),
+        }
+    }
+
+    /// Returns the values that follow from the poll.
+    pub fn note_poll(
+        &mut self,
+        poll: &Poll,
+        source: &SourceKind,
+        policy: &Policy,
+        networks: Networks<'_>,
+    ) -> Vec<Poll> {
+        match (self, source) {
+            (Self::Relayer(relayer), _) => return relayer.note_poll(poll, source, policy, networks),
+            (Self::Oracle(oracle), SourceKind::Feed { .. }) => {
+                oracle.note_feed(poll, networks(&policy.network).map(|(_, chain)| chain))
+            }
+            _ => {}
+        }
+        Vec::new()
+    }
+
+    /// What the pod loses now.
+    pub fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
+        match self {
+            Self::Node => observed.failed_poll.or_else(|| observed.find_old_head()),
+            Self::Sequencer => validator::find_missing_blocks(observed),
+            Self::Validator(validator) => validator.find_downtime(observed),
+            Self::Relayer(_) | Self::Oracle(_) => observed.failed_poll,
+        }
+    }
+
+    /// `answers_since`: the first answer of its process.
+    pub fn find_missing_work(
+        &self,
+        policy: &Policy,
+        values: &LatestValues,
+        answers_since: Option<Mono>,
+        now: Mono,
+    ) -> Option<MissingWork> {
+        match self {
+            Self::Node | Self::Sequencer => None,
+            Self::Validator(validator) => validator.find_missing_work(),
+            Self::Relayer(relayer) => relayer.find_missing_work(policy, values, answers_since, now),
+            Self::Oracle(oracle) => oracle.find_missing_work(policy, values),
+        }
+    }
+}

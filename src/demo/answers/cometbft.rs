@@ -90,7 +90,7 @@ pub(super) fn answer(node: &Node, path: &str, query: &str) -> Option<String> {
 fn status(node: &Node) -> String {
     let (key, power) = match node.software {
         Software::Signer => (votes::key(IDENTITY), 10),
-        Software::CometBft { signs: true } => (votes::key(&node.name), 10),
+        Software::CometBft { signs: true } if !node.symptoms.lacks_key => (votes::key(&node.name), 10),
         _ => (Vec::new(), 0),
     };
     let (Node { name, head, syncing, .. }, network) = (node, json!(node.chain_id()));

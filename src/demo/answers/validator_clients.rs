@@ -15,11 +15,13 @@ fn count_attestations(node: &Node) -> usize {
 }
 
 pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
+    let keys = u64::from(!node.symptoms.lacks_key);
     let (counter, gauges) = match client {
         ValidatorClient::Lighthouse => {
             let beacon_nodes = node.peers().min(1);
+            let duties = keys * beacon_nodes;
             let gauges = format!(
-                "vc_beacon_attester_count{{task=\"current_epoch\"}} {beacon_nodes}\n\
+                "vc_beacon_attester_count{{task=\"current_epoch\"}} {duties}\n\
                  vc_beacon_nodes_available_count {beacon_nodes}\n\
                  vc_beacon_nodes_synced_count {beacon_nodes}\n"
             );
@@ -27,11 +29,11 @@ pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
         }
         ValidatorClient::Prysm => (
             r#"validator_successful_attestations{pubkey="0x01"}"#,
-            "validator_statuses{index=\"0x1\",pubkey=\"0x01\"} 3\n".into(),
+            format!("validator_statuses{{index=\"0x1\",pubkey=\"0x01\"}} {}\n", 3 * keys),
         ),
         ValidatorClient::Teku => (
             r#"validator_duties_performed_total{result="success",type="attestation"}"#,
-            "validator_local_validator_counts{status=\"active_ongoing\"} 1.0\n".into(),
+            format!("validator_local_validator_counts{{status=\"active_ongoing\"}} {keys}.0\n"),
         ),
     };
     match count_attestations(node) {

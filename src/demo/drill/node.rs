@@ -398,6 +398,7 @@ impl<'a> Node<'a> {
                     Fault::Stalled { .. }
                         | Fault::Forked {}
                         | Fault::WrongState {}
+                        | Fault::LosesKey {}
                         | Fault::MissesDuties {}
                         | Fault::Backlog {}
                         | Fault::LosesL1 {}
@@ -477,6 +478,7 @@ impl<'a> Node<'a> {
                 }
                 Fault::WrongState {} => (syncs, symptoms.forked_at) = (false, Some(*height)),
                 Fault::MissesDuties {} => symptoms.last_duty = Some(*height),
+                Fault::LosesKey {} => (symptoms.last_duty, symptoms.lacks_key) = (Some(*height), true),
                 Fault::Backlog {} => symptoms.backlog_since = Some(*height),
                 Fault::LosesL1 {} => symptoms.lost_l1_at = Some(*height),
                 Fault::Unready {} => symptoms.is_unready = true,

@@ -388,7 +388,7 @@ impl<'a> Run<'a> {
             );
         }
         for policy in self.cluster.api.list(GROUP, VERSION, "nodehealthpolicies") {
-            self.referee.read_policy(&policy, &self.fleet, now);
+            self.referee.read_policy(&policy, &self.fleet, moment(self.drill, &self.cluster, now));
         }
         for remediation in self.cluster.api.list(GROUP, VERSION, "noderemediations") {
             self.referee.read_remediation(&remediation, &self.fleet, now);

@@ -220,6 +220,10 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
         };
         let software = workload.software(&drill.network);
         let (fits, needed) = match event.fault {
+            Fault::LosesKey {} => (
+                matches!(software, Software::CometBft { signs: true } | Software::ValidatorClient(_)),
+                "a CometBFT validator or a validator client",
+            ),
             Fault::Backlog {} => (matches!(software, Software::Hermes | Software::Hyperlane), "a relayer"),
             Fault::LosesL1 {} => (software == Software::OpNode, "`client: opNode`"),
             Fault::Syncing { first: true } => (software.is_execution_client(), "an execution client for `first`"),

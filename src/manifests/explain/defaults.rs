@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     let Policy {
+        written: _,
         id,
         generation: _,
         network,

@@ -87,6 +87,8 @@ pub struct NamedSink {
     pub namespaces: Option<Vec<String>>,
     /// The least urgent notices that it gets.
     pub min_severity: Severity,
+    /// Whether it gets only the notices that can wait, or only the others; `None`: both.
+    pub can_wait: Option<bool>,
     /// Interval between reminders of an active alert; `None`: that of its kind.
     pub reminders: Option<Duration>,
     /// The HTTP proxy through which it is reached.

@@ -33,6 +33,7 @@ struct RawSink {
     discord: Option<Value>,
     telegram: Option<Value>,
     pagerduty: Option<Value>,
+    can_wait: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -124,7 +125,7 @@ fn sink(name: &str, value: Value) -> Result<NamedSink, Problem> {
         problem(format!("{place}.proxyUrl"), "write an address such as http://proxy:3128, without credentials")
     };
     let proxy = raw.proxy_url.map(|url| address(&url).map_err(refuse)).transpose()?;
-    Ok(NamedSink { sink, namespaces: raw.namespaces, min_severity, reminders, proxy })
+    Ok(NamedSink { sink, namespaces: raw.namespaces, can_wait: raw.can_wait, min_severity, reminders, proxy })
 }
 
 fn reminders(place: &str, value: Value) -> Result<Duration, Problem> {

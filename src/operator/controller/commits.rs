@@ -16,6 +16,7 @@ use super::{context::Context, observation::wake, recent_commits::CommitQuery};
 const EVERY: Duration = Duration::from_secs(1);
 /// The pause after a question about vote accounts or a schedule.
 const PAUSE: Duration = Duration::from_secs(5);
+const POWERS_EVERY: Duration = Duration::from_secs(600);
 /// For all requests of one question to one node.
 const WITHIN: Duration = Duration::from_secs(8);
 
@@ -62,6 +63,7 @@ pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
         watch_vote_accounts(&ctx, &policy),
         watch_liveness(&ctx, &policy),
         watch_proposals(&ctx, &policy),
+        watch_voting_powers(&ctx, &policy),
     );
 }
 
@@ -78,6 +80,24 @@ async fn watch_commits(ctx: &Context, policy: &Key) {
                 let touched = ctx.fleet().file_commit(policy, &votes, ctx.clock.mono());
                 wake(ctx, touched);
             }
+            break;
+        }
+    }
+}
+
+/// Ahead of time: during a halt, no node may be left to ask.
+async fn watch_voting_powers(ctx: &Context, policy: &Key) {
+    loop {
+        tokio::time::sleep(6 * PAUSE).await;
+        let request = ctx
+            .fleet()
+            .voting_power_request(policy, ctx.clock.mono())
+            .map(|(keys, height)| (resolve(ctx, keys), height));
+        let Some(((_, bases), height)) = request else { continue };
+        for base in bases {
+            let Some(powers) = cometbft::validators(&ctx.probes, &base, Some(height)).await else { continue };
+            ctx.fleet().file_voting_powers(policy, powers);
+            tokio::time::sleep(POWERS_EVERY).await;
             break;
         }
     }

@@ -265,9 +265,7 @@ impl Context {
     /// A policy with its targets, and whether the other networks that it needs have a running remediation.
     pub fn snapshot(&self, key: &Key, now: Now) -> Option<PolicySnapshot> {
         let journal = self.stores.remediations.list();
-        let is_here = |entry: &&Arc<NodeRemediation>| entry.metadata.namespace.as_ref() == Some(&key.namespace);
-        let here: Vec<_> = journal.iter().filter(is_here).cloned().collect();
-        let mut snapshot = self.fleet().snapshot_with_journal(key, &here, now)?;
+        let mut snapshot = self.fleet().snapshot_with_journal(key, &journal, now)?;
         if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
             // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;

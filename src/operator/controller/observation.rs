@@ -11,11 +11,12 @@ use kube::ResourceExt;
 use mainstay_core::{
     fleet::{Touched, Wanted, assign_replicas},
     policy::{Key, NetworkPlan, Policy, validate_network},
-    signal::{Mono, Poll, Signal, Upgrade},
+    signal::{Mono, Poll, Signal, Upgrade, Wall},
 };
 use mainstay_net::Client;
 use mainstay_resources::{
-    FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus, reported::GroupPhase,
+    FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus,
+    reported::{ConditionType, GroupPhase},
 };
 use mainstay_telemetry::{
     AnySource, ComparedHeights, Demand, Flag, Probe, ProbeKey, Runner, SIMULTANEOUS_POLLS, SharedAnswers, Target,
@@ -177,6 +178,10 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
             let records = policy.status.as_ref().map_or(&[][..], |status| &status.replicas);
             let key = Key { namespace, name };
             fleet.restore_signers(&key, known);
+            fleet.restore_expected_duties(
+                &key,
+                policy.status.as_ref().map_or(&[], |status| &status.expected_duties),
+            );
             fleet.update_records(&key, records, ctx.now());
         }
         fleet.note_declared_signers(&list_members(ctx));
@@ -185,6 +190,17 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
             let Some(status) = &network.status else { continue };
             let [next, last] = [&status.upgrade, &status.last_upgrade].map(|of| of.as_ref().map(read_upgrade));
             fleet.restore_upgrades(&network.name_any(), next, last, now);
+            let halt = ConditionType::ChainStalled
+                .find_true(&status.conditions)
+                .filter(|halt| halt.observed_generation == network.metadata.generation);
+            if let Some((halt, head)) = halt.zip(status.reference_head.as_ref()) {
+                let since = head.risen_at.as_ref().unwrap_or(&halt.last_transition_time);
+                fleet.resume_halt(
+                    &network.name_any(),
+                    head.height.unsigned_abs(),
+                    ctx.now().mono_of(Wall(since.0.as_millisecond())),
+                );
+            }
         }
         (wanted, fleet.evaluated(), fleet.take_urgent_policies())
     };

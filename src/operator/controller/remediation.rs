@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    plan::{Step, ledger},
+    plan::{Step, ledger, steps::acted_at},
     pod::Switch,
     remediation::{self, Effect, End, Event, Executor, LANDS_WITHIN, LockOutcome, Observation, Order},
     signal::Server,
@@ -149,8 +149,14 @@ impl<'a> RunningRemediation<'a> {
             self.order.within,
             ctx.now(),
         );
-        let ask = ledger::Ask { services: self.services.clone(), simulated, ..ask };
         let journal = ctx.stores.remediations.list();
+        let target = snapshot.targets.iter().find(|target| target.facts.uid == spec.target.uid);
+        let outranked = journal.iter().filter_map(|other| {
+            let uid = target?.facts.outranks.iter().find(|uid| other.metadata.uid.as_ref() == Some(uid))?;
+            Some((uid.clone(), acted_at(other)?.plus(CLOCK_RESOLUTION)))
+        });
+        let ask =
+            ledger::Ask { services: self.services.clone(), simulated, outranked: outranked.collect(), ..ask };
         let take = |record: &NetworkLedgerSpec| {
             ledger::take(&ledger::inherit_actions(record.clone(), &snapshot.policy.id, &journal), &ask)
         };
@@ -191,7 +197,15 @@ impl<'a> RunningRemediation<'a> {
     fn is_abandoned(&self, deadline: i64, now: Server) -> bool {
         let has_landed = now.0 > deadline.saturating_sub_unsigned(self.order.within).saturating_add(LANDS_WITHIN);
         (self.object.metadata.deletion_timestamp.is_some() && self.snapshot().is_none())
-            || (self.order.step == Step::Restart && has_landed && self.ctx.stores.lacks_policy(&self.policy_key()))
+            || (self.order.step == Step::Restart && has_landed && self.has_lost_its_policy())
+    }
+
+    /// A policy that was created again has the same name, and does not observe for this remediation.
+    fn has_lost_its_policy(&self) -> bool {
+        let (stores, key) = (&self.ctx.stores, self.policy_key());
+        let policy = stores.policies.get(&key.namespace, &key.name);
+        stores.lacks_policy(&key)
+            || policy.is_some_and(|policy| policy.metadata.uid.as_ref() != Some(&self.object.spec.policy.uid))
     }
 
     async fn release(&self, acted: bool, exhausted: bool) -> Event {

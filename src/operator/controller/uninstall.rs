@@ -101,6 +101,8 @@ fn build_page(group: &FailoverGroup, since: Wall) -> Alert {
             (AlertLabel::Group, name),
         ]),
         cause: None,
+        incident: None,
+        can_wait: false,
         starts_at: timestamp(since),
     };
     Alert { sinks: group.spec.notify.clone(), notice }

@@ -52,6 +52,8 @@ where
             text: "If this signal stops, Mainstay is not monitoring the nodes.".to_owned(),
             labels: BTreeMap::from([("installation".to_owned(), sender.clone())]),
             cause: None,
+            incident: None,
+            can_wait: false,
             starts_at: started,
         };
         // Not delivered after more than one period, because a late heartbeat would report an outdated state.

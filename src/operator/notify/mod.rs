@@ -61,6 +61,12 @@ pub struct Notice {
     pub text: String,
     /// Why a target or a chain does not work, if the notice is about that.
     pub cause: Option<Cause>,
+    /// The id of its incident, if it is about one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incident: Option<String>,
+    /// For a page: whether the work gets done meanwhile.
+    #[serde(default)]
+    pub can_wait: bool,
     /// The affected network, namespace, policy and target. They must not change between notices of the same key.
     pub labels: BTreeMap<String, String>,
     /// When the incident began (wall clock).
@@ -103,6 +109,7 @@ struct Selection {
     /// The namespaces that it serves; `None`: all.
     namespaces: Option<Vec<String>>,
     min_severity: Severity,
+    can_wait: Option<bool>,
 }
 
 /// An alert that has not ended.
@@ -115,6 +122,10 @@ struct ActiveAlert {
 }
 
 impl Notice {
+    fn is_urgent(&self) -> bool {
+        self.severity == Severity::Page && !self.can_wait
+    }
+
     fn bounded(mut self) -> Self {
         self.title.truncate(first_bytes(&self.title, MAX_TITLE).len());
         self.text.truncate(first_bytes(&self.text, MAX_TEXT).len());
@@ -128,7 +139,11 @@ impl Notifier {
         let (mut open, mut selections) = (BTreeMap::new(), BTreeMap::new());
         for (name, named) in &config.sinks {
             let NamedSink { sink, namespaces, min_severity, .. } = named;
-            let selection = Selection { namespaces: namespaces.clone(), min_severity: *min_severity };
+            let selection = Selection {
+                namespaces: namespaces.clone(),
+                min_severity: *min_severity,
+                can_wait: named.can_wait,
+            };
             selections.insert(name.clone(), selection);
             let client = http::HttpSinkClient::new(named, config.dashboard_url.as_ref(), environment)?;
             let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
@@ -166,8 +181,10 @@ impl Notifier {
     fn permitted(&self, names: &[String], notice: &Notice) -> Vec<String> {
         let namespace = notice.labels.get("namespace");
         let wants = |name: &&String| {
-            self.selections.get(*name).is_none_or(|selection| notice.severity >= selection.min_severity)
-                && namespace.is_none_or(|namespace| self.serves(name, namespace))
+            self.selections.get(*name).is_none_or(|selection| {
+                notice.severity >= selection.min_severity
+                    && selection.can_wait.is_none_or(|wanted| wanted != notice.is_urgent())
+            }) && namespace.is_none_or(|namespace| self.serves(name, namespace))
         };
         names.iter().filter(wants).cloned().collect()
     }
@@ -218,13 +235,15 @@ impl Notifier {
         let ended: Vec<_> = ended.map(|(key, _)| key.clone()).collect();
         self.ended().retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
         for Alert { sinks, notice } in over {
-            if standing.contains_key(&notice.dedupe_key) {
+            let goes_on = firing.iter().any(|alert| alert.notice.dedupe_key == notice.dedupe_key);
+            if goes_on || standing.contains_key(&notice.dedupe_key) {
                 continue;
             }
             if let btree_map::Entry::Vacant(new) = self.ended().entry(notice.dedupe_key.clone()) {
                 new.insert(owner.to_owned());
-                self.handover.forget(&notice.dedupe_key);
-                let sinks = self.permitted(&sinks, &notice);
+                // The former leader has stored whether it could wait, and so which sinks have it.
+                let inherited = self.handover.inherited().remove(&notice.dedupe_key);
+                let sinks = inherited.map_or_else(|| self.permitted(&sinks, &notice), |(alert, _)| alert.sinks);
                 let notice = Arc::new(notice.bounded());
                 self.each(&sinks, |mailbox| mailbox.end_of_another(&notice, at));
             }
@@ -289,6 +308,13 @@ impl Notifier {
             return;
         }
         let Alert { sinks, mut notice } = alert;
+        let inherited =
+            self.handover.inherited().get(&notice.dedupe_key).map(|(alert, _)| Arc::new(alert.notice.clone()));
+        if let Some(known) = standing.get(&notice.dedupe_key).map(|known| &known.notice).or(inherited.as_ref()) {
+            // Alertmanager knows an alert by its labels, and a sink that loses and regains it would page again.
+            notice.labels.clone_from(&known.labels);
+            notice.can_wait &= known.can_wait;
+        }
         let sinks = self.permitted(&sinks, &notice);
         if let Some(known) = standing.get(&notice.dedupe_key) {
             // Keeps the start time: otherwise Alertmanager would treat it as a new alert after an end.

@@ -152,7 +152,7 @@ impl Outbox {
     }
 
     /// Adds an active alert. A known one keeps its schedule; new text is sent with the next repetition, and a new cause
-    /// at once.
+    /// or urgency at once.
     pub(super) fn fire(
         &mut self,
         notice: &Arc<Notice>,
@@ -164,7 +164,7 @@ impl Outbox {
         if let Some(item) = self.items.get_mut(&notice.dedupe_key)
             && item.kind == Kind::ActiveAlert
         {
-            if item.notice.cause != notice.cause {
+            if (item.notice.cause, item.notice.can_wait) != (notice.cause, notice.can_wait) {
                 item.next = item.next.min(now);
             }
             item.notice = Arc::clone(notice);

@@ -17,6 +17,8 @@ fn page(key: &str) -> Notice {
         text: "head has been 81204 for 60 s".to_owned(),
         labels: BTreeMap::from([("target".to_owned(), "val-0".to_owned())]),
         cause: None,
+        incident: None,
+        can_wait: false,
         starts_at: "2026-01-02T03:04:05Z".parse().unwrap(),
     }
 }

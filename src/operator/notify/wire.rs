@@ -3,14 +3,15 @@
 //! A `webhook` gets one JSON object:
 //! ```json
 //! {"version": 1, "sender": "mainstay", "dedupeKey": "…", "severity": "page", "state": "firing",
-//!  "title": "…", "text": "…", "cause": "Hung", "labels": {"target": "val-0"},
+//!  "title": "…", "text": "…", "cause": "Hung", "incident": "5f0c19ab", "canWait": false, "labels": {"target": "val-0"},
 //!  "startsAt": "2026-01-02T03:04:05Z", "endsAt": null, "link": null}
 //! ```
 //! `severity` is `page`, `notify` or `heartbeat`; `link` is the page of the dashboard, if the configuration has its address; `state` is `firing` or `resolved`, and `endsAt` is set once it is
 //! resolved. Fields may be added within a version; receivers ignore what they do not know.
 //!
 //! An `alertmanager` gets an alert `MainstayPage`, `MainstayNotify` or `MainstayHeartbeat` with the labels
-//! `severity`, `dedupe_key` and those of the notice, and the annotations `summary`, `description` and `cause`.
+//! `severity`, `dedupe_key` and those of the notice, and the annotations `summary`, `description`, `cause`, `incident`
+//! and `can_wait`.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +32,7 @@ pub(super) fn webhook(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
 }
 
 fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
-    let Notice { dedupe_key, severity, title, text, cause, labels, starts_at } = notice;
+    let Notice { dedupe_key, severity, title, text, cause, incident, labels, starts_at, .. } = notice;
     let (state, ends_at) = match state {
         State::Firing { .. } => ("firing", None),
         State::Resolved { at } => ("resolved", Some(at)),
@@ -45,6 +46,8 @@ fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
         "title": title,
         "text": text,
         "cause": cause.map(Cause::name),
+        "incident": incident,
+        "canWait": !notice.is_urgent(),
         "labels": labels,
         "startsAt": starts_at,
         "endsAt": ends_at,
@@ -74,7 +77,7 @@ pub(super) fn alertmanager(
 /// `endsAt` is always set: without it an alert ends after Alertmanager's `resolve_timeout` (default: 5 minutes), which is
 /// unknown here.
 fn alert(notice: &Notice, state: State, now: Timestamp) -> Value {
-    let Notice { dedupe_key, severity, title, text, cause, labels, starts_at } = notice;
+    let Notice { dedupe_key, severity, title, text, cause, incident, labels, starts_at, .. } = notice;
     let ends_at = match state {
         State::Firing { expires_after } => SignedDuration::try_from(expires_after)
             .ok()
@@ -96,6 +99,10 @@ fn alert(notice: &Notice, state: State, now: Timestamp) -> Value {
     // Alertmanager rejects an end before the start, which clock skew can cause.
     let starts_at = *starts_at.min(&ends_at);
     let mut annotations = json!({"summary": title, "description": text});
+    if let Some(incident) = incident {
+        (annotations["incident"], annotations["can_wait"]) =
+            (json!(incident), json!((!notice.is_urgent()).to_string()));
+    }
     if let Some(cause) = cause {
         annotations["cause"] = json!(cause.name());
     }

@@ -60,6 +60,7 @@ pub const SIGNAL_NAMES: &[&str] = &[
     "relay_lag",
     "l1_head_age",
     "derivation_age",
+    "duties_lost",
 ];
 
 /// Signals in seconds, whose thresholds may be written as durations.
@@ -109,6 +110,7 @@ pub const PRESET_RULES: &[&str] = &[
     "undelivered",
     "disconnected",
     "underived",
+    "inactive",
 ];
 
 /// The name of a signal: one of the standard ones, or `custom/NAME`.

@@ -39,6 +39,9 @@ pub struct NodeHealthPolicyStatus {
     /// or resynced. `*` stands for all, if there are more than 256.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<String>,
+    /// The validators that have had duties, and are down without them; at most 256.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub expected_duties: Vec<ExpectedDuty>,
     /// What `move` and `resync` have to know of a node that is down, for at most 256 replicas. A policy without these steps
     /// lists only those that have failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -69,6 +72,17 @@ pub struct ReplicaRecord {
     /// Whether it has failed since with that revision, so that a later one is not the cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
+}
+
+/// A validator that has had duties.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ExpectedDuty {
+    /// The replica, as in `spec.target.slot` of a remediation.
+    pub replica: String,
+    /// The address of its key, if its software names one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub key: String,
 }
 
 /// The port at which a source was found to answer.
@@ -160,6 +174,15 @@ pub struct OutageStatus {
     /// The severity of its own alert, `page` or `notify`, while it has one.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub alert: String,
+    /// The id of its incident.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub incident: String,
+    /// The end of the key of a page that it shares with other replicas.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub shared_page: String,
+    /// Whether it works in between.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub intermittent: bool,
 }
 
 /// A guard that blocks a step.

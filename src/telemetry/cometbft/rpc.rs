@@ -2,7 +2,7 @@
 //!
 //! `/status` decides reachability; the other questions are rare. `/consensus_state` is last: it takes the node's consensus
 //! lock, and so hangs on a node whose remote signer does not answer, which is how a silent signer is detected.
-//! `/dump_consensus_state` follows only while the head stands and the network has no references.
+//! `/dump_consensus_state` follows only while the head stands .
 
 use std::time::Duration;
 

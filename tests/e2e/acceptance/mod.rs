@@ -2,6 +2,7 @@
 //! outcomes; the times are those of the tests in virtual time.
 
 mod chains;
+mod incidents;
 mod nodes;
 mod relayers;
 mod repairs;

@@ -16,7 +16,7 @@ use super::{
 use crate::cluster::failover::{chain, members::Members};
 
 /// The address of its key, as its RPC reports it.
-fn read_key(scenario: &Scenario, pod: &str) -> String {
+pub fn read_key(scenario: &Scenario, pod: &str) -> String {
     let address = scenario.address(pod);
     wait_for("an answer", || {
         get_json((&address, 26657), "/status")["result"]["validator_info"]["address"].as_str().map(Into::into)
@@ -32,7 +32,7 @@ fn wait_until_signing(key: &str, signs: bool) {
 }
 
 /// One at a time: Mainstay blames the network if several validators stop together.
-fn stop_signing<T>(key: &str, fault: impl FnOnce() -> T) -> T {
+pub fn stop_signing<T>(key: &str, fault: impl FnOnce() -> T) -> T {
     let _lock = HUB.lock();
     wait_until_signing(key, true);
     let result = fault();

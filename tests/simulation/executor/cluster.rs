@@ -246,6 +246,8 @@ impl Cluster {
             installation: INSTALLATION,
             policy: self.policy,
             network_max: 1,
+            is_free: false,
+            outranked: Vec::new(),
             network_budget: &[],
             remediation: remediation(uid),
             slot: SLOT,

@@ -244,18 +244,18 @@ fn declared_keys_do_not_delay_the_repair_of_a_validator_client() {
 }
 
 #[test]
-fn validator_that_misses_most_blocks_in_short_runs_is_paged() {
+fn validator_that_misses_most_blocks_in_short_runs_is_restarted_and_paged() {
     for (every, is_paged) in [("18s", true), ("72s", false)] {
         let report = super::run(&format!(
             "network: {{family: CometBFT, references: 2}}, workloads: [{{name: validator, role: Validator}}],
              events: [{{fault: missesDuties, lasts: 12s, every: {every}}}], expect: wait, for: 16m"
         ));
-        assert_eq!((report.times.page.is_some(), report.restarts), (is_paged, 0), "{report:#?}");
+        assert_eq!((report.times.page.is_some(), report.restarts), (is_paged, is_paged.into()), "{report:#?}");
     }
 }
 
 #[test]
-fn validator_that_signs_only_now_and_then_is_paged_and_not_restarted() {
+fn validator_that_signs_only_now_and_then_is_restarted_once_and_paged() {
     for (network, lasts, every) in [
         ("family: CometBFT, blockTime: 6s", "40s", "60s"),
         ("family: CometBFT, blockTime: 6s", "6s", "12s"),
@@ -266,8 +266,8 @@ fn validator_that_signs_only_now_and_then_is_paged_and_not_restarted() {
             "network: {{{network}, references: 1}}, workloads: [{{name: signer, role: Validator}}],
              events: [{{fault: missesDuties, lasts: {lasts}, every: {every}}}], expect: alert, causes: [Stalled], for: 15m"
         ));
-        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
-        assert!(report.pages[0].at <= 270, "{report:#?}");
+        assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
+        assert!(report.pages[0].at <= 300, "{report:#?}");
     }
 }
 

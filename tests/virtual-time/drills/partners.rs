@@ -305,7 +305,9 @@ fn relayer_is_left_alone_for_a_node_whose_policy_only_observes() {
 fn relayer_is_not_restarted_when_its_own_node_is_the_upstream_again() {
     let events = "events: [{fault: hung, targets: [nodes-0], lasts: 25s}, {fault: hung, at: 3m, targets: [nodes-1], lasts: 25s},
         {fault: hung, at: 6m, targets: [nodes-0], lasts: 25s}, {fault: {slow: {latency: 1ms}}, at: 11m, lasts: 1s}]";
-    let report = run_keeping_the_promises(&format!("{}, {events}, expect: wait, for: 12m", with_upstream("")));
+    // Its one attempt is used by the first switch, so it stays with the second node.
+    let fleet = with_upstream("").replace("{needs:", "{remediation: {restart: {attempts: 1}, page: {}}, needs:");
+    let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: wait, for: 12m"));
     assert_eq!((times_of(&report, "the upstream switches").len(), report.restarts), (3, 1), "{report:#?}");
 }
 

@@ -10,9 +10,6 @@ use super::{
     run_all,
 };
 
-/// Failing drills that are printed in full.
-const SHOWN: usize = 5;
-
 #[test]
 fn promises_hold_on_random_fleets() {
     check_promises(random_drill, number("RUNS", 300));
@@ -28,6 +25,11 @@ fn promises_hold_on_random_beacon_nodes_with_their_execution_clients() {
     check_promises(random_pairs, number("RUNS", 300) / 6);
 }
 
+#[test]
+fn promises_hold_on_random_messy_fleets() {
+    check_promises(super::random_messy::random_messy, number("RUNS", 300) / 2);
+}
+
 /// The outcome is not judged: the generators do not know which symptom a page should name.
 fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
     let first = number("FIRST_SEED", 0);
@@ -36,7 +38,12 @@ fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
     let reports = run_all("random fleets", &drills);
     let changes = find_changes("presets", &reports, list_breaches);
     let is_new = |name: &str| changes.new.iter().any(|line| line.contains(&format!(" {name}: ")));
-    for (report, text) in reports.iter().zip(texts).filter(|(report, _)| is_new(&report.name)).take(SHOWN) {
+    for (report, text) in reports
+        .iter()
+        .zip(texts)
+        .filter(|(report, _)| is_new(&report.name))
+        .take(usize::try_from(number("SHOWN", 5)).unwrap())
+    {
         eprintln!("--- # for `mainstay drill FILE`: {:?}\n{text}", list_breaches(report));
     }
     changes.assert_none();

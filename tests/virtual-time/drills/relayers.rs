@@ -49,6 +49,7 @@ fn one_stalled_reference_of_two_does_not_keep_a_relayer_from_its_restart() {
 #[test]
 fn backlog_of_hyperlane_reaches_the_sink() {
     let fleet = FLEET.replace("CometBFT", "EthereumExecution");
-    let report = run(&format!("{fleet}, events: [{{fault: backlog}}], expect: wait, for: 17m"));
-    assert_eq!((times_of(&report, "backlog does not clear").len(), report.restarts), (1, 0), "{report:#?}");
+    let report =
+        run(&format!("{fleet}, events: [{{fault: backlog}}], expect: alert, causes: [Stalled], for: 17m"));
+    assert_eq!((report.pages.len(), report.restarts), (1, 0), "{report:#?}");
 }

@@ -2,10 +2,10 @@
 //! safe point, and leaves no finalizer and no concurrency lock.
 
 use mainstay_test_support::fleet::NAMESPACE;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::scenario::{FULL_NODES, POLICIES, Scenario, WARM_UP, condition, has_ended, name};
+use super::scenario::{FULL_NODES, MINUTE, POLICIES, Scenario, WARM_UP, condition, has_ended, name};
 
 const POD: &str = "full-nodes-1";
 
@@ -79,4 +79,19 @@ async fn restart_does_not_block_the_deletion_of_its_namespace() {
     scenario.wait_until("the namespace to be gone", is_gone).await;
     scenario.assert_removed(&[POD]);
     scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn restart_releases_its_lock_when_its_policy_is_created_again() {
+    let scenario = start_restart().await;
+    scenario.keep_hanging(&[POD]);
+    let mut policy = Value::clone(&scenario.get("nodehealthpolicies", FULL_NODES));
+    policy["metadata"] = json!({"name": FULL_NODES, "namespace": NAMESPACE});
+    scenario.delete(&format!("{POLICIES}/{FULL_NODES}")).await;
+    let request = http::Request::post(POLICIES)
+        .header("content-type", "application/json")
+        .body(policy.to_string().into_bytes());
+    scenario.client().request_text(request.unwrap()).await.unwrap();
+    sleep(2 * MINUTE).await;
+    assert_eq!(scenario.count_locks(), 0, "{}", scenario.describe());
 }

@@ -19,6 +19,7 @@ mod late_lists;
 mod leaders;
 mod learned_settings;
 mod learned_state;
+mod long_waits;
 mod never_silent;
 mod outages;
 mod peer_observations;

@@ -71,9 +71,9 @@ async fn pauses_of_10_s_cause_no_step() {
     let scenario = start_behind_service(2).await;
     // The period is no multiple of the interval, so that the pauses begin at every point of it.
     pause(&scenario, |since| {
-        (10 * SECOND).saturating_sub(Duration::from_millis(u64::try_from(since.as_millis() % 40_300).unwrap()))
+        (10 * SECOND).saturating_sub(Duration::from_millis(u64::try_from(since.as_millis() % 120_300).unwrap()))
     });
-    sleep(12 * MINUTE).await;
+    sleep(36 * MINUTE).await;
     assert_eq!(scenario.steps(POD), [""; 0], "{}", scenario.describe());
     scenario.assert_alerts(0);
 }

@@ -121,7 +121,7 @@ fn only_the_client_at_fault_is_restarted() {
 #[test]
 fn execution_client_is_next_after_a_failed_restart_unless_it_shares_the_pod() {
     let ended = jiff::Timestamp::from_millisecond(at(END - 10).server.0).unwrap();
-    let failed = json!({"metadata": {"name": "r"}, "spec": {"network": "consensus", "attempt": 1,
+    let failed = json!({"metadata": {"name": "r", "namespace": "n"}, "spec": {"network": "consensus", "attempt": 1,
         "policy": {"name": "beacon", "uid": "beacon", "generation": 0},
         "target": {"slot": "beacon-0", "pod": "beacon-0", "uid": "former"},
         "action": {"restart": {"method": "Eviction", "within": "10m", "clear": "10s"}}},

@@ -9,10 +9,13 @@ use crate::{
     fleet::{Fleet, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
     policy::{Key, Policy},
     signal::Mono,
+    work::Downtime,
 };
 
 /// A vote may be this many slots old, because of skipped slots and short forks.
 pub const VOTE_LANDS_WITHIN: u64 = 32;
+/// One leader may leave a vote out.
+const SLOTS_OF_A_LEADER: u64 = 4;
 /// From this share of the stake on (percent), missing votes are the network's. Agave's `exit` waits at the same.
 const SHARED_FROM: u64 = 5;
 
@@ -87,8 +90,11 @@ impl Fleet {
             (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
             key.misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
             key.unsigned_for = if misses && !key.misses_with_many { age } else { 0 };
-            key.recent_misses.note(elapsed, key.unsigned_for);
-            key.signed_at = (!misses).then_some(Mono(now.0.saturating_sub(age)));
+            // A vote that is only late may be so for the whole cluster.
+            let miss = Downtime { is_proven: misses, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
+            key.miss = (slots > SLOTS_OF_A_LEADER && !key.misses_with_many).then_some(miss);
+            key.last_signed_at = Mono(now.0.saturating_sub(age));
+            key.signed_at = (!misses).then_some(key.last_signed_at);
         }
         Some(self.report_signatures(key, now))
     }

@@ -47,7 +47,7 @@ fn find_effect_on_node(case: &Case<'_>, diagnosed: Cause) -> Effect {
         _ => by_rule().unwrap_or(match diagnosed {
             Cause::Behind => EffectKind::Behind,
             Cause::Stalled | Cause::ChainHalted => EffectKind::NoBlocks,
-            _ if health.kind == HealthState::Unknown && symptoms.missing_delivery.is_none() => {
+            _ if health.kind == HealthState::Unknown && symptoms.find_missing_delivery().is_none() => {
                 EffectKind::Unobserved
             }
             Cause::Starting => EffectKind::Starting,
@@ -68,7 +68,11 @@ fn find_effect_on_validator(case: &Case<'_>, on_node: Effect) -> Effect {
         EffectKind::Jailed.into()
     } else if facts.pace == Some(Pace::Signs) {
         EffectKind::SignsWithoutAnswers.into()
-    } else if case.symptoms.missing_delivery.is_some() && facts.health.critical().next().is_none() {
+    } else if case.target.owes_attestation {
+        EffectKind::NoAttestations.into()
+    } else if case.symptoms.find_missing_delivery().is_some()
+        && facts.health.critical().all(|finding| finding.intermittent)
+    {
         EffectKind::MissesBlocks.into()
     } else if blocks == 0 && !cannot_sign && !shows(EffectKind::NoSignatures) {
         on_node

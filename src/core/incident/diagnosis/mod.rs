@@ -8,20 +8,21 @@ mod signals;
 
 use std::sync::Arc;
 
-use mainstay_resources::reported::Cause;
+use mainstay_resources::{policy::Role, reported::Cause};
 
 use crate::{
-    cause::{Diagnosis, LoggedCause},
+    cause::{Diagnosis, LoggedCause, advice, caution},
     pod::PodView,
     policy::Policy,
-    signal::{Fault, Mono, Now, Signal, Unknown},
+    signal::{Fault, Mono, Now, Progress, Signal, Unknown},
     snapshot::TargetSnapshot,
+    work::{Loss, MissingWork, WorkRecord},
 };
 
 #[cfg(test)]
 mod tests;
 
-pub(super) use pod::has_not_recovered_from_exit;
+pub(super) use pod::{find_crash_loop, has_not_recovered_from_exit};
 pub use shared::SharedFault;
 
 /// What is known of a target beside its health.
@@ -42,11 +43,23 @@ pub struct Symptoms {
     /// The age of its newest block (milliseconds).
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
-    /// What a validator, a relayer or an oracle has not done although no rule breaches yet.
-    pub missing_delivery: Option<(Cause, &'static str)>,
+    pub missing_work: Option<MissingWork>,
+    pub work: WorkRecord,
+    /// Of its head, as of its last block.
+    pub trend: Progress,
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.
     pub offline_partner: Option<Signal>,
+}
+
+impl Symptoms {
+    /// What a validator, a relayer or an oracle has not done although no rule breaches.
+    fn find_missing_delivery(&self) -> Option<(Cause, &'static str)> {
+        let misses = self.work.is_unreliable()
+            && self.work.episode().is_some_and(|episode| episode.worst.loss == Loss::Signatures);
+        let missing = self.missing_work.and_then(|missing| Some((missing.cause?, missing.what)));
+        missing.or(misses.then_some((Cause::Stalled, "it signs only now and then")))
+    }
 }
 
 /// Everything that a diagnosis is based on.
@@ -61,8 +74,6 @@ pub struct Case<'a> {
     pub shared_fault: Option<SharedFault>,
     /// Whether any pod of the policy has ever answered.
     pub any_answered: bool,
-    /// For how long it has not worked (milliseconds).
-    pub lasted: u64,
     /// Its last diagnosis in this outage.
     pub before: Option<&'a Diagnosis>,
     pub now: Now,
@@ -79,10 +90,20 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| signals::dependency(case))
         .or_else(|| pod::not_running(case))
         .or_else(|| signals::chain(case))
+        .or_else(|| pod::crash_loop(case))
         .or_else(|| pod::logged_line(case, false))
         .or_else(|| shared::diagnose(case))
         .or_else(|| signals::answers(case))
         .or_else(|| pod::not_ready(case))
         .unwrap_or_else(|| signals::rules(case));
-    release::refine(case, found)
+    let mut found = release::refine(case, found);
+    // A failover group fences its former signer itself.
+    let is_fenced = found.cause == Cause::MachineLost
+        && case.policy.escalation.failover.is_some()
+        && case.target.missed_blocks == 0;
+    let signs = matches!(case.policy.role, Role::Validator | Role::Signer) && !is_fenced;
+    if let Some(caution) = caution(found.cause).filter(|_| signs && found.advice == advice(found.cause)) {
+        found.advice.extend(["; ", caution]);
+    }
+    found
 }

@@ -4,6 +4,7 @@ use crate::{
     cause::{Cause, Diagnosis},
     incident::Case,
     pod::PodView,
+    signal::Mono,
 };
 
 /// A crash is noticed up to a few polls before the kubelet records it, and clocks differ (milliseconds).
@@ -41,6 +42,17 @@ pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
         || symptoms.silent_since.is_some_and(|since| ago <= now.mono.since(since) + EXIT_SLACK)
 }
 
+/// The first of its repeated crashes, while it is down by the last. The kubelet says `CrashLoopBackOff` only while it waits.
+pub(crate) fn find_crash_loop(case: &Case<'_>) -> Option<Mono> {
+    let (first, last) = case.symptoms.work.find_repeated_crashes(case.now.mono)?;
+    let may_start = case.now.mono.since(last) > crate::incident::LONGEST_PATIENCE;
+    (has_not_recovered_from_exit(case) && !may_start).then_some(first)
+}
+
+pub(super) fn crash_loop(case: &Case<'_>) -> Option<Diagnosis> {
+    find_crash_loop(case).map(|_| Diagnosis::of_repeated_crashes(&case.symptoms.pod))
+}
+
 /// Without a source, the pod's readiness is all that is known.
 pub(super) fn not_ready(case: &Case<'_>) -> Option<Diagnosis> {
     if !case.policy.sources.is_empty() || case.symptoms.pod.ready {
@@ -59,13 +71,17 @@ pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
     const EVENTS: &str = "read the pod's events: kubectl describe pod";
     let pod = &case.symptoms.pod;
     if pod.terminating {
-        return Some(if case.lasted > pod.grace.saturating_mul(1000).saturating_add(ENDING_SLACK) {
+        return Some(if pod.deleted_by.is_some_and(|due| case.now.server.since(due) > ENDING_SLACK) {
             Diagnosis::new(Cause::Hung, "the pod is Terminating, and has not ended")
                 .with_advice("check the pod's finalizers and its Kubernetes node")
         } else {
             Diagnosis::new(Cause::Starting, "the pod is Terminating, to be replaced or removed")
                 .with_advice(EVENTS)
         });
+    }
+    if pod.finished {
+        let evidence = format!("its pod is {}, and its controller has not replaced it", pod.phase);
+        return Some(Diagnosis::new(Cause::Failing, evidence).with_advice("read the pod's events, and delete it"));
     }
     Some(match pod.waiting_reason.as_str() {
         "" if pod.phase != "Pending" => return None,

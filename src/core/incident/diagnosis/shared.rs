@@ -5,12 +5,9 @@ use std::collections::BTreeMap;
 use crate::{
     cause::{Cause, Diagnosis},
     incident::{Case, Symptoms},
-    signal::{Fault, Now},
+    signal::Now,
     snapshot::{PolicySnapshot, TargetSnapshot},
 };
-
-/// Shorter failures (milliseconds) of all pods may be pauses that coincide.
-const LASTING: u64 = 60_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SharedFault {
@@ -33,19 +30,8 @@ impl SharedFault {
         if is_unusual && snapshot.targets.iter().all(is_unreachable) {
             return Some(Self::Unreachable);
         }
-        (snapshot.is_overloaded(now) || all_time_out_by_turns(snapshot, symptoms, now)).then_some(Self::Overload)
+        snapshot.is_overloaded(now.mono).then_some(Self::Overload)
     }
-}
-
-/// Then no pod is healthy enough for another to leave its Services, and so none can show that it recovers without load.
-fn all_time_out_by_turns(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> bool {
-    let keeps_failing = |target: &TargetSnapshot| {
-        let health = &target.facts.health;
-        health.is_intermittent() && health.critical().any(|of| now.mono.since(of.breach_since) >= LASTING)
-    };
-    snapshot.targets.len() > 1
-        && snapshot.targets.iter().all(keeps_failing)
-        && symptoms.values().any(|of| of.fault == Some(Fault::Hung))
 }
 
 pub(super) fn diagnose(case: &Case<'_>) -> Option<Diagnosis> {

@@ -6,7 +6,7 @@ use crate::{
     cause::{Cause, Diagnosis},
     health::Finding,
     incident::{Case, diagnosis::has_not_recovered_from_exit},
-    signal::{Fault, Signal, Unknown, Value},
+    signal::{Fault, Progress, Signal, Unknown, Value},
     snapshot::Start,
 };
 
@@ -41,7 +41,7 @@ const fn find_cause(signal: Signal) -> Option<Cause> {
         S::MemoryUsedRatio => Cause::OutOfMemory,
         S::BlockHash | S::AppHash => Cause::WrongState,
         S::Outdated => Cause::UpgradeNeeded,
-        S::Jailed | S::Tombstoned | S::MissedBlocks | S::MissedRatio | S::Signing => Cause::Key,
+        S::Jailed | S::Tombstoned | S::MissedBlocks | S::MissedRatio | S::Signing | S::DutiesLost => Cause::Key,
         S::WalletBalance | S::WalletRunway => Cause::Wallet,
         S::ClientExpiry | S::ClockOffset => Cause::Configuration,
         _ => return None,
@@ -58,6 +58,9 @@ const fn find_advice(signal: Signal) -> Option<&'static str> {
             "read the pod's log, and check the nodes that it reads from, and its wallet"
         }
         S::DerivationAge => "read the pod's log, and check its L1 node and its L1 beacon node",
+        S::DutiesLost => {
+            "restore its key, unless that signs elsewhere now; if this is intended, annotate the pod with mainstay.dev/expect-duties=false"
+        }
         S::BeaconNodes => "repair its beacon nodes, or give it others",
         S::ClientExpiry => "update the light client, and check why the relayer does not",
         S::ClockOffset => "check the time synchronisation of its machine",
@@ -107,7 +110,7 @@ pub(super) fn chain(case: &Case<'_>) -> Option<Diagnosis> {
         let evidence = format!("the chain upgrades to {name} at height {height}, where older releases halt");
         return Some(Diagnosis::new(Cause::UpgradeNeeded, evidence));
     }
-    if case.chain_halted {
+    if case.chain_halted && !case.target.chain.needs_target {
         let evidence = format!("network {} makes no blocks", case.policy.network);
         return Some(Diagnosis::new(Cause::ChainHalted, evidence));
     }
@@ -184,7 +187,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
     let Some(finding) = first else {
-        if let Some((cause, what)) = symptoms.missing_delivery {
+        if let Some((cause, what)) = symptoms.find_missing_delivery() {
             let diagnosis = Diagnosis::new(cause, what);
             return match case.policy.role {
                 Role::Oracle => diagnosis.with_advice(ORACLE_ADVICE),
@@ -193,6 +196,9 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
                 }
                 _ => diagnosis,
             };
+        }
+        if let Some(before) = case.before.filter(|_| symptoms.work.episode().is_some()) {
+            return before.clone();
         }
         if case.target.chain.split {
             let diagnosis = Diagnosis::new(Cause::WrongState, "it or other nodes follow a wrong chain");
@@ -212,12 +218,23 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         };
     };
     // A rule that is about to clear says less than the failure did: the end of a long start would be called a hang.
-    if let Some(before) = case.before.filter(|_| finding.clearing) {
+    if let Some(before) = case
+        .before
+        .filter(|_| finding.clearing || (finding.intermittent && finding.signal == Some(Signal::Reachable)))
+    {
         return before.clone();
     }
     match Diagnosis::of_finding(finding) {
         Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
             Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))
+        }
+        // A slow node stands between its blocks.
+        Some(found)
+            if finding.signal == Some(Signal::Head)
+                && matches!(symptoms.trend, Progress::Loses { .. })
+                && case.now.mono.since(case.target.facts.head_risen_at) < 2 * BRIEF =>
+        {
+            Diagnosis::new(Cause::Behind, found.evidence)
         }
         Some(found) => found,
         None => Diagnosis::new(Cause::Unknown, format!("rule {}: {}", finding.rule, finding.evidence)),

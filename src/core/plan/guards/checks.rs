@@ -1,6 +1,6 @@
 //! What each guard checks: every function returns why it blocks the step, or nothing.
 
-use mainstay_resources::policy::Mode;
+use mainstay_resources::{NetworkLedgerSpec, policy::Mode};
 
 use crate::{
     plan::{
@@ -138,6 +138,7 @@ pub(in crate::plan) const fn repairs(signal: Signal) -> bool {
             | Signal::ClientExpiry
             | Signal::Jailed
             | Signal::Tombstoned
+            | Signal::DutiesLost
             | Signal::SignerAnswers
             | Signal::BeaconNodes
             | Signal::L1HeadAge
@@ -311,7 +312,12 @@ pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
         return None;
     }
     let own = facts.ledger.seats.iter().find(|lock| {
-        ledger::limits_others(lock) && lock.policy.uid != facts.policy.id.uid && !lock.slot.is_empty()
+        // No node makes it hang.
+        let is_unrelated = facts.target.hung && facts.target.outranks.contains(&lock.remediation.uid);
+        ledger::limits_others(lock)
+            && lock.policy.uid != facts.policy.id.uid
+            && !lock.slot.is_empty()
+            && !is_unrelated
     });
     if let Some(lock) = own {
         return Blocked::because(format!(
@@ -370,8 +376,16 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
-    ledger::lock_refused(&facts.locks_of_others(), facts.policy, facts.network.max_concurrent, &facts.target.slot)
-        .and_then(Blocked::because)
+    let refuse = |locks: &NetworkLedgerSpec| {
+        ledger::lock_refused(locks, facts.policy, facts.network.max_concurrent, &facts.target.slot)
+    };
+    let locks = facts.locks_of_others();
+    let why = refuse(&locks)?;
+    let Some(outranked) = locks.seats.iter().find(|lock| facts.target.outranks.contains(&lock.remediation.uid))
+    else {
+        return Blocked::because(why);
+    };
+    refuse(&ledger::release(&locks, &ledger::Claim::of(outranked), true, false)).and_then(Blocked::because)
 }
 
 /// Converts a time of the API server's clock into one of the monotonic clock.

@@ -1,12 +1,7 @@
 //! Overload looks like a hang, and each pod that leaves its Services or restarts adds to the load of the rest. The pod that
 //! left first shows which it is: an overloaded one recovers at once.
 
-use crate::{
-    health::HealthState,
-    plan::{Facts, escalation::current_record, ledger},
-    pod::Place,
-    snapshot::Blocked,
-};
+use crate::{health::HealthState, plan::Facts, snapshot::Blocked};
 
 /// A node that fails most requests for another reason rarely answers well for this long (milliseconds).
 const RELIEVED_AFTER: u64 = 30_000;
@@ -34,11 +29,9 @@ pub(super) fn shared(facts: &Facts<'_>) -> Option<Blocked> {
     if !fails_like_the_others(facts) {
         return None;
     }
-    let returned_every_time = facts.live.pod.place() == Place::In
-        && facts.policy.escalation.reroute.is_some_and(|of| ledger::rerouted_enough(&current_record(facts), &of));
-    if facts.fleet.any_relieved || returned_every_time {
+    if facts.fleet.overloaded {
         return Blocked::because(
-            "the pods answer only now and then, and recover outside their Services, so they are overloaded: add replicas",
+            "the pods that serve answer only now and then, so they are overloaded: add replicas",
         );
     }
     awaits_first_pod(facts)

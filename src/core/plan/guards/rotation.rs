@@ -9,7 +9,7 @@ use crate::{
     health::HealthState,
     plan::{Facts, Step, escalation::current_record, ledger},
     pod::{Place, Rotation, ServiceFacts, Services, Switch},
-    signal::{Mono, Signal},
+    signal::Mono,
     snapshot::{Blocked, PodFacts, PodPresent},
 };
 
@@ -101,14 +101,8 @@ fn stays(facts: &Facts<'_>, rotation: &Rotation, stay: u64, place: &str) -> Opti
 pub(crate) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
     let step = facts.policy.escalation.reroute?;
     let record = current_record(facts);
-    if ledger::rerouted_enough(&record, &step) {
-        return Blocked::because(format!("all {} re-routings of this incident are used up", record.reroutes));
-    }
-    // A slow node looks stalled between two of its blocks, and returns with each. Later it would serve old data for good.
-    let is_last = record.reroutes > 0 && i64::from(record.reroutes) + 1 == i64::from(step.attempts);
-    let mut grounds = facts.target.health.grounds();
-    Blocked::because("the last re-routing of this incident is kept until the node is far behind or fails")
-        .filter(|_| is_last && grounds.all(|finding| !finding.firing && finding.signal == Some(Signal::Head)))
+    Blocked::because(format!("all {} re-routings of this incident are used up", record.reroutes))
+        .filter(|_| ledger::rerouted_enough(&record, &step))
 }
 
 /// One change at a time per Service, so that each decision sees settled endpoints.

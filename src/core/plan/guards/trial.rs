@@ -39,6 +39,13 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
 /// With no other voter, the last answer of a hung node is all that is known about the chain.
 pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let chain = facts.chain;
+    // The one restart during a halt. A sequencer that answers well may have been stopped, but a validator has to hang.
+    if chain.needs_target
+        && (facts.target.hung || !is_silent(facts))
+        && crate::plan::current_record(facts).restarts == 0
+    {
+        return checks::joined_network_stalled(facts);
+    }
     let has_moved = (facts.target.hung && chain.moved_at_last_answer) || is_idle_signer(facts);
     if !chain.known && chain.witnessed_halt.is_none() && has_moved {
         return checks::joined_network_stalled(facts);

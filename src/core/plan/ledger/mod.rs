@@ -53,6 +53,10 @@ pub struct Ask<'a> {
     pub services: Vec<String>,
     /// Whether the step is a dry run.
     pub simulated: bool,
+    /// Whether it takes only a lock, and no attempt or budget.
+    pub is_free: bool,
+    /// The remediations (uids) whose lock it takes over if no other is free, each with the time of its act.
+    pub outranked: Vec<(String, Server)>,
     /// When the last health of the slot began, if it lasted long enough to end an incident.
     pub long_health: Option<Server>,
     /// When the remediation should have ended.
@@ -86,6 +90,17 @@ pub struct Refused {
 /// Takes a concurrency lock, the budget and the attempt in one write. Alerts and dry runs take no lock and are only
 /// recorded.
 pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSpec, Refused> {
+    take_what_is_free(ledger, ask).or_else(|refused| {
+        let outranked = ledger.seats.iter().find_map(|lock| {
+            let (_, acted_at) = ask.outranked.iter().find(|(uid, _)| *uid == lock.remediation.uid)?;
+            Some(Claim { acted_at: Some(*acted_at), ..Claim::of(lock) })
+        });
+        let claim = outranked.filter(|_| refused.guard == Guard::MaxConcurrent).ok_or(refused)?;
+        take_what_is_free(&release(ledger, &claim, true, false), ask)
+    })
+}
+
+fn take_what_is_free(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSpec, Refused> {
     if let Some(mine) = ledger.actions.iter().find(|action| action.remediation == ask.remediation.uid) {
         if mine.simulated == ask.simulated {
             return Ok(ledger.clone());
@@ -107,6 +122,7 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
     let previous_at = attempts::last_at(&before, ask.step);
     let mut record = in_this_incident(before, ask.long_health, ask.now);
     let refused = match ask.step.class() {
+        Class::Disruption if ask.is_free => disruption_refused(ledger, ask),
         Class::Disruption => attempt_refused(ask, &record).or_else(|| disruption_refused(ledger, ask)),
         Class::Request | Class::Resize => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
         Class::Image => None,
@@ -127,11 +143,11 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
         next.seats.push(LedgerSeat { since: ask.now.0, deadline: ask.deadline.0, previous_at, services, ..lock });
     }
     // Without a lock, nothing would show that a repeated request has been counted.
-    if ask.simulated || !ask.step.changes_the_image() {
+    if ask.simulated || !(ask.step.changes_the_image() || ask.is_free) {
         attempts::count(&mut record, ask.step, i32::from(!again || ask.step.spends_budget()), ask.now.0);
     }
     match ask.step.class() {
-        Class::Disruption if ask.step.spends_budget() => next.actions.push(ActionRecord {
+        Class::Disruption if ask.spends_budget() => next.actions.push(ActionRecord {
             policy: ask.policy.id.uid.clone(),
             remediation: ask.remediation.uid.clone(),
             slot: stands_for(ask.slot),
@@ -179,10 +195,10 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refus
         slot: ask.slot,
         simulated: ask.simulated,
     };
-    if let Some(spent) = spending.used_up(ask.now).filter(|_| ask.step.spends_budget()) {
+    if let Some(spent) = spending.used_up(ask.now).filter(|_| ask.spends_budget()) {
         return refuse(Guard::Budget, spent.why);
     }
-    if let Some(storm) = spending.storm(ask.now).filter(|_| ask.step.spends_budget()) {
+    if let Some(storm) = spending.storm(ask.now).filter(|_| ask.spends_budget()) {
         return refuse(Guard::Storm, storm.why);
     }
     if ask.simulated {
@@ -263,13 +279,14 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
     };
     if let Some(lock) = lock {
         if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, false)) {
-            if let Some(step) = Step::of_lock(&lock).filter(|_| !acted) {
+            let was_free = action.is_none() && Step::of_lock(&lock) == Some(Step::Restart);
+            if let Some(step) = Step::of_lock(&lock).filter(|_| !acted && !was_free) {
                 attempts::count(record, step, -1, lock.previous_at);
             }
-            if let Some(at) = claim.acted_at.filter(|_| acted && lock.step.disrupts()) {
+            if let Some(at) = claim.acted_at.filter(|_| acted && lock.step.disrupts() && !was_free) {
                 record.last_at = record.last_at.max(at.0);
             }
-            record.exhausted |= exhausted;
+            record.exhausted |= exhausted && !was_free;
         }
         if let (Some(at), Some(index)) = (claim.acted_at.filter(|_| acted), action) {
             next.actions[index].at = next.actions[index].at.max(at.0);
@@ -278,7 +295,10 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
             next.actions.remove(index);
         }
     } else if acted {
-        // The budget stays spent, and no lock is held.
+        // The budget stays spent. Another remediation may have taken over the lock.
+        if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, false) && record.restarts > 0) {
+            record.exhausted |= exhausted && action.is_some();
+        }
     } else if let Some(index) = action.filter(|index| next.actions[*index].simulated) {
         next.actions.remove(index);
         // The time of the step before is no longer known, so that the cooldown of the dry run stays.
@@ -334,6 +354,10 @@ fn put_record(ledger: &mut NetworkLedgerSpec, record: SlotRecord) {
 }
 
 impl<'a> Ask<'a> {
+    fn spends_budget(&self) -> bool {
+        self.step.spends_budget() && !self.is_free
+    }
+
     /// What this request takes, so that it can be returned.
     pub fn claim(&'a self) -> Claim<'a> {
         Claim {

@@ -6,9 +6,14 @@ use serde_json::{Value, json};
 
 use super::{Step, StepLimits, StepSpec, Timing, Words, failover, grow};
 use crate::{
-    plan::{Guard, escalation, guards::trial},
+    health::HealthState,
+    plan::{
+        Facts, Guard, escalation,
+        guards::{checks, start, trial},
+    },
     policy::{Escalation, RestartStep, words::duration},
-    snapshot::{Blocked, TargetSnapshot},
+    signal::Mono,
+    snapshot::{Blocked, Start, TargetSnapshot},
 };
 
 pub(super) const SPEC: StepSpec = StepSpec {
@@ -31,6 +36,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::NetworkStalled, trial::network_stalled),
         (Guard::Exhausted, escalation::restarts_exhausted),
         (Guard::MinHealthy, trial::min_healthy),
+        (Guard::Cooldown, |facts| escalation::cooldown(facts, Step::Restart).filter(|_| !only_reconnects(facts))),
+        (Guard::Budget, |facts| checks::budget(facts).filter(|_| !only_reconnects(facts))),
+        (Guard::Storm, |facts| checks::storm(facts).filter(|_| !only_reconnects(facts))),
+        (Guard::WarmUp, |facts| {
+            let has_started = facts.target.start == Start::Done && !facts.policy.written.warm_up;
+            start::containers_warm_up(facts).filter(|_| !(only_reconnects(facts) && has_started))
+        }),
     ],
     limits: |escalation| {
         let RestartStep { within, attempts, cooldown, backoff_factor, backoff_max, .. } = escalation.restart?;
@@ -48,7 +60,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
         situation.find_due(|target| {
             let target = Some(target).filter(is_due)?;
             let reason = target.restart_reason.clone().or_else(|| failover::find_former_signer(situation, target));
-            reason.or_else(|| grow::find_pending_file_system(situation, target))
+            reason
+                .or_else(|| grow::find_pending_file_system(situation, target))
+                .or_else(|| find_ended_pod(target, situation.now.mono))
         })
     }),
     replaces_the_pod: true,
@@ -73,6 +87,19 @@ pub(super) const SPEC: StepSpec = StepSpec {
     write_settings,
     ..StepSpec::BASE
 };
+
+const fn only_reconnects(facts: &Facts<'_>) -> bool {
+    facts.target.only_reconnects
+}
+
+/// Some controllers replace a pod only when it is gone. The others have done so after a pause.
+fn find_ended_pod(target: &TargetSnapshot, now: Mono) -> Option<String> {
+    let health = &target.facts.health;
+    let is_left = target.pod.finished
+        && health.kind != HealthState::Healthy
+        && now.since(health.since) >= crate::work::PAUSE;
+    is_left.then(|| format!("its pod is {}, and its controller has not replaced it", target.pod.phase))
+}
 
 fn write_settings(escalation: &Escalation, remediation: &mut Value) {
     let Some(step) = escalation.restart else { return };

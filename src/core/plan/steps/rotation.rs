@@ -122,7 +122,10 @@ fn write_settings(escalation: &Escalation, remediation: &mut Value) {
         return;
     };
     let value = &mut remediation["reroute"];
-    (value["within"], value["attempts"]) = (json!(duration(within)), json!(attempts));
+    value["within"] = json!(duration(within));
+    if attempts != RerouteStep::UNLIMITED {
+        value["attempts"] = json!(attempts);
+    }
     value["stay"] = json!(duration(stay));
     if let Some(after) = after {
         value["after"] = json!(duration(after));

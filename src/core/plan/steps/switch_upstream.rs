@@ -91,7 +91,9 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     let best = |is_wanted: &dyn Fn(&TargetSnapshot) -> bool| {
         let candidates = all().filter(|(_, target)| can_serve(target) && is_wanted(target));
         candidates.min_by_key(|(_, of)| {
-            (rank(of), of.pod.serving_since.is_none(), !of.pod.is_serving(), of.facts.healthy_since)
+            // A stall shows in health only at the second missing block.
+            let may_stand = of.overtaken_at.is_some_and(|at| now.mono.since(at) > 2 * POLL);
+            (may_stand, rank(of), of.pod.serving_since.is_none(), !of.pod.is_serving(), of.facts.healthy_since)
         })
     };
     let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence, plan: None };

@@ -25,6 +25,8 @@ fn restart_refused(given: &Given) -> Option<Guard> {
         installation: US,
         policy: &given.policy,
         network_max: given.network.max_concurrent,
+        is_free: false,
+        outranked: Vec::new(),
         network_budget: &given.network.budget,
         remediation: remediation("r"),
         slot: SLOT,

@@ -9,6 +9,7 @@ mod guards;
 mod job;
 mod kept;
 mod limits;
+mod locks;
 mod overload;
 mod peers;
 mod progress;
@@ -50,6 +51,8 @@ fn ask<'a>(given: &'a Given, step: Step, uid: &str, attempt: i32) -> Ask<'a> {
         installation: US,
         policy: &given.policy,
         network_max: 1,
+        is_free: false,
+        outranked: Vec::new(),
         network_budget: &[],
         remediation: remediation(uid),
         slot: SLOT,

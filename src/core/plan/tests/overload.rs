@@ -1,12 +1,12 @@
 //! Pods that answer only now and then, because clients send more than they can serve.
 
 use super::{
-    rotation::{ask, held, out, serving},
+    rotation::{held, out, serving},
     step_of,
 };
 use crate::{
     plan::{
-        Guard, Step, ledger,
+        Guard, Step,
         testing::{Given, MINUTE, SECOND},
     },
     signal::{Mono, Signal},
@@ -31,26 +31,12 @@ fn pod_is_spared_once_one_has_recovered_without_load() {
     let first = || with_most_failing(serving());
     assert_eq!(is_spared(&first()), [false; 3]);
     assert_eq!(is_spared(&first().with(|given| given.fleet.just_left = 1)), [true; 3]);
-    let overloaded = || first().with(|given| given.fleet.any_relieved = true);
+    let overloaded = || first().with(|given| given.fleet.overloaded = true);
     assert_eq!(is_spared(&overloaded()), [true; 3]);
     let hung = overloaded().with(|given| given.target.health.findings[0].intermittent = false);
     assert_eq!(is_spared(&hung), [false; 3]);
     assert_eq!(is_spared(&overloaded().with(|given| given.fleet.suspect = 0)), [false; 3], "it fails alone");
     assert_eq!(is_spared(&overloaded().with(|given| given.fleet.targets = 7)), [false; 3], "most are well");
-}
-
-#[test]
-fn pod_that_returned_after_each_of_its_re_routings_is_spared() {
-    let rerouted = |times| {
-        with_most_failing(serving()).with(|given| {
-            for attempt in 1..=times {
-                let asked = ask(given, &format!("r{attempt}"), attempt, Step::Reroute);
-                let taken = ledger::take(&given.ledger, &asked).unwrap();
-                given.ledger = ledger::release(&taken, &asked.claim(), true, false);
-            }
-        })
-    };
-    assert_eq!([2, 3].map(|times| is_spared(&rerouted(times))), [[false; 3], [true; 3]]);
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn service(name: &str, others: u32) -> ServiceFacts {
 
 /// An unhealthy full node that serves in the Service `rpc`, with two others.
 pub(super) fn serving() -> Given {
-    facts().pod(|pod| {
+    facts().with(|given| given.policy.escalation.reroute = Some(STEP)).pod(|pod| {
         pod.rotation = Rotation {
             switch: Switch::Label,
             place: Place::In,
@@ -59,7 +59,7 @@ pub(super) fn held(given: &Given, step: Step) -> Vec<Guard> {
 
 #[test]
 fn the_preset_re_routes_full_nodes_but_no_signers() {
-    assert_eq!(facts().policy.escalation.reroute, Some(STEP));
+    assert_eq!(facts().policy.escalation.reroute, Some(RerouteStep { attempts: RerouteStep::UNLIMITED, ..STEP }));
     let preset =
         crate::policy::preset(mainstay_resources::Family::CometBFT, mainstay_resources::policy::Role::Validator);
     assert_eq!(preset.escalation.reroute, None);
@@ -204,6 +204,8 @@ pub(super) fn ask<'a>(given: &'a Given, uid: &str, attempt: i32, step: Step) -> 
         installation: US,
         policy: &given.policy,
         network_max: given.network.max_concurrent,
+        is_free: false,
+        outranked: Vec::new(),
         network_budget: &[],
         remediation: remediation(uid),
         slot: SLOT,

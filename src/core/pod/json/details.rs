@@ -1,6 +1,6 @@
 //! Reads [`PodDetails`].
 
-use mainstay_resources::{PREPARE_CONTAINER, PULL_CONTAINER, ResyncReport, Size};
+use mainstay_resources::{EXPECT_DUTIES, PREPARE_CONTAINER, PULL_CONTAINER, ResyncReport, Size};
 use serde_json::Value;
 
 use super::raw;
@@ -43,6 +43,10 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
         shows_keys: spec.setup.signing.is_some()
             || report.as_ref().is_some_and(|report| report.signs.is_some())
             || is_labelled_as_signer(&metadata.labels),
+        expects_no_duties: metadata
+            .annotations
+            .get(EXPECT_DUTIES)
+            .is_some_and(|value| value.eq_ignore_ascii_case("false")),
         setup: spec.setup.clone(),
         tie_to_machine,
         is_autoscaled: metadata.annotations.contains_key(AUTOSCALED),
@@ -85,6 +89,9 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
         running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
         failed_at: failure.and_then(|end| end.finished_at).map(time),
         failed_start: failure.and_then(|end| end.started_at).map(time),
+        exits: own.map_or(0, |own| {
+            own.restart_count.saturating_add((own.state.running.is_none() && end.is_some()).into())
+        }),
         exit_code: failure.map(|end| end.exit_code),
         was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
     }

@@ -133,6 +133,12 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
 /// Rules about the work of a validator.
 fn signatures(family: Family, block_time: Option<u64>) -> Vec<(Rule, &'static str)> {
     let mut rules = Vec::new();
+    if matches!(family, Family::CometBFT | Family::EthereumConsensus | Family::Solana) {
+        rules.push((
+            rule("inactive", Signal::DutiesLost, Condition::Above(0), MINUTE).quarantine(),
+            "a restart could load keys that now sign elsewhere",
+        ));
+    }
     if family == Family::CometBFT {
         // The signature that ends a miss shows only in a later commit.
         let hold = (48 * SECOND).max(3 * block_time.unwrap_or(0));

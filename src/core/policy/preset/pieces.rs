@@ -66,7 +66,7 @@ impl Rule {
 pub(super) const REROUTE: RerouteStep = RerouteStep {
     after: Some(10 * SECOND),
     within: MINUTE,
-    attempts: 3,
+    attempts: RerouteStep::UNLIMITED,
     stay: 30 * SECOND,
     quarantine_the_last: false,
     add_label: false,

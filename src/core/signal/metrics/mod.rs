@@ -30,6 +30,8 @@ pub const SYNC_PROGRESS: Signal = custom("custom/sync_progress");
 
 /// The attestations of an Ethereum validator client since its start.
 pub const ATTESTATIONS: Signal = custom("custom/attestations");
+/// The packets or messages that a relayer has delivered since its start.
+pub const DELIVERIES: Signal = custom("custom/deliveries");
 
 /// The keys with which Lodestar does not sign yet, because it listens for doppelgangers.
 pub const UNVERIFIED_KEYS: Signal = custom("custom/unverified_keys");

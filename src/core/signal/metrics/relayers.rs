@@ -3,7 +3,7 @@
 //! Hermes' `wallet_balance` has no timestamp and may freeze while relaying continues (informalsystems/hermes issue 4418):
 //! use a `wallet` source to read the balance from the chain.
 
-use super::{Combine, FAILING_CHECKS, How, Metric, Signal};
+use super::{Combine, DELIVERIES, FAILING_CHECKS, How, Metric, Signal};
 
 const PACKET: &[(&str, &str)] = &[("type", "packet")];
 
@@ -29,6 +29,8 @@ pub(super) const RLY: &[Metric] = &[
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "cosmos_relayer_chain_latest_height").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::RelayLag, "cosmos_relayer_chain_latest_height").by(Combine::Max).how(How::HeightOfChain),
+    Metric::new(DELIVERIES, "cosmos_relayer_relayed_packets_total"),
+    Metric::new(DELIVERIES, "cosmos_relayer_relayed_packets"),
     Metric::new(Signal::ClientExpiry, "cosmos_relayer_client_expiration_seconds").by(Combine::Min),
     Metric::new(Signal::WalletBalance, "cosmos_relayer_wallet_balance").by(Combine::Min).how(How::Denominated),
 ];
@@ -50,6 +52,7 @@ pub(super) const HYPERLANE: &[Metric] = &[
     // One height per chain.
     Metric::new(Signal::RelayEventsAge, "hyperlane_block_height").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::RelayLag, "hyperlane_block_height").by(Combine::Max).how(How::HeightOfChain),
+    Metric::new(DELIVERIES, "hyperlane_operations_processed_count").with(&[("phase", "confirmed")]),
     Metric::new(FAILING_CHECKS, "hyperlane_critical_error"),
     Metric::new(Signal::WalletBalance, "hyperlane_wallet_balance").by(Combine::Min),
 ];

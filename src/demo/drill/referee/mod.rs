@@ -261,7 +261,8 @@ impl<'a> Referee<'a> {
     }
 
     /// Checks what the status of a policy says.
-    pub fn read_policy(&mut self, policy: &Value, fleet: &Fleet<'_>, now: u64) {
+    pub fn read_policy(&mut self, policy: &Value, fleet: &Fleet<'_>, at: Moment) {
+        let now = at.now;
         let name = text(&policy["metadata"]["name"]);
         let Some(index) = self.drill.workloads.iter().position(|workload| workload.name == name) else { return };
         let status = &policy["status"];
@@ -276,8 +277,10 @@ impl<'a> Referee<'a> {
                 self.note(now, format!("status of {part}{pod}: {health}: {}{blocked}", text(&target["evidence"])));
             }
         }
-        let is_overdue = |(node, _): &(usize, &Node<'_>)| {
-            self.down_for(*node, now) > GREEN_FOR
+        let is_overdue = |(node, current): &(usize, &Node<'_>)| {
+            // Its history is of the second before.
+            current.work(at) != Work::Works
+                && self.down_for(*node, now) > GREEN_FOR
                 && now - self.histories[*node].last_worked > RELAPSE_NOTICED_WITHIN
         };
         let overdue: Vec<_> =

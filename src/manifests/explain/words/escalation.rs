@@ -103,7 +103,11 @@ impl Page {
             "a node that was only overloaded catches up in a minute",
         );
         self.line(
-            &format!("  at most {} in one incident", times(step.attempts)),
+            &if step.attempts == RerouteStep::UNLIMITED {
+                "  as often as it fails".into()
+            } else {
+                format!("  at most {} in one incident", times(step.attempts))
+            },
             own(|reroute| reroute.attempts.is_some()),
         );
         self.from(

@@ -166,8 +166,8 @@ fn firing(
         text,
     });
     let unfit = explain_missing_standby(group).filter(|_| is_calm);
-    memory.alone_since = unfit.as_ref().and(memory.alone_since.or(Some(now.mono)));
-    let is_lasting = memory.alone_since.is_some_and(|since| now.mono.since(since) >= ALONE);
+    let alone_since = group.status.as_ref().and_then(|status| status.without_standby_since.as_ref());
+    let is_lasting = alone_since.is_some_and(|since| now.wall.0 - since.0.as_millisecond() >= ALONE.cast_signed());
     let no_standby = unfit.filter(|_| is_lasting).map(|text| FailoverAlert {
         kind: FailoverAlertKind::NoStandby,
         title: "no member has been able to take over for an hour",
@@ -190,7 +190,7 @@ fn firing(
 }
 
 /// Why each standby cannot take over, if none can.
-fn explain_missing_standby(group: &FailoverGroup) -> Option<String> {
+pub(super) fn explain_missing_standby(group: &FailoverGroup) -> Option<String> {
     let status = group.status.as_ref()?;
     let standbys: Vec<_> = status.members.iter().filter(|of| Some(&of.name) != status.holder.as_ref()).collect();
     let reasons: Vec<_> = standbys.iter().map(|member| format!("{}: {}", member.name, member.message)).collect();
@@ -217,6 +217,8 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
         text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
         labels,
         cause: None,
+        incident: None,
+        can_wait: false,
         starts_at: at,
     }
 }

@@ -34,8 +34,6 @@ pub struct Watched {
     pub(super) before: Option<String>,
     /// Since when no member can be seen to sign.
     pub(super) silent_since: Option<Mono>,
-    /// Since when no other member could take over.
-    pub(super) alone_since: Option<Mono>,
     /// When a punishment by the chain was reported first and last, as long as it is reported.
     punished: Option<(Mono, Mono)>,
     /// The alerts about the group that fire, without the sentence about who signs.

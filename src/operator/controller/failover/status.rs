@@ -1,8 +1,10 @@
 //! The status of a failover group.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use mainstay_resources::reported::{ConditionReason, ConditionType, GroupPhase};
-use mainstay_resources::{FailoverGroup, FailoverGroupStatus, MemberStatus, Way};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use mainstay_resources::{
+    FailoverGroup, FailoverGroupStatus, MemberStatus, Way,
+    reported::{ConditionReason, ConditionType, GroupPhase},
+};
 use mainstay_signing::{
     HandOver, Phase, Record, Shut,
     candidates::Candidate,
@@ -76,7 +78,11 @@ pub async fn show(
     };
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let unknown = status.is_err() && record.is_none();
+    // In the status, so that the wait does not begin again with each leader. An older CRD would refuse the field.
+    let is_alone = super::alerts::explain_missing_standby(group).is_some() && of.ctx.own_facts().schema_current;
+    let this_second = || Time(jiff::Timestamp::from_second(now.wall.0 / 1000).unwrap_or_default());
     let next = FailoverGroupStatus {
+        without_standby_since: is_alone.then(|| known.without_standby_since.clone().unwrap_or_else(this_second)),
         observed_generation: group.metadata.generation,
         conditions,
         // Also between two signing terms: a later operator finds here who signs next by default.

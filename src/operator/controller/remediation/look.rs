@@ -64,6 +64,10 @@ impl RunningRemediation<'_> {
             return refuse(Guard::Request, "the remediation was deleted".into());
         }
         let Some(snapshot) = self.snapshot() else {
+            // No observation will come for which an interrupted step could wait.
+            if self.phase() == Phase::Acting && self.has_lost_its_policy() {
+                return refuse(Guard::Request, "its policy or Network was deleted".into());
+            }
             return refuse(Guard::Conflict, "the policy or its network is gone or invalid".into());
         };
         self.is_current(&snapshot.policy).await?;

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use mainstay_analysis::incidents::{Account, UpgradeCare, conditions::describe_effect};
-use mainstay_resources::reported::{Cause, ConditionType};
+use mainstay_resources::reported::{Attention, Cause, ConditionType};
 
 use super::alerts::ConditionAlert;
 use crate::notify::Severity;
@@ -28,7 +28,11 @@ pub(super) const POLICY: [ConditionAlert<'static>; 14] = [
 ];
 
 /// Conditions of the chain that have an alert.
-pub(super) const fn network(cause_of_stall: Cause, upgrade: UpgradeCare) -> [ConditionAlert<'static>; 10] {
+pub(super) const fn network(
+    cause_of_stall: Cause,
+    upgrade: UpgradeCare,
+    of_split: Severity,
+) -> [ConditionAlert<'static>; 10] {
     [
         lasting(ConditionType::WitnessedOutage),
         warning(ConditionType::WitnessContradiction),
@@ -42,7 +46,7 @@ pub(super) const fn network(cause_of_stall: Cause, upgrade: UpgradeCare) -> [Con
             after: if matches!(upgrade, UpgradeCare::Unattended) { UpgradeCare::LONGEST_HALT } else { 0 },
             ..caused(cause_of_stall, ConditionType::ChainStalled)
         },
-        caused(Cause::WrongState, ConditionType::Diverged),
+        ConditionAlert { severity: of_split, ..caused(Cause::WrongState, ConditionType::Diverged) },
         ConditionAlert {
             severity: if matches!(upgrade, UpgradeCare::Manual) { Severity::Page } else { Severity::Notify },
             ..caused(Cause::UpgradeNeeded, ConditionType::Upgrading)
@@ -75,4 +79,10 @@ const fn caused(cause: Cause, kind: ConditionType) -> ConditionAlert<'static> {
 /// The same for what can wait for working hours.
 const fn warning(kind: ConditionType) -> ConditionAlert<'static> {
     ConditionAlert { severity: Severity::Notify, ..lasting(kind) }
+}
+
+/// Gives a notice what a sink can route by.
+pub(super) fn classify(notice: &mut crate::notify::Notice, account: &Account) {
+    notice.incident = Some(account.incident.clone()).filter(|id| !id.is_empty());
+    notice.can_wait = account.attention == Attention::Later || account.has_recovered;
 }

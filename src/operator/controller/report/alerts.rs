@@ -93,6 +93,8 @@ impl Subject {
             title: format!("{} {title}", self.name),
             text,
             cause,
+            incident: None,
+            can_wait: false,
             labels: self.labels.clone(),
             starts_at,
         };
@@ -139,7 +141,10 @@ impl Health {
             Self::Missing
         } else if is(HealthState::Unhealthy) {
             Self::Unhealthy
-        } else if targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
+        } else if targets
+            .iter()
+            .all(|target| target.facts.health.kind == HealthState::Healthy && !target.facts.outage.relapses)
+        {
             let policy = &snapshot.policy;
             Self::Healthy {
                 for_good: targets.iter().all(|target| target.facts.long_health(policy, now).is_some()),
@@ -184,6 +189,14 @@ fn evaluate(object: &NodeRemediation, sinks: &[String], health: Health, now: Wal
     }
 }
 
+/// Whether its alert would repeat a page about more than its replica.
+fn shares_page(snapshot: &PolicySnapshot, object: &NodeRemediation) -> bool {
+    let mut targets = snapshot.targets.iter().map(|target| &target.facts);
+    object.phase().is_final()
+        && object.incident().is_some()
+        && targets.any(|facts| facts.slot == object.spec.target.slot && facts.outage.shares_page)
+}
+
 /// Whether a person has the alert of this remediation now.
 pub(super) fn has_active_alert(
     ctx: &Context,
@@ -191,6 +204,9 @@ pub(super) fn has_active_alert(
     object: &NodeRemediation,
     now: Now,
 ) -> bool {
+    if shares_page(snapshot, object) {
+        return false;
+    }
     match evaluate(object, &[], Health::of(snapshot, &object.spec.target.slot, now), now.wall) {
         Entry::Firing(_) => true,
         Entry::Undecided(key) | Entry::Missing(key) => ctx.notifier.is_active(&key),
@@ -211,9 +227,13 @@ pub(super) async fn of_policy(
     for object in journal {
         let health = Health::of(snapshot, &object.spec.target.slot, now);
         match evaluate(object, &snapshot.policy.sinks, health, now.wall) {
+            Entry::Firing(alert)
+                if shares_page(snapshot, object)
+                    || firing.iter().any(|other| other.notice.dedupe_key == alert.notice.dedupe_key) => {}
             Entry::Firing(mut alert) => {
                 if let Some(account) = accounts.get(&object.spec.target.slot) {
                     step_texts::write(&mut alert.notice, object, account, timestamp(now.wall));
+                    alert.notice.cause = account.cause.or(alert.notice.cause);
                 }
                 firing.push(alert);
             }
@@ -270,6 +290,8 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
         title: "clocks of the cluster differ".into(),
         text: skew.message(),
         cause: None,
+        incident: None,
+        can_wait: false,
         labels: alert_labels([(AlertLabel::Installation, ctx.installation.name.clone())]),
         starts_at: timestamp(now.wall),
     };

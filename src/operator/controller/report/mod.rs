@@ -1,4 +1,4 @@
-//! Reports by status, Events, metrics and notices. No decision ever reads them back.
+//! Reports by status, Events, metrics and notices. The typed fields of a status carry what the next process has to know.
 
 mod alert_texts;
 mod alerts;
@@ -7,6 +7,7 @@ mod counters;
 mod evidence;
 mod forecasts;
 mod governance;
+mod handling;
 mod incidents;
 mod limitations;
 mod network;

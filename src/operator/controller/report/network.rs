@@ -20,7 +20,7 @@ use super::{
     conditions::{NewCondition, condition, present, time},
     forecasts, governance, refresh, show, timestamp, upgrades, witnesses,
 };
-use crate::{cluster::clients::Skew, controller::context::Context};
+use crate::{cluster::clients::Skew, controller::context::Context, notify::Severity};
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
 const REFRESH: i64 = 60_000;
@@ -84,12 +84,17 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
     let [upgrade, last_upgrade] = upgrades::status(ctx, snapshot, now);
     let next = NetworkStatus {
         observed_generation: object.metadata.generation,
-        reference_head: snapshot.head.as_ref().map(|head| ReferenceHeadStatus {
-            height: i64::try_from(head.height).unwrap_or(i64::MAX),
-            risen_at: head.rise().map(|at| time(now.wall_of(at))),
-            agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
-            of: i32::try_from(head.of).unwrap_or(i32::MAX),
-        }),
+        reference_head: snapshot
+            .head
+            .as_ref()
+            .map(|head| ReferenceHeadStatus {
+                height: i64::try_from(head.height).unwrap_or(i64::MAX),
+                risen_at: head.rise().map(|at| time(now.wall_of(at))),
+                agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
+                of: i32::try_from(head.of).unwrap_or(i32::MAX),
+            })
+            // The next process finds the height of a halt here.
+            .or_else(|| known.reference_head.clone().filter(|_| snapshot.stalled_since.is_some())),
         // An older CRD would refuse every status with this field.
         block_time: block_time.filter(|_| ctx.own_facts().schema_current),
         upgrade,
@@ -141,7 +146,9 @@ fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewConditio
         kind,
         holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
         reason: if stalled { ConditionReason::HeadRests } else { ConditionReason::HeadRises },
-        message: if stalled {
+        message: if let Some(halt) = &snapshot.own_halt {
+            format!("no new block without {}", halt.pods.join(", "))
+        } else if stalled {
             format!("no new block for more than {}: no node is restarted", span(snapshot.plan.stalled_after))
         } else {
             String::new()
@@ -235,10 +242,26 @@ fn alert(
     let has_validators = policies.iter().any(|policy| policy.network == *name && policy.role == Role::Validator);
     let incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
     let (mut firing, mut over) = (Vec::new(), Vec::new());
-    for matter in alert_texts::network(snapshot.cause_of_stall(), upgrade) {
+    // A pod of a minority has its own page.
+    let pods_are_paged = snapshot.split.as_ref().map_or_else(
+        || {
+            ConditionType::Diverged
+                .find_true(known)
+                .is_some_and(|before| before.reason == ConditionReason::MinorityLeft.name())
+        },
+        |split| split.decided,
+    ) && policies.iter().all(|policy| policy.network != *name || policy.pages());
+    let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
+    for matter in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
         let account = incidents.iter().find(|of| of.condition == matter.kind.name()).map(Account::of_status);
-        let (mut active, ended) = subject.alerts(&[matter], next, known, now);
+        let is_minority = matter.kind == ConditionType::Diverged && pods_are_paged;
+        let (mut active, mut ended) = subject.alerts(&[matter], next, known, now);
+        // Under the same key, a sink that takes only pages would never get the end of an earlier one.
+        for alert in active.iter_mut().chain(&mut ended).filter(|_| is_minority) {
+            alert.notice.dedupe_key.push_str("/minority");
+        }
         if let Some((alert, account)) = active.first_mut().zip(account) {
+            alert_texts::classify(&mut alert.notice, &account);
             (alert.notice.title, alert.notice.text) = (account.title(), account.to_text(timestamp(now.wall)));
         }
         firing.extend(active);

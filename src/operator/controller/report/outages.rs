@@ -11,24 +11,20 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages};
 use mainstay_core::{
     health::HealthState,
-    incident::{self, Extent, Handling, LONGEST_PATIENCE, Outage, Outages, Urgency},
-    plan::{
-        Decision, Guard, Step,
-        steps::{acted_at, standby},
-    },
+    incident::{Extent, Handling, Observations, OtherIncident, Outage, Outages, POLICY_PAGE, Urgency},
     policy::Key,
-    signal::{Mono, Now, Server},
-    snapshot::{Pace, PolicySnapshot, SyncFacts},
+    signal::{Mono, Now, Wall},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
-    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Phase,
-    policy::{NodeHealthPolicyStatus, OutageStatus},
+    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident,
+    policy::{NodeHealthPolicyStatus, OutageStatus, Role},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
 use super::{
     Decided, alert_texts,
-    alerts::{self, Subject, alert_labels},
+    alerts::{Subject, alert_labels},
     conditions::{NewCondition, time},
     incidents::{Incidents, list_groups},
     refresh, timestamp,
@@ -46,12 +42,6 @@ const MOST_READS: usize = 16;
 const LISTED_AFTER: u64 = 60_000;
 /// An older memory is from an earlier time as the leader (milliseconds).
 const OUTDATED_AFTER: u64 = 120_000;
-/// A remediation that has not begun to act after this long is no repair (milliseconds).
-const BEGINS_WITHIN: u64 = 60_000;
-/// From the end of a verification to the decision about the next step (milliseconds).
-const NEXT_STEP_WITHIN: u64 = 15_000;
-/// A state sync that has no block after this time (milliseconds) may have found no snapshot.
-const STATE_WITHIN: u64 = 3_600_000;
 /// Further incidents that the alert about a whole policy names.
 const OTHER_CAUSES: usize = 3;
 const PAGE: &str = "page";
@@ -100,24 +90,68 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             Err(_) => break,
         }
     }
+    seen.of_other_policies = list_incidents_of_others(ctx, snapshot);
     if let Some((_, outages)) = ctx.known.outages().get_mut(&key) {
         outages.observe(snapshot, &seen, now);
     }
 }
 
+/// For [`Observations::of_other_policies`].
+fn list_incidents_of_others(ctx: &Context, snapshot: &PolicySnapshot) -> BTreeMap<String, OtherIncident> {
+    let (own, mut found) = (&snapshot.policy, BTreeMap::new());
+    if snapshot.targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
+        return found;
+    }
+    let all = ctx.known.outages();
+    for (key, (_, outages)) in
+        all.iter().filter(|(key, _)| key.namespace == own.id.namespace && key.name != own.id.name)
+    {
+        let Some(other) = ctx.stores.policies.get(&key.namespace, &key.name) else { continue };
+        // The page about a node may say that it can wait, which that about a validator in its pod cannot.
+        let is_enough = own.sinks.iter().all(|sink| other.spec.notify.contains(sink))
+            && (own.serves_clients() || !matches!(other.spec.role, Role::FullNode | Role::Sentry));
+        for (_, outage) in outages.all().filter(|(_, outage)| outage.fails()) {
+            let known = found
+                .entry(outage.pod.clone())
+                .or_insert_with(|| OtherIncident { id: outage.incident.clone(), ..OtherIncident::default() });
+            known.is_paged |= is_enough && outage.is_paged();
+            known.will_be_paged |= is_enough && outages.will_page(outage);
+        }
+    }
+    found
+}
+
 fn resume(status: Option<&NodeHealthPolicyStatus>, now: Now) -> Outages {
     let Some(status) = status else { return Outages::default() };
-    let mono = |at: &Time| {
-        let ago = u64::try_from(now.wall.0.saturating_sub(at.0.as_millisecond())).unwrap_or(0);
-        Mono(now.mono.0.saturating_sub(ago))
-    };
+    let mono = |at: &Time| now.mono_of(Wall(at.0.as_millisecond()));
     let healthy = ConditionType::Healthy.find(&status.conditions);
     let had_pods =
         status.counts.targets > 0 || healthy.is_some_and(|of| of.reason == ConditionReason::PodsLost.name());
     let mut outages = Outages::resume(had_pods, status.counts.healthy > 0, shared_since(status).map(mono));
+    // An outage of less than a minute is only among the incidents.
+    for incident in status.incidents.iter().filter(|incident| !incident.id.is_empty() && !incident.recovered) {
+        let Some(since) = &incident.since else { continue };
+        for (replica, pod) in incident.replicas.iter().cloned().zip(incident.pods.iter().cloned()) {
+            let (cause, incident) = (incident.cause.clone(), incident.id.clone());
+            let (alert, shared_page, intermittent) = Default::default();
+            outages.resume_outage(
+                &OutageStatus {
+                    replica,
+                    pod,
+                    cause,
+                    since: since.clone(),
+                    alert,
+                    incident,
+                    shared_page,
+                    intermittent,
+                },
+                mono(since),
+                None,
+            );
+        }
+    }
     for listed in &status.outages {
-        let cause = Cause::parse(&listed.cause).unwrap_or(Cause::Unknown);
-        outages.resume_outage(&listed.replica, &listed.pod, mono(&listed.since), cause, urgency(listed));
+        outages.resume_outage(listed, mono(&listed.since), urgency(listed));
     }
     outages
 }
@@ -143,11 +177,20 @@ pub(super) fn review(
     (decided, journal): (&[Decided<'_>], &[Arc<NodeRemediation>]),
     now: Now,
 ) -> Reviewed {
+    let of_other_policies = list_incidents_of_others(ctx, snapshot);
     let mut all = ctx.known.outages();
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
-    let handling = handling(ctx, snapshot, decided, journal, |replica| outages.of(replica).is_some(), now);
+    let handling = super::handling::list_handling(
+        ctx,
+        snapshot,
+        decided,
+        journal,
+        |replica| outages.of(replica).is_some(),
+        now,
+    );
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
+    outages.note_cover(&Observations { of_other_policies, ..Observations::default() }, now.mono);
     let next = outages.review(snapshot, snapshot.policy.pages(), of_replica, now.mono);
 
     let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
@@ -162,11 +205,12 @@ pub(super) fn review(
     let paged = note_pages(&known.paged_incidents, &incidents, &time(now.wall));
     let mut incidents: Vec<_> = incidents.into_iter().map(|(incident, _)| incident).collect();
     refresh::keep_times(&mut incidents, &known.incidents);
-    let words = |account: &Account| {
-        (
-            account.title(),
-            alert_texts::describe(account, &policy.id.namespace, &policy.id.name, timestamp(now.wall)),
-        )
+    let write = |mut alert: Alert, account: &Account| {
+        alert.notice.title = account.title();
+        alert.notice.text =
+            alert_texts::describe(account, &policy.id.namespace, &policy.id.name, timestamp(now.wall));
+        alert_texts::classify(&mut alert.notice, account);
+        alert
     };
     let with_steps = journal.iter().map(|entry| entry.spec.target.slot.as_str());
     let alerted: BTreeSet<_> =
@@ -177,15 +221,18 @@ pub(super) fn review(
 
     let mut lasting: Vec<_> = outages.all().collect();
     let lasts = |of: &Outage| (of.fails() || of.flaps()) && now.mono.since(of.since) >= LISTED_AFTER;
-    lasting.retain(|(_, outage)| outage.urgency.is_some() || lasts(outage));
-    lasting.sort_by_key(|(_, outage)| (outage.urgency != Some(Urgency::Page), outage.urgency.is_none()));
+    lasting.retain(|(_, outage)| outage.shared_page.is_some() || outage.urgency.is_some() || lasts(outage));
+    lasting.sort_by_key(|(_, outage)| {
+        (outage.urgency != Some(Urgency::Page), outage.urgency.is_none(), !outage.is_paged())
+    });
     let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
     let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
     let mut firing: Vec<_> = with_alert
-        .filter_map(|(of, (replica, _))| alert(subject, of, words(&described.describe_replica(replica, &paged)?)))
+        .filter_map(|(of, (replica, _))| {
+            Some(write(alert(subject, of)?, &described.describe_replica(replica, &paged)?))
+        })
         .collect();
-    let ended = |of: &OutageStatus| alert(subject, of, (format!("{} does not work", of.pod), String::new()));
-    let mut over: Vec<_> = known.outages.iter().filter_map(ended).collect();
+    let mut over: Vec<_> = known.outages.iter().filter_map(|listed| alert(subject, listed)).collect();
     listed.truncate(MOST_LISTED);
 
     let shared = outages.shared();
@@ -195,117 +242,31 @@ pub(super) fn review(
         Some(Extent::All) => (ConditionReason::AllDown, "has no target that is known to work"),
         Some(Extent::NoPods) => (ConditionReason::PodsLost, "has lost all its pods"),
     };
-    // The key is that of the alert that this one has replaced.
-    let about_policy = |text, since, cause| {
-        subject.notice(ConditionType::TelemetryLost.name(), (Severity::Page, title), text, since, cause)
-    };
-    firing.extend(shared.map(|of| {
-        let mut alert = about_policy(of.text.clone(), timestamp(now.wall_of(of.since)), Some(of.cause));
-        if let Some((first, others)) = incidents.split_first() {
-            (alert.notice.title, alert.notice.text) = words(&described.add_steps(first, &paged));
-            let others = others.iter().take(OTHER_CAUSES).map(Account::of_status);
-            alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
+    let about_policy =
+        |key: &str, since, cause| subject.notice(key, (Severity::Page, title), String::new(), since, cause);
+    for (key, page) in outages.shared_pages() {
+        let mut alert = about_policy(key, timestamp(now.wall_of(page.since)), Some(page.diagnosis.cause));
+        let has_it =
+            |replica: &String| outages.of(replica).is_some_and(|outage| outage.shared_page.as_ref() == Some(key));
+        let mut own = incidents
+            .iter()
+            .filter(|incident| incident.replicas.is_empty() || incident.replicas.iter().any(has_it));
+        if let Some(first) = own.next() {
+            alert = write(alert, &described.add_steps(first, &paged));
         }
-        alert
-    }));
-    over.extend(shared_since(known).map(|since| about_policy(String::new(), since.0, None)));
+        let others = own.take(OTHER_CAUSES).map(Account::of_status);
+        alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
+        firing.push(alert);
+    }
+    let with_shared_page = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
+    over.extend(with_shared_page.map(|listed| about_policy(&listed.shared_page, listed.since.0, None)));
+    // Earlier releases list no shared pages, and a policy without pods has no outages.
+    let is_unlisted = known.outages.iter().all(|listed| listed.incident.is_empty());
+    over.extend(shared_since(known).filter(|_| is_unlisted).map(|since| about_policy(POLICY_PAGE, since.0, None)));
     over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
-}
-
-/// What is being done about each replica for which anything is.
-fn handling<'a>(
-    ctx: &Context,
-    snapshot: &PolicySnapshot,
-    decided: &'a [Decided<'_>],
-    journal: &'a [Arc<NodeRemediation>],
-    is_down: impl Fn(&str) -> bool,
-    now: Now,
-) -> BTreeMap<&'a str, Handling> {
-    let mut handling = BTreeMap::new();
-    for Decided { target, decision, .. } in decided {
-        match decision {
-            Decision::Proposed(proposal) if proposal.step == Step::Pull => None,
-            Decision::Proposed(_) => handling.insert(target.facts.slot.as_str(), Handling::Repairing),
-            _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => {
-                handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
-            }
-            Decision::Nothing => None,
-            Decision::Refused(refusal) => handling.insert(
-                target.facts.slot.as_str(),
-                Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
-            ),
-        };
-    }
-    for entry in journal.iter().filter(|entry| is_down(&entry.spec.target.slot)) {
-        let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
-        let is_stuck = entry.phase() == Phase::Pending && now.server.since(Server(created)) > BEGINS_WITHIN;
-        let step = Step::of(&entry.spec.action);
-        if step.resizes() {
-            if is_repaired_by_resize(snapshot, entry, now) {
-                handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
-            }
-        } else if alerts::has_active_alert(ctx, snapshot, entry, now) {
-            handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
-        } else if !entry.phase().is_final() && !is_stuck {
-            // A shorter verification ends by itself now, and the next step may follow.
-            let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
-            let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
-            let restarted_at = entry
-                .status
-                .as_ref()
-                .and_then(|status| status.acted_at)
-                .filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
-            // A validator that has caught up and still misses blocks will not recover by more waiting.
-            let is_idle = snapshot.targets.iter().any(|target| {
-                target.facts.slot == entry.spec.target.slot
-                    && target.pod.has_started_since(entry)
-                    && target.facts.pace == Some(Pace::InStepWithoutSigning)
-            });
-            let patience = if is_idle { incident::patience(snapshot.policy.role) } else { patience };
-            let patience =
-                if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
-            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
-            handling.insert(
-                entry.spec.target.slot.as_str(),
-                if is_late { Handling::Verifying } else { Handling::Repairing },
-            );
-        } else if has_just_failed(entry, now)
-            && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
-            && matches!(next, Handling::Blocked(_))
-            && (step == Step::Resync || awaits_lock(decided, &entry.spec.target.slot))
-        {
-            *next = Handling::Repairing;
-        }
-    }
-    handling
-}
-
-/// Whether its node has no block yet and shows no progress, as in a state sync, while another pod does the work.
-fn fetches_state(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> bool {
-    let targets = || snapshot.targets.iter().map(|target| &target.facts);
-    targets().any(|of| of.health.kind == HealthState::Healthy)
-        && targets().any(|of| of.slot == entry.spec.target.slot && of.syncing && of.sync == SyncFacts::Nothing)
-}
-
-/// A resize that has not helped within the longest patience hides no outage, nor does one that is about something else.
-fn is_repaired_by_resize(snapshot: &PolicySnapshot, entry: &NodeRemediation, now: Now) -> bool {
-    let mut targets = snapshot.targets.iter().filter(|target| target.facts.slot == entry.spec.target.slot);
-    let is_short = |cause| matches!(cause, Cause::DiskFull | Cause::OutOfMemory | Cause::Starting);
-    let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
-    !entry.phase().is_final()
-        && entry.spec.action.pull.is_none()
-        && now.server.since(acted_at(entry).unwrap_or(Server(created))) < LONGEST_PATIENCE
-        && targets.any(|of| of.facts.outage.diagnosis.as_ref().is_some_and(|found| is_short(found.cause)))
-}
-
-/// Its concurrency lock is released only after its end is written.
-fn has_just_failed(entry: &NodeRemediation, now: Now) -> bool {
-    let ended = entry.status.as_ref().and_then(|status| status.timeline.last());
-    entry.phase() == Phase::Failed
-        && ended.is_some_and(|last| now.server.since(Server(last.at.0.as_millisecond())) < NEXT_STEP_WITHIN)
 }
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {
@@ -313,10 +274,13 @@ fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now
     let since = time(now.wall_of(outage.since));
     let is_same =
         |of: &&OutageStatus| of.replica == replica && of.since.0.as_second().abs_diff(since.0.as_second()) < 3;
-    let diagnosis = if outage.urgency == Some(Urgency::Page) { &outage.diagnosis } else { &outage.current };
+    let diagnosis = if outage.is_paged() { &outage.diagnosis } else { &outage.current };
     OutageStatus {
         replica: replica.to_owned(),
         pod: outage.pod.clone(),
+        incident: outage.incident.clone(),
+        shared_page: outage.shared_page.clone().unwrap_or_default(),
+        intermittent: outage.flaps(),
         cause: diagnosis.cause.name().to_owned(),
         since: known.outages.iter().find(is_same).map_or_else(|| since.clone(), |of| of.since.clone()),
         alert: match outage.urgency {
@@ -328,23 +292,16 @@ fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now
     }
 }
 
-fn alert(subject: &Subject, listed: &OutageStatus, (title, text): (String, String)) -> Option<Alert> {
+fn alert(subject: &Subject, listed: &OutageStatus) -> Option<Alert> {
     let (kind, severity) = match urgency(listed)? {
         Urgency::Page => ("outage", Severity::Page),
         Urgency::Message => ("progress", Severity::Notify),
     };
     let key = format!("{}/{kind}", listed.replica);
     let Alert { sinks, mut notice } =
-        subject.notice(&key, (severity, ""), text, listed.since.0, Cause::parse(&listed.cause));
+        subject.notice(&key, (severity, ""), String::new(), listed.since.0, Cause::parse(&listed.cause));
     notice
         .labels
         .extend(alert_labels([(AlertLabel::Pod, listed.pod.clone()), (AlertLabel::Slot, listed.replica.clone())]));
-    Some(Alert { sinks, notice: Notice { title, ..notice } })
-}
-
-fn awaits_lock(decided: &[Decided<'_>], replica: &str) -> bool {
-    decided.iter().any(|Decided { target, decision, .. }| {
-        target.facts.slot == replica
-            && matches!(decision, Decision::Refused(refusal) if refusal.guard == Guard::MaxConcurrent)
-    })
+    Some(Alert { sinks, notice: Notice { title: format!("{} does not work", listed.pod), ..notice } })
 }

@@ -177,7 +177,7 @@ pub async fn policy(
         .into_iter()
         .chain([limited])
         .chain(port_mismatch(ctx, object, policy))
-        .chain(unnoticed::conditions(ctx, snapshot, now.mono))
+        .chain(unnoticed::conditions(ctx, snapshot, &known.conditions, now.mono))
         .chain(super::double_signed(ctx, &object.metadata, &known.conditions))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
@@ -194,11 +194,14 @@ pub async fn policy(
         // The first report of a process may come before its sync has seen the status.
         fleet.restore_signers(&Key::of(policy), &known.signers);
         next.signers = fleet.list_signers(&Key::of(policy));
+        fleet.restore_expected_duties(&Key::of(policy), &known.expected_duties);
+        next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
         fleet.update_records(&Key::of(policy), &known.replicas, ctx.now());
         next.replicas = fleet.list_records(&Key::of(policy));
     } else {
         next.replicas.clone_from(&known.replicas);
         next.signers.clone_from(&known.signers);
+        next.expected_duties.clone_from(&known.expected_duties);
         next.paged_incidents.clone_from(&known.paged_incidents);
     }
     let wanted = alert_texts::POLICY
@@ -228,6 +231,7 @@ async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: Node
         (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
     (status.signers, status.replicas) =
         known.map(|known| (known.signers.clone(), known.replicas.clone())).unwrap_or_default();
+    status.expected_duties = known.map(|known| known.expected_duties.clone()).unwrap_or_default();
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
     }
@@ -450,6 +454,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         conditions,
         paged_incidents: known.paged_incidents,
         signers: known.signers,
+        expected_duties: known.expected_duties,
         replicas: known.replicas,
         ..NodeHealthPolicyStatus::default()
     };

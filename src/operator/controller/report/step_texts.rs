@@ -26,7 +26,12 @@ pub(super) fn question(object: &NodeRemediation, sinks: &[String]) -> Alert {
 pub(super) fn page(object: &NodeRemediation) -> Alert {
     let spec = &object.spec;
     let sinks = spec.action.page.as_ref().map_or(&[][..], |page| &page.sinks);
-    alert(object, sinks, format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object)))
+    alert(
+        object,
+        sinks,
+        find_key_of_outage(object)
+            .unwrap_or_else(|| format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object))),
+    )
 }
 
 /// The same with what is known of its outage now.
@@ -40,7 +45,16 @@ pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
 
 /// The alert about a step whose outcome is unknown: Mainstay does not try again.
 pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
-    alert(object, sinks, format!("{}/{:?}", uid(object), object.phase()))
+    alert(
+        object,
+        sinks,
+        find_key_of_outage(object).unwrap_or_else(|| format!("{}/{:?}", uid(object), object.phase())),
+    )
+}
+
+/// All pages about a replica are one alert. The entries of earlier releases keep the keys with which they were sent.
+fn find_key_of_outage(object: &NodeRemediation) -> Option<String> {
+    object.incident().map(|_| format!("{}/{}/outage", object.spec.policy.uid, object.spec.target.slot))
 }
 
 /// The message about a step that was accepted or has ended.
@@ -73,6 +87,8 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         title,
         text: account.to_text(now) + &add_change(object),
         cause: find_cause(object),
+        incident: object.incident().map(Into::into),
+        can_wait: false,
         labels: labels(object),
         starts_at: now,
     }
@@ -82,6 +98,7 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
 pub(super) fn write(notice: &mut Notice, object: &NodeRemediation, account: &Account, now: Timestamp) {
     let (spec, namespace) = (&object.spec, object.metadata.namespace.as_deref().unwrap_or_default());
     let text = super::alert_texts::describe(account, namespace, &spec.policy.name, now);
+    super::alert_texts::classify(notice, account);
     (notice.title, notice.text) = match &spec.action.page {
         // Without a recorded decision, its own text is all that is known.
         Some(page) if spec.by_hand() || account.evidence.is_empty() => {
@@ -117,6 +134,8 @@ fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Aler
         title: String::new(),
         text: String::new(),
         cause: find_cause(object),
+        incident: None,
+        can_wait: false,
         labels: labels(object),
         starts_at: began,
     };

@@ -1,8 +1,10 @@
 //! What is wrong with targets that count as healthy, and so have no outage. Each condition exists only while it is true,
 //! and has an alert when it lasts.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     health::HealthState,
+    incident::LONGEST_PATIENCE,
     policy::Key,
     signal::{Mono, Signal},
     snapshot::PolicySnapshot,
@@ -15,11 +17,23 @@ use crate::controller::context::Context;
 pub(super) fn conditions(
     ctx: &Context,
     snapshot: &PolicySnapshot,
+    known: &[Condition],
     now: Mono,
 ) -> impl Iterator<Item = NewCondition> + use<> {
+    // Only a healthy target shows whether its signal is back. Otherwise each timeout and each new process would postpone the alert.
+    let is_unclear = snapshot
+        .targets
+        .iter()
+        .map(|target| &target.facts.health)
+        .any(|health| health.kind != HealthState::Healthy && now.since(health.since) < LONGEST_PATIENCE);
+    let kept = || Some(ConditionType::SignalsMissing.find_true(known).filter(|_| is_unclear)?.message.clone());
     let all = [
         (ConditionType::Backlog, ConditionReason::PacketsWait, backlog(snapshot)),
-        (ConditionType::SignalsMissing, ConditionReason::NoSource, missing_signals(ctx, snapshot, now)),
+        (
+            ConditionType::SignalsMissing,
+            ConditionReason::NoSource,
+            missing_signals(ctx, snapshot, now).or_else(kept),
+        ),
         (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
     ];
     all.into_iter().filter_map(|(kind, reason, message)| {

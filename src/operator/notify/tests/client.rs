@@ -305,7 +305,14 @@ async fn sink_gets_nothing_from_a_namespace_that_it_does_not_serve() {
 }
 
 pub fn for_all(sink: Sink) -> NamedSink {
-    NamedSink { sink, namespaces: None, min_severity: Severity::Heartbeat, reminders: None, proxy: None }
+    NamedSink {
+        sink,
+        namespaces: None,
+        min_severity: Severity::Heartbeat,
+        can_wait: None,
+        reminders: None,
+        proxy: None,
+    }
 }
 
 fn alertmanager(replicas: Vec<Endpoint>) -> Sink {

@@ -375,3 +375,16 @@ async fn sink_gets_only_notices_of_its_severity() {
     assert_eq!(notifier.send(&["chat".into()], page("p")).await, Ok(Delivery::Delivered));
     assert_eq!(server.asked().len(), 1);
 }
+
+#[tokio::test]
+async fn sink_selects_by_whether_a_page_can_wait() {
+    let server = Server::start(|_| 200.into_status()).await;
+    let hook = file(&format!("{}/hook", server.base));
+    let sink = NamedSink { can_wait: Some(false), ..for_all(Sink::Slack(hook.path().into())) };
+    let config = Config { sinks: [("night".to_owned(), sink)].into(), ..Config::default() };
+    let notifier = Notifier::new(&config, Metrics::default(), &mainstay_net::Environment::system()).unwrap();
+    for (key, can_wait, delivery) in [("later", true, Delivery::NoSink), ("now", false, Delivery::Delivered)] {
+        assert_eq!(notifier.send(&["night".into()], Notice { can_wait, ..page(key) }).await, Ok(delivery));
+    }
+    assert_eq!(server.asked().len(), 1);
+}

@@ -149,6 +149,8 @@ impl System {
             installation: "us",
             policy: &self.policy,
             network_max: self.policy.limits.max_concurrent,
+            is_free: false,
+            outranked: Vec::new(),
             network_budget: &[],
             remediation: RemediationRef {
                 namespace: "cosmos".into(),

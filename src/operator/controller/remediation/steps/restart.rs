@@ -1,7 +1,7 @@
 //! Removes the pod, or restarts only its container if the pod has data that would end with it.
 
 use mainstay_core::remediation::{Observation, Outcome};
-use mainstay_resources::RestartMethod;
+use mainstay_resources::{RestartMethod, policy::Matching};
 
 use super::{Perform, RunningRemediation, no_action};
 use crate::cluster;
@@ -22,6 +22,9 @@ impl Perform for Restart {
     }
 
     async fn observe(running: &RunningRemediation<'_>) -> Observation {
+        if let Some(why) = find_next_switch(running) {
+            return Observation::Failed(why);
+        }
         let pod = running.cached_pod().filter(|pod| !pod.terminating);
         let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
         match (pod, container) {
@@ -35,6 +38,28 @@ impl Perform for Restart {
             _ => running.observe_health(false),
         }
     }
+}
+
+/// A client that was restarted onto a node that fails too will not recover, and its next restart must not wait.
+fn find_next_switch(running: &RunningRemediation<'_>) -> Option<String> {
+    let (entry, key) = (&running.object, running.policy_key());
+    running
+        .ctx
+        .stores
+        .policies
+        .get(&key.namespace, &key.name)?
+        .spec
+        .needs
+        .iter()
+        .find(|need| need.matching == Matching::Serving)?;
+    let mut targets = running.snapshot()?.targets.into_iter();
+    targets
+        .find(|target| {
+            target.facts.only_reconnects
+                && target.facts.slot == entry.spec.target.slot
+                && target.pod.has_started_since(entry)
+        })?
+        .restart_reason
 }
 
 /// `None` if the pod may be removed.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use mainstay_resources::Family;
 
-use super::NetworkEntry;
+use super::Networks;
 use crate::{
     policy::Policy,
     signal::{Mono, Poll, Position, Reported, Signal, Value},
@@ -19,14 +19,14 @@ const MOST_HEADS: usize = 720;
 /// No ordinary block of a `CometBFT` chain takes longer than this (milliseconds) and five block times.
 const SLOW_BLOCK: u64 = 45_000;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct RelayLags {
     by_network: BTreeMap<String, ChainLag>,
     /// Where no head is known to compare with: the longest time (milliseconds) without events that is no reason for doubt.
     pub longest_pause: Option<u64>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct ChainLag {
     /// The network's heads that the relayer has not reached, with the time at which each was first seen.
     unreached: VecDeque<(u64, Mono)>,
@@ -35,7 +35,7 @@ struct ChainLag {
 }
 
 /// The highest block that a relayer without a height can have, at the beginning of a period.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct CountedHeight {
     height: u64,
     events: u64,
@@ -45,20 +45,16 @@ struct CountedHeight {
 
 impl RelayLags {
     /// The sample of `relay_lag` for a poll. `None` if it shows no chain whose head is known.
-    pub fn measure(
-        &mut self,
-        poll: &Poll,
-        policy: &Policy,
-        networks: &BTreeMap<String, NetworkEntry>,
-    ) -> Option<Poll> {
+    pub fn measure(&mut self, poll: &Poll, policy: &Policy, networks: Networks<'_>) -> Option<Poll> {
         poll.reported.positions.first()?;
         let names = || std::iter::once(&policy.network).chain(&policy.joins);
-        let all = || names().filter_map(|name| networks.get(name));
-        let lacks_head = policy.family == Family::CometBFT && all().any(|network| network.chain.head().is_none());
-        self.longest_pause = all().map(|of| (5 * of.plan.block_time).max(SLOW_BLOCK)).max().filter(|_| lacks_head);
+        let all = || names().filter_map(|name| networks(name));
+        let lacks_head = policy.family == Family::CometBFT && all().any(|(_, chain)| chain.head().is_none());
+        self.longest_pause =
+            all().map(|(plan, _)| (5 * plan.block_time).max(SLOW_BLOCK)).max().filter(|_| lacks_head);
         let mut before = std::mem::take(&mut self.by_network);
         let lags = names().filter_map(|name| {
-            let NetworkEntry { plan, chain, .. } = networks.get(name)?;
+            let (plan, chain) = networks(name)?;
             // Hyperlane has names for chains, where the others have ids.
             let (label, position) =
                 poll.reported.positions.iter().find(|(label, _)| *label == plan.chain_id || label == name)?;

@@ -1,0 +1,59 @@
+//! Whether the chain moves. A halt is a fact that only a higher block ends: no missing answer does, and no new process.
+
+use super::Chain;
+use crate::signal::Mono;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Motion {
+    Moves,
+    Stands { since: Mono },
+    Unknown,
+}
+
+impl Chain {
+    /// What the votes show of the last `span` milliseconds.
+    pub fn motion(&self, span: u64, now: Mono) -> Motion {
+        let (Some(head), since) = (self.head, self.whole.stands_since()) else { return Motion::Unknown };
+        // Among few votes, the one that does not rise may be the faulty one. Among many, only new blocks of an own node count.
+        let rises = || {
+            (head.of < 3 && self.votes().any(|vote| vote.rose_within(now, span)))
+                || self.own_votes().any(|(_, vote)| {
+                    vote.rose_within(now, span) && vote.is_current(span / 2) && vote.fresh(now) > Some(head.height)
+                })
+        };
+        if now.since(since) < span || rises() { Motion::Moves } else { Motion::Stands { since } }
+    }
+
+    pub(super) fn has_stood_for(&self, span: u64, now: Mono) -> bool {
+        matches!(self.motion(span, now), Motion::Stands { .. })
+    }
+
+    /// Since when the network has stalled, once that has lasted for `stalledAfter`.
+    pub fn stalled_since(&self, now: Mono) -> Option<Mono> {
+        match (self.halt, self.motion(self.stalled_after, now)) {
+            _ if self.peers_head.is_some() => None,
+            (Some((_, since)), _) | (None, Motion::Stands { since }) => Some(since),
+            (None, _) => None,
+        }
+    }
+
+    pub(super) fn follow_halt(&mut self, now: Mono) {
+        let head = self.head.map(|head| head.height);
+        // A test network may start over, below that height.
+        let has_new_block = self
+            .votes()
+            .any(|vote| vote.rose_within(now, self.stalled_after) && vote.is_current(self.stalled_after / 2));
+        let has_risen = |since| self.whole.risen_at > Some(since);
+        let halt =
+            self.halt.filter(|(height, since)| head <= Some(*height) && !has_new_block && !has_risen(*since));
+        self.halt = halt;
+        self.halt = halt.map(|(height, _)| height).or(head).zip(self.stalled_since(now));
+    }
+
+    /// Continues the halt that an earlier process has reported, unless this one has seen a head.
+    pub fn resume_halt(&mut self, height: u64, since: Mono) {
+        if self.whole.last.is_none() {
+            self.halt.get_or_insert((height, since));
+        }
+    }
+}

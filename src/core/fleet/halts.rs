@@ -1,0 +1,123 @@
+//! Whether the chain stands because a pod of its owner does: the sequencer, or validators with a third of the voting power.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mainstay_resources::policy::Role;
+
+use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, slot_of};
+use crate::{
+    chain::Motion,
+    policy::Key,
+    signal::{Mono, Signal, slow_block},
+    snapshot::OwnHalt,
+    work::{RECOVERY, RoleWork},
+};
+
+/// By the address of each validator of a `CometBFT` chain.
+pub(super) type VotingPowers = BTreeMap<String, u128>;
+
+#[derive(Debug)]
+pub(super) struct KnownHalt {
+    pub since: Mono,
+    pub halt: OwnHalt,
+    confirmed_at: Mono,
+}
+
+impl Fleet {
+    /// A replica stays the cause while its pod is being replaced.
+    pub(super) fn follow_own_halts(&mut self, now: Mono, touched: &mut super::Touched) {
+        let found: Vec<_> = self.networks.keys().map(|name| self.find_own_halt(name, now)).collect();
+        for ((name, network), found) in self.networks.iter_mut().zip(found) {
+            let before = network.own_halt.take();
+            touched.networks.extend((before.is_some() != found.is_some()).then(|| name.clone()));
+            let lasts = |known: &KnownHalt| {
+                now.since(known.confirmed_at) < crate::work::PAUSE
+                    && network.chain.motion(now.since(known.since), now) != Motion::Moves
+            };
+            network.own_halt =
+                found.map(|(since, halt)| KnownHalt { since, halt, confirmed_at: now }).or(before.filter(lasts));
+        }
+    }
+
+    /// The nodes that know the validator set, and a height that they have.
+    pub fn voting_power_request(&self, key: &Key, now: Mono) -> Option<(KeyRequest<'_>, u64)> {
+        let entry = self
+            .policies
+            .get(key)
+            .filter(|entry| entry.policy.reads_commits() && entry.signatures.height() > 0)?;
+        let keys = entry.targets.values().filter_map(|target| entry.signatures.key_of(target).cloned());
+        Some((self.key_request(entry, keys.collect(), now)?, entry.signatures.height()))
+    }
+
+    pub fn file_voting_powers(&mut self, key: &Key, powers: Vec<(String, u128)>) {
+        if let Some(entry) = self.policies.get_mut(key) {
+            entry.voting_powers = powers.into_iter().collect();
+        }
+    }
+
+    pub fn resume_halt(&mut self, network: &str, height: u64, since: Mono) {
+        if let Some(network) = self.networks.get_mut(network) {
+            network.chain.resume_halt(height, since);
+        }
+    }
+
+    /// Whether the chain cannot go on while this target is as it is.
+    pub(super) fn halts_the_chain(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+        let is_sequencer = |node: &&TargetEntry| node.state.work.role == RoleWork::Sequencer;
+        if is_sequencer(&target) {
+            // With a second one, a restart could let both make blocks.
+            let mut all = self.nodes_of(&entry.policy.network).filter(is_sequencer);
+            return all.all(|other| other.pod.uid == target.pod.uid);
+        }
+        if entry.voting_powers.is_empty() || !is_absent(target, now) {
+            return false;
+        }
+        let absent = self.neighbours(entry).flat_map(|(_, other)| {
+            let absent = other.targets.values().filter(move |validator| is_absent(validator, now));
+            absent.filter_map(|validator| other.find_key(validator))
+        });
+        let power: u128 =
+            absent.collect::<BTreeSet<_>>().into_iter().filter_map(|key| entry.voting_powers.get(key)).sum();
+        entry.find_key(target).is_some() && 3 * power >= entry.voting_powers.values().sum()
+    }
+
+    /// Since when the chain has stood because of own pods, and which these are. That is known sooner than another halt.
+    fn find_own_halt(&self, network: &str, now: Mono) -> Option<(Mono, OwnHalt)> {
+        let known = self.networks.get(network)?;
+        let since = match known.chain.motion(slow_block(known.plan.block_time), now) {
+            Motion::Stands { since } => since,
+            Motion::Moves | Motion::Unknown => known.chain.stalled_since(now)?,
+        };
+        let entries = self
+            .policies
+            .values()
+            .filter(|entry| entry.policy.network == network && entry.policy.role == Role::Validator);
+        let targets = entries.flat_map(|entry| {
+            entry.targets.values().filter(move |target| self.halts_the_chain(entry, target, now))
+        });
+        // One that has failed during a halt is not its cause.
+        let was_there =
+            |target: &TargetEntry| target.first_seen < since && target.healthy_at.since(since) > RECOVERY;
+        let targets: Vec<_> = targets.filter(|target| !was_there(target)).collect();
+        let is_sequencer = targets.first()?.state.work.role == RoleWork::Sequencer;
+        let pods: BTreeSet<_> =
+            targets.iter().map(|target| format!("{}/{}", target.pod.namespace, target.pod.name)).collect();
+        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer }))
+    }
+}
+
+impl PolicyEntry {
+    fn find_key(&self, validator: &TargetEntry) -> Option<&str> {
+        self.signatures
+            .key_of(validator)
+            .map(String::as_str)
+            .or_else(|| self.expected_duties.key_of(&slot_of(&validator.pod)))
+    }
+}
+
+/// Whether a validator does not answer, lacks its key, or has only just started again.
+fn is_absent(validator: &TargetEntry, now: Mono) -> bool {
+    let mut findings = validator.state.health().critical();
+    validator.answers.first.is_none_or(|first| now.since(first) < crate::work::PAUSE)
+        || findings.any(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::DutiesLost)))
+}

@@ -1,0 +1,81 @@
+//! Gives each validator the signal `duties_lost`.
+
+use mainstay_resources::policy::ExpectedDuty;
+
+use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, attesting::may_get_duties, slot_of};
+use crate::{
+    policy::{Key, SourceKind},
+    signal::{
+        Mono, Poll, Reported, Signal, Unknown, Value,
+        metrics::{ATTESTATIONS, UNVERIFIED_KEYS},
+    },
+};
+
+impl Fleet {
+    pub(super) fn note_duties(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono) -> Option<()> {
+        let entry = self.policies.get(&key.policy)?;
+        let (target, rank) = (entry.targets.get(&key.uid)?, entry.policy.rank(source)?);
+        target.state.latest_values.rank_of(Signal::Signing).filter(|owner| *owner == rank)?;
+        let is_intended = self.may_have_no_duties(entry, target);
+        let PolicyEntry { policy, targets, expected_duties, .. } = self.policies.get_mut(&key.policy)?;
+        let (target, source) = (targets.get_mut(&key.uid)?, policy.source(source)?);
+        // A Solana validator changes its identity for maintenance, and is judged by the votes of the former one meanwhile.
+        let address =
+            poll.reported.address.as_deref().filter(|_| matches!(source.kind, SourceKind::CometBft { .. }));
+        let replica = slot_of(&target.pod);
+        let is_lost = match poll.whole(Signal::Signing) {
+            _ if is_intended => {
+                expected_duties.forget(&replica);
+                Some(false)
+            }
+            Some(0) if policy.counts_attestations() && awaits_duties(target, poll, now) => None,
+            signs => signs
+                .map(|signs| expected_duties.note(&replica, (signs > 0).then_some(address.unwrap_or_default()))),
+        };
+        let values =
+            vec![(Signal::DutiesLost, is_lost.map(|lost| Value::Whole(lost.into())).ok_or(Unknown::Unsupported))];
+        target.state.file(&Poll { values, reported: Reported::default(), ..*poll }, rank, source.stale_after());
+        Some(())
+    }
+
+    /// Whether its owner has said so, a failover group decides who signs, or another replica has its key.
+    fn may_have_no_duties(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
+        let (pod, replica) = (&target.pod, slot_of(&target.pod));
+        let lost_key = entry
+            .expected_duties
+            .key_of(&replica)
+            .filter(|key| !key.is_empty() && entry.signatures.address_of(target) != Some(key));
+        let has_moved = |key: &str| {
+            self.neighbours(entry).any(|(_, other)| {
+                other
+                    .targets
+                    .values()
+                    .any(|holder| holder.pod.uid != pod.uid && other.signatures.address_of(holder) == Some(key))
+            })
+        };
+        pod.details.expects_no_duties
+            || entry.policy.escalation.failover.is_some()
+            || self.group_members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
+            || lost_key.is_some_and(has_moved)
+    }
+
+    pub fn restore_expected_duties(&mut self, policy: &Key, stored: &[ExpectedDuty]) {
+        if let Some(entry) = self.policies.get_mut(policy) {
+            entry.expected_duties.restore(stored);
+        }
+    }
+
+    /// For the status of a policy.
+    pub fn list_expected_duties(&self, policy: &Key) -> Vec<ExpectedDuty> {
+        self.policies.get(policy).map(|entry| entry.expected_duties.list()).unwrap_or_default()
+    }
+}
+
+/// A validator client has no duties while it waits for doppelgangers, or lacks a beacon node.
+fn awaits_duties(target: &TargetEntry, poll: &Poll, now: Mono) -> bool {
+    let is_positive = |signal| Some(poll.value(signal)?.as_ref().ok()?.micros()? > 0);
+    target.need_fails
+        || is_positive(Signal::BeaconNodes) == Some(false)
+        || is_positive(UNVERIFIED_KEYS) == Some(true)
+        || (may_get_duties(target, now) && is_positive(ATTESTATIONS) != Some(true))
+}

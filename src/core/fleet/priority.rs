@@ -1,0 +1,61 @@
+//! A validator, a signer or a relayer that does no work loses money by the minute. It does not wait for the verification of a
+//! node's restart, which may take 45 minutes and disrupts nothing further.
+
+use std::sync::Arc;
+
+use mainstay_resources::{NodeRemediation, Phase, policy::Role};
+
+use super::{Fleet, PolicyEntry};
+use crate::{
+    health::HealthState,
+    plan::steps::acted_at,
+    policy::{Key, Policy},
+    remediation::LANDS_WITHIN,
+    signal::Now,
+    snapshot::{Pace, PolicySnapshot, TargetSnapshot},
+};
+
+impl Fleet {
+    /// Gives the targets the remediations whose lock they may take over. `journal`: that of all namespaces.
+    pub(super) fn note_priority(
+        &self,
+        entry: &PolicyEntry,
+        snapshot: &mut PolicySnapshot,
+        journal: &[Arc<NodeRemediation>],
+        now: Now,
+    ) {
+        if entry.policy.serves_clients() {
+            return;
+        }
+        for target in &mut snapshot.targets {
+            let facts = &target.facts;
+            let is_idle = facts.health.kind == HealthState::Unhealthy
+                && facts.pace != Some(Pace::Signs)
+                && entry.policy.role != Role::Oracle;
+            if is_idle || facts.only_reconnects {
+                let yielding = journal.iter().filter(|step| self.yields_to(step, &entry.policy, target, now));
+                target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
+            }
+        }
+    }
+
+    fn yields_to(&self, step: &NodeRemediation, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {
+        let has_landed = acted_at(step).is_some_and(|at| now.server.since(at) > LANDS_WITHIN.unsigned_abs());
+        if step.phase() != Phase::Verifying
+            || step.spec.action.restart.is_none()
+            || step.spec.network != policy.network
+            || !has_landed
+        {
+            return false;
+        }
+        let key = Key {
+            namespace: step.metadata.namespace.clone().unwrap_or_default(),
+            name: step.spec.policy.name.clone(),
+        };
+        let is_same_replica = key.namespace == policy.id.namespace && step.spec.target.slot == target.facts.slot;
+        // Without a dependency, it needs no node of that policy, or has one that works.
+        !is_same_replica
+            && target.facts.dependency.is_none()
+            && self.policies.get(&key).is_some_and(|other| other.policy.serves_clients())
+    }
+}

@@ -1,0 +1,287 @@
+//! When a person is paged, and that it is once. A replica keeps the page that first covered it until it works again.
+
+use std::collections::BTreeMap;
+
+use mainstay_resources::{policy::Role, reported::Cause};
+
+use super::{Extent, MINUTE, Observations, Outage, Outages, patience, replica::RECOVERY};
+use crate::{
+    cause::Diagnosis,
+    health::HealthState,
+    policy::Policy,
+    signal::Mono,
+    snapshot::{OutageFacts, PodFacts, PolicySnapshot, TargetFacts, TargetSnapshot},
+    work::PAUSE,
+};
+
+/// A step that is due at the same moment as an alert comes first.
+const STEP_FIRST: u64 = 1_000;
+
+/// A standby that has started works after this time.
+const TAKES_OVER_WITHIN: u64 = 3 * MINUTE;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Urgency {
+    /// It makes progress, and another pod does its work.
+    Message,
+    Page,
+}
+
+/// What is being done about a replica.
+#[derive(Clone, Copy, Debug)]
+pub enum Handling {
+    /// A step is under way.
+    Repairing,
+    /// A restart has been verified for longer than any outage may last.
+    Verifying,
+    /// It is the standby to which a step has just moved the work.
+    TakingOver,
+    /// A remediation has an active alert about it, or is about to send one.
+    Alerted,
+    Blocked(Obstacle),
+    Nothing,
+}
+
+/// What blocks a step.
+#[derive(Clone, Copy, Debug)]
+pub struct Obstacle {
+    /// `None` if it may end at any moment.
+    pub lasts_until: Option<Mono>,
+    /// The time without work (milliseconds) after which the policy wants a page about it.
+    pub pages_after: Option<u64>,
+}
+
+/// A page about several replicas.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SharedPage {
+    pub since: Mono,
+    pub incident: String,
+    /// Each change of the cause is sent, so it changes only for one that explains more.
+    pub diagnosis: Diagnosis,
+}
+
+impl Outage {
+    /// What replicas have in common that share a page. An overload reaches one pod after the other.
+    pub fn group(&self) -> (&str, &'static str) {
+        let cause = self.diagnosis.cause;
+        (if cause == Cause::Overloaded { "" } else { &self.incident }, cause.name())
+    }
+
+    /// Pods recover one by one after an outage that they shared.
+    fn is_covered(&self, now: Mono) -> bool {
+        self.covered_at.is_some_and(|at| now.since(at) < if self.current.lasting { 1 } else { RECOVERY })
+    }
+
+    fn may_share_page(&self, now: Mono) -> bool {
+        self.fails()
+            && !self.is_paged()
+            && !self.is_covered(now)
+            && !self.progresses
+            && (self.in_state(now) >= PAUSE || self.diagnosis.depth() > 1)
+    }
+
+    /// Whether waiting for the deadline is useless; `None` while a step is responsible.
+    fn is_hopeless(
+        &self,
+        handling: Handling,
+        target: Option<&TargetSnapshot>,
+        deadline: Mono,
+        now: Mono,
+    ) -> Option<bool> {
+        let by_handling = match handling {
+            Handling::Repairing | Handling::Alerted => return None,
+            Handling::Verifying if self.progresses => return None,
+            Handling::Verifying => false,
+            // The work has stood since its primary failed, and no step is left.
+            Handling::TakingOver => {
+                let crashes = target
+                    .is_some_and(|target| matches!(&target.live.pod, PodFacts::Present(pod) if pod.crash_loop));
+                self.current.cause != Cause::Starting
+                    && self.in_state(now)
+                        >= if crashes || self.current.lasting { MINUTE } else { TAKES_OVER_WITHIN }
+            }
+            Handling::Blocked(obstacle) => {
+                let is_late = obstacle.pages_after.is_some_and(|within| now.since(self.since) >= within);
+                target.is_some_and(|target| target.facts.health.kind == HealthState::Unhealthy)
+                    && (obstacle.lasts_until > Some(deadline) || is_late)
+            }
+            Handling::Nothing => self.current.lasting && self.in_state(now) >= MINUTE,
+        };
+        Some(by_handling || self.repetition.is_some() || self.crashes_in_vain)
+    }
+}
+
+impl Outages {
+    /// By the end of their keys.
+    pub const fn shared_pages(&self) -> &BTreeMap<String, SharedPage> {
+        &self.shared_pages
+    }
+
+    /// Whether the alert of the network says all that is known of a target.
+    pub(super) fn chain_covers(&self, diagnosis: &Diagnosis) -> bool {
+        covers(self.chain_alert, diagnosis)
+    }
+
+    /// For [`super::OtherIncident::will_be_paged`].
+    pub fn will_page(&self, outage: &Outage) -> bool {
+        self.pages && !outage.progresses && outage.current.cause != Cause::Partner
+    }
+
+    /// Another policy may page between [`Self::observe`] and [`Self::review`], so a caller may repeat this.
+    pub fn note_cover(&mut self, seen: &Observations, now: Mono) {
+        for outage in self.all_mut() {
+            if covers(seen.chain_alert, &outage.current)
+                || seen.of_other_policies.get(&outage.pod).is_some_and(|other| {
+                    other.is_paged || (other.will_be_paged && outage.current.cause == Cause::Partner)
+                })
+            {
+                outage.covered_at = Some(now);
+            }
+        }
+    }
+
+    /// Lets replicas join the page about their policy or their incident, and ends the pages that none has any more.
+    pub(super) fn follow_shared_pages(&mut self, policy: &Policy, now: Mono) {
+        let shared = self.shared.clone();
+        let name = |outage: &Outage| (outage.group().0.to_owned(), outage.group().1);
+        let of_groups: BTreeMap<_, _> =
+            self.all().filter_map(|(_, outage)| Some((name(outage), outage.shared_page.clone()?))).collect();
+        for outage in self.all_mut() {
+            let of_policy = shared.as_ref().filter(|shared| {
+                shared.extent != Extent::Many
+                    || shared.cause == outage.current.cause
+                    || shared.cause == outage.diagnosis.cause
+            });
+            if shared.is_none() && !policy.pages() {
+                outage.shared_page = None;
+            } else if let Some(shared) =
+                of_policy.filter(|_| outage.fails() && !outage.is_paged() && outage.covered_at != Some(now))
+            {
+                outage.shared_page = Some(shared.page.clone());
+            } else if outage.may_share_page(now) {
+                outage.shared_page = of_groups.get(&name(outage)).cloned();
+            }
+        }
+        let mut pages = BTreeMap::new();
+        for (key, outage) in self.all().filter_map(|(_, outage)| Some((outage.shared_page.as_ref()?, outage))) {
+            let of_policy = shared.as_ref().filter(|shared| shared.page == *key);
+            let new = || SharedPage {
+                since: of_policy.map_or(outage.since, |shared| shared.since),
+                incident: outage.incident.clone(),
+                diagnosis: outage.diagnosis.clone(),
+            };
+            let known = self.shared_pages.get(key);
+            let page = pages.entry(key.clone()).or_insert_with(|| known.cloned().unwrap_or_else(new));
+            let is_most_frequent =
+                known.is_none() && of_policy.is_some_and(|shared| shared.cause == outage.diagnosis.cause);
+            if outage.diagnosis.depth() > page.diagnosis.depth() || is_most_frequent {
+                page.diagnosis = outage.diagnosis.clone();
+            }
+        }
+        if let Some(shared) = shared.filter(|shared| shared.extent == Extent::NoPods) {
+            let incident = self
+                .shared_pages
+                .get(&shared.page)
+                .or(pages.get(&shared.page))
+                .map(|page| page.incident.clone())
+                .unwrap_or_default();
+            pages.insert(
+                shared.page,
+                SharedPage { since: shared.since, incident, diagnosis: Diagnosis::new(shared.cause, shared.text) },
+            );
+        }
+        self.shared_pages = pages;
+    }
+
+    /// Whether another replica would be paged for the same reason.
+    fn has_companion(&self, outage: &Outage, now: Mono) -> bool {
+        self.all().any(|(_, other)| {
+            other.may_share_page(now) && other.group() == outage.group() && !std::ptr::eq(other, outage)
+        })
+    }
+
+    pub(super) fn describe_for_steps(&self, policy: &Policy, target: &TargetFacts, now: Mono) -> OutageFacts {
+        let Some(outage) = self.of(&target.slot) else { return OutageFacts::default() };
+        let shares_page =
+            outage.shared_page.is_some() || (outage.covered_at == Some(now) && !outage.has_step_page);
+        // The step `page` is about one pod.
+        let will_share =
+            || policy.pages() && target.health.kind == HealthState::Unhealthy && self.has_companion(outage, now);
+        OutageFacts {
+            alerted: shares_page || outage.is_paged() || will_share(),
+            incident: outage.incident.clone(),
+            shares_page,
+            relapses: outage.flaps() || outage.repetition.is_some(),
+            ..OutageFacts::default()
+        }
+    }
+
+    /// Decides what is sent about each outage, given what is being done. `pages`: whether the policy alerts about single
+    /// targets. Returns when the next alert is due if nothing changes.
+    pub fn review(
+        &mut self,
+        snapshot: &PolicySnapshot,
+        pages: bool,
+        handling: impl Fn(&str) -> Handling,
+        now: Mono,
+    ) -> Option<Mono> {
+        let policy = &snapshot.policy;
+        self.pages = pages;
+        let patience = patience(policy.role) + STEP_FIRST;
+        // Validators have keys of their own, unless they are members of a failover group.
+        let is_replaceable = policy.role != Role::Validator || policy.escalation.failover.is_some();
+        let another_serves = is_replaceable
+            && self.idle_since.is_none_or(|since| self.replicas.len() > 1 && now.since(since) < MINUTE);
+        let doubtful = snapshot.targets.iter().filter(|target| target.facts.outage.diagnosis.is_some());
+        let targets: BTreeMap<_, _> = doubtful.map(|target| (target.facts.slot.as_str(), target)).collect();
+        let (mut next, mut due) = (self.next_shared(policy, now), Vec::new());
+        for (replica, outage) in &mut self.replicas {
+            let Some(outage) = outage else { continue };
+            let (target, handling) = (targets.get(replica.as_str()).copied(), handling(replica));
+            outage.was_repaired |=
+                outage.absent_since.is_some() && matches!(handling, Handling::Repairing | Handling::Verifying);
+            outage.has_step_page = matches!(handling, Handling::Alerted);
+            // A policy with a higher priority watches the pod, or the conflict has its own alert.
+            if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
+                outage.urgency = None;
+            } else if outage.fails() && !outage.is_paged() {
+                let deadline = outage.since.plus(patience);
+                // No event says that a verification has lasted too long for a validator.
+                let again = (policy.role == Role::Validator && matches!(handling, Handling::Repairing))
+                    .then(|| now.plus(PAUSE / 3));
+                next = next.into_iter().chain(Some(deadline).filter(|at| *at > now).or(again)).min();
+                let Some(is_hopeless) =
+                    outage.is_hopeless(handling, target, deadline, now).filter(|_| !outage.is_covered(now))
+                else {
+                    continue;
+                };
+                let is_overdue = outage.is_overdue(patience, now);
+                if outage.progresses && another_serves {
+                    outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
+                } else if is_overdue || is_hopeless {
+                    due.push(replica.clone());
+                }
+            }
+        }
+        for replica in due {
+            self.page(policy, &replica, now);
+        }
+        next
+    }
+
+    fn page(&mut self, policy: &Policy, replica: &str, now: Mono) {
+        let is_shared = policy.pages()
+            && self.of(replica).is_some_and(|outage| !outage.is_paged() && self.has_companion(outage, now));
+        let Some(Some(outage)) = self.replicas.get_mut(replica) else { return };
+        if is_shared {
+            outage.shared_page = Some(format!("{}-{}", outage.incident, outage.diagnosis.cause.name()));
+            self.follow_shared_pages(policy, now);
+        } else if !outage.is_paged() {
+            outage.urgency = Some(Urgency::Page);
+        }
+    }
+}
+
+fn covers(chain_alert: Option<Cause>, diagnosis: &Diagnosis) -> bool {
+    chain_alert.is_some_and(|cause| cause == diagnosis.cause || !diagnosis.lasting)
+}

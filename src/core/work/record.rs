@@ -1,0 +1,265 @@
+//! The work that one replica has lost. A rule asks whether every reading was bad; this adds up how much was.
+//!
+//! It decides when a pod that fails only part of the time leaves its Services, returns, is restarted and is paged about.
+//! All times are milliseconds.
+
+use std::collections::VecDeque;
+
+use crate::signal::Mono;
+
+const MINUTE: u64 = 60_000;
+/// For how long losses and crashes are remembered.
+const KEPT: u64 = 60 * MINUTE;
+/// A pod is unreliable if it has lost this percentage of one of these times, in more than one failure.
+const UNRELIABLE_FROM: [(u64, u64); 2] = [(25, RECOVERY), (15, 10 * MINUTE)];
+/// An unreliable pod has recovered after this long without a loss. One that fails a third of its requests often has a good
+/// minute by chance.
+pub const RECOVERY: u64 = 2 * MINUTE;
+/// A shorter failure is a pause.
+pub const PAUSE: u64 = MINUTE / 2;
+/// So many failures or crashes are no coincidence.
+pub const REPEATED: usize = 3;
+
+/// How work was lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Loss {
+    Answers,
+    Blocks,
+    Lag,
+    Signatures,
+    /// Another rule shows it, and decides about steps.
+    Other,
+    /// It starts, syncs or is not observed.
+    Unjudged,
+}
+
+/// A time without work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Downtime {
+    pub loss: Loss,
+    /// Whether the fault is known to be the pod's. Otherwise it leads to a page, and to no step.
+    pub is_proven: bool,
+    pub from: Mono,
+    /// A failed poll stands for its whole interval, so that the repeated polls within it add nothing.
+    pub to: Mono,
+    pub observed_at: Mono,
+}
+
+/// The losses since the pod last recovered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Episode {
+    pub since: Mono,
+    /// The newest downtime of the kind that has lately cost most.
+    pub worst: Downtime,
+    /// Since when nothing has been lost.
+    pub paused_at: Option<Mono>,
+    /// When the last such pause ended.
+    pub resumed_at: Option<Mono>,
+    pub unreliable_until: Option<Mono>,
+    /// Whether it has cost enough for a restart.
+    pub fires: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct WorkRecord {
+    /// Oldest first, each with whether the pod had worked before it.
+    downtimes: VecDeque<(Downtime, bool)>,
+    works: bool,
+    episode: Option<Episode>,
+    /// The last few, oldest first.
+    crashes: Vec<Mono>,
+    /// Whether it has replaced an unreliable pod, and has not worked yet.
+    is_untried: bool,
+}
+
+impl Downtime {
+    /// A loss that is seen now.
+    pub const fn at(loss: Loss, now: Mono) -> Self {
+        Self { loss, is_proven: true, from: now, to: now, observed_at: now }
+    }
+
+    const fn adds_up(&self) -> bool {
+        !matches!(self.loss, Loss::Other | Loss::Unjudged)
+    }
+
+    fn is_like(&self, other: &Self) -> bool {
+        (self.loss, self.is_proven) == (other.loss, other.is_proven)
+    }
+}
+
+impl WorkRecord {
+    /// Notes what the pod does now; `None`: its work.
+    pub fn note(&mut self, downtime: Option<Downtime>, now: Mono) {
+        let has_worked = std::mem::replace(&mut self.works, downtime.is_none());
+        if let Some(episode) = self.episode.as_mut().filter(|_| self.is_untried) {
+            (episode.since, episode.unreliable_until) = (now, Some(now.plus(RECOVERY)));
+        }
+        self.is_untried &= downtime.is_some_and(|downtime| !downtime.adds_up());
+        if let Some(downtime) = downtime {
+            self.add(downtime, has_worked, now);
+        }
+        if let Some(downtime) = downtime.filter(Downtime::adds_up) {
+            self.episode = Some(self.extend_episode(downtime, now));
+        } else if let Some(episode) = &mut self.episode {
+            episode.paused_at.get_or_insert(now);
+        }
+    }
+
+    fn add(&mut self, downtime: Downtime, has_worked: bool, now: Mono) {
+        match self.downtimes.back_mut() {
+            Some((last, _)) if !has_worked && last.is_like(&downtime) => last.to = last.to.max(downtime.to),
+            last => {
+                // What was not understood at first is a part of the loss that it has turned out to be.
+                let end = last.map_or(Mono(0), |(last, _)| {
+                    if !last.adds_up() && downtime.adds_up() {
+                        last.to = last.to.min(downtime.from.max(last.from));
+                    }
+                    last.to
+                });
+                let (from, to) = (downtime.from.max(end), downtime.to.max(end));
+                self.downtimes.push_back((Downtime { from, to, ..downtime }, has_worked));
+                let outdated = self.downtimes.partition_point(|(past, _)| now.since(past.to) > KEPT);
+                self.downtimes.drain(..outdated.saturating_sub(1));
+            }
+        }
+    }
+
+    fn extend_episode(&self, downtime: Downtime, now: Mono) -> Episode {
+        let (since, worst) = (downtime.from, downtime);
+        let first =
+            Episode { since, worst, paused_at: None, resumed_at: None, unreliable_until: None, fires: false };
+        let mut episode = self.episode.unwrap_or(first);
+        episode.resumed_at = episode.paused_at.take().map(|_| now).or(episode.resumed_at);
+        // A new process does not answer for the losses of the one that has crashed.
+        let ago =
+            |span: u64| Mono(now.0.saturating_sub(span)).max(self.crashes.last().copied().unwrap_or_default());
+        let cost = |kind: &Downtime| sum(&self.list_failures(ago(RECOVERY), |other| other.is_like(kind)));
+        if downtime.is_like(&episode.worst) || cost(&downtime) >= cost(&episode.worst) {
+            episode.worst = downtime;
+        }
+        // It ends at a lower share than it begins, so that health does not flap.
+        let divisor = if episode.unreliable_until.is_some() { 200 } else { 100 };
+        let lately = sum(&self.list_failures(ago(RECOVERY), Downtime::adds_up));
+        for (percent, span) in UNRELIABLE_FROM {
+            // One failed poll does not bring back a fault that has ended.
+            let is_current = lately >= RECOVERY * percent / divisor;
+            let (failures, least) = (self.list_failures(ago(span), Downtime::adds_up), span * percent / divisor);
+            if is_current && sum(&failures) >= least && sum_beside_longest(&failures) >= least / 2 {
+                let first = failures.iter().find(|(from, lost)| *lost >= PAUSE / 2 || *from >= ago(RECOVERY));
+                if episode.unreliable_until.replace(now.plus(RECOVERY)).is_none() {
+                    episode.since = first.map_or(episode.since, |(from, _)| episode.since.min(*from));
+                    episode.resumed_at.get_or_insert(downtime.from);
+                }
+            }
+        }
+        episode
+    }
+
+    /// The start and the lost time of each failure from `since` on, oldest first. Only work ends a failure.
+    fn list_failures(&self, since: Mono, counts: impl Fn(&Downtime) -> bool) -> Vec<(Mono, u64)> {
+        let (mut failures, mut is_new) = (Vec::<(Mono, u64)>::new(), true);
+        for (downtime, has_worked) in
+            self.downtimes.range(self.downtimes.partition_point(|(past, _)| past.to < since)..)
+        {
+            is_new |= has_worked;
+            if counts(downtime) {
+                let from = downtime.from.max(since);
+                match failures.last_mut().filter(|_| !is_new) {
+                    Some((_, lost)) => *lost += downtime.to.since(from),
+                    None => failures.push((from, downtime.to.since(from))),
+                }
+                is_new = false;
+            }
+        }
+        failures
+    }
+
+    /// Lets the episode fire or end. `allowed`: for how long a rule allows its loss without interruption; `clears_after`: the
+    /// work that ends it, unless the pod is unreliable.
+    pub fn settle(&mut self, allowed: Option<u64>, clears_after: u64, now: Mono) {
+        let Some(mut episode) = self.episode else { return };
+        if let (Some(allowed), None, false) = (allowed, episode.paused_at, episode.fires) {
+            let since = episode.since.max(Mono(now.0.saturating_sub(allowed.saturating_mul(4))));
+            let failures = self.list_failures(since, |downtime| downtime.adds_up() && downtime.is_proven);
+            let lost = sum(&failures).saturating_sub(self.lost_until().since(now));
+            // A validator may have two compactions, and loses more by a restart.
+            let is_repeated = failures.len() >= REPEATED && sum_beside_longest(&failures) >= allowed / 2;
+            episode.fires = lost >= allowed && (episode.worst.loss != Loss::Signatures || is_repeated);
+        }
+        let has_cleared = episode.paused_at.is_some_and(|at| now.since(at) >= clears_after);
+        self.episode = (!has_cleared || episode.unreliable_until > Some(now)).then_some(episode);
+    }
+
+    /// The record with which the next pod of its replica begins, if this one was unreliable: a few good answers prove nothing.
+    pub fn pass_on(&self, now: Mono) -> Option<Self> {
+        let episode = self.episode.filter(|_| self.is_unreliable())?;
+        let recent = self.downtimes.iter().filter(|(past, _)| now.since(past.from) <= 2 * RECOVERY);
+        let worst = Downtime { is_proven: false, ..episode.worst };
+        let episode = Episode { worst, paused_at: Some(now), fires: false, ..episode };
+        Some(Self {
+            downtimes: recent.copied().collect(),
+            episode: Some(episode),
+            is_untried: true,
+            ..Self::default()
+        })
+    }
+
+    pub fn note_crashes(&mut self, count: u64, now: Mono) {
+        for _ in (0..count).take(REPEATED) {
+            self.crashes.push(now);
+            self.episode = None;
+        }
+        self.crashes.drain(..self.crashes.len().saturating_sub(REPEATED));
+    }
+
+    pub const fn episode(&self) -> Option<&Episode> {
+        self.episode.as_ref()
+    }
+
+    pub fn is_unreliable(&self) -> bool {
+        self.episode.is_some_and(|episode| episode.unreliable_until.is_some())
+    }
+
+    /// Whether it loses work now. An unreliable pod does so until it has worked for more than a pause.
+    pub fn is_losing(&self, now: Mono) -> bool {
+        !self.works
+            || (self.is_unreliable()
+                && self.episode.is_some_and(|episode| {
+                    now.since(episode.worst.to) < PAUSE && episode.worst.to > episode.since
+                }))
+    }
+
+    pub fn lost_until(&self) -> Mono {
+        self.downtimes.back().map_or(Mono(0), |(last, _)| last.to)
+    }
+
+    /// The time without work since then. That before the pod's first work is a part of it, so a restart does not reset it.
+    pub fn lost_since(&self, since: Mono, now: Mono) -> u64 {
+        let gaps =
+            self.downtimes.iter().zip(self.downtimes.iter().skip(1)).filter(|(_, (_, has_worked))| *has_worked);
+        let worked: u64 = gaps.map(|((before, _), (after, _))| after.from.since(before.to.max(since))).sum();
+        now.min(if self.works { self.lost_until() } else { now }).since(since).saturating_sub(worked)
+    }
+
+    /// What the failures of the last hour have cost, if there were several. Pauses, starts and syncs do not count.
+    pub fn lost_in_repeated_failures(&self, now: Mono) -> u64 {
+        let mut failures =
+            self.list_failures(Mono(now.0.saturating_sub(KEPT)), |downtime| downtime.loss != Loss::Unjudged);
+        failures.retain(|(_, lost)| *lost >= PAUSE);
+        if failures.len() >= REPEATED { sum(&failures) } else { 0 }
+    }
+
+    /// The first and the last of several crashes within an hour.
+    pub fn find_repeated_crashes(&self, now: Mono) -> Option<(Mono, Mono)> {
+        let (first, last) = (*self.crashes.first()?, *self.crashes.get(REPEATED - 1)?);
+        (now.since(first) <= KEPT).then_some((first, last))
+    }
+}
+
+fn sum(failures: &[(Mono, u64)]) -> u64 {
+    failures.iter().map(|(_, lost)| lost).sum()
+}
+
+fn sum_beside_longest(failures: &[(Mono, u64)]) -> u64 {
+    sum(failures) - failures.iter().map(|(_, lost)| *lost).max().unwrap_or(0)
+}

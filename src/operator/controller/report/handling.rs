@@ -1,0 +1,135 @@
+//! What is being done about each replica that does not work.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use mainstay_core::{
+    health::HealthState,
+    incident::{self, Handling, LONGEST_PATIENCE},
+    plan::{
+        Decision, Guard, Step,
+        steps::{acted_at, standby},
+    },
+    signal::{Now, Server},
+    snapshot::{Pace, PolicySnapshot, SyncFacts},
+};
+use mainstay_resources::{NodeRemediation, Phase, reported::Cause};
+
+use super::{Decided, alerts};
+use crate::controller::context::Context;
+
+/// A remediation that has not begun to act after this long is no repair (milliseconds).
+const BEGINS_WITHIN: u64 = 60_000;
+
+/// From the end of a verification to the decision about the next step (milliseconds).
+const NEXT_STEP_WITHIN: u64 = 15_000;
+
+/// A state sync that has no block after this time (milliseconds) may have found no snapshot.
+const STATE_WITHIN: u64 = 3_600_000;
+
+/// What is being done about each replica for which anything is.
+pub(super) fn list_handling<'a>(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    decided: &'a [Decided<'_>],
+    journal: &'a [Arc<NodeRemediation>],
+    is_down: impl Fn(&str) -> bool,
+    now: Now,
+) -> BTreeMap<&'a str, Handling> {
+    let mut handling = BTreeMap::new();
+    for Decided { target, decision, .. } in decided {
+        match decision {
+            Decision::Proposed(proposal) if proposal.step == Step::Pull => None,
+            Decision::Proposed(proposal) if proposal.step == Step::Page => {
+                handling.insert(target.facts.slot.as_str(), Handling::Alerted)
+            }
+            Decision::Proposed(_) => handling.insert(target.facts.slot.as_str(), Handling::Repairing),
+            _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => {
+                handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
+            }
+            Decision::Nothing => None,
+            Decision::Refused(refusal) => handling.insert(
+                target.facts.slot.as_str(),
+                Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
+            ),
+        };
+    }
+    for entry in journal.iter().filter(|entry| is_down(&entry.spec.target.slot)) {
+        let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
+        let is_stuck = entry.phase() == Phase::Pending && now.server.since(Server(created)) > BEGINS_WITHIN;
+        let step = Step::of(&entry.spec.action);
+        if step.resizes() {
+            if is_repaired_by_resize(snapshot, entry, now) {
+                handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
+            }
+        } else if alerts::has_active_alert(ctx, snapshot, entry, now)
+            || (step == Step::Page && !entry.phase().is_final() && !is_stuck)
+        {
+            handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
+        } else if !entry.phase().is_final()
+            && !is_stuck
+            && !matches!(handling.get(entry.spec.target.slot.as_str()), Some(Handling::Alerted))
+        {
+            // A shorter verification ends by itself now, and the next step may follow.
+            let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
+            let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
+            let restarted_at = entry
+                .status
+                .as_ref()
+                .and_then(|status| status.acted_at)
+                .filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
+            // A validator that has caught up and still misses blocks will not recover by more waiting.
+            let is_idle = snapshot.targets.iter().any(|target| {
+                target.facts.slot == entry.spec.target.slot
+                    && target.pod.has_started_since(entry)
+                    && (target.facts.pace == Some(Pace::InStepWithoutSigning) || target.owes_attestation)
+            });
+            let patience = if is_idle { incident::patience(snapshot.policy.role) } else { patience };
+            let patience =
+                if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
+            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
+            handling.insert(
+                entry.spec.target.slot.as_str(),
+                if is_late { Handling::Verifying } else { Handling::Repairing },
+            );
+        } else if has_just_failed(entry, now)
+            && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
+            && matches!(next, Handling::Blocked(_))
+            && (step == Step::Resync || awaits_lock(decided, &entry.spec.target.slot))
+        {
+            *next = Handling::Repairing;
+        }
+    }
+    handling
+}
+
+/// Whether its node has no block yet and shows no progress, as in a state sync, while another pod does the work.
+fn fetches_state(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> bool {
+    let targets = || snapshot.targets.iter().map(|target| &target.facts);
+    targets().any(|of| of.health.kind == HealthState::Healthy)
+        && targets().any(|of| of.slot == entry.spec.target.slot && of.syncing && of.sync == SyncFacts::Nothing)
+}
+
+/// A resize that has not helped within the longest patience hides no outage, nor does one that is about something else.
+fn is_repaired_by_resize(snapshot: &PolicySnapshot, entry: &NodeRemediation, now: Now) -> bool {
+    let mut targets = snapshot.targets.iter().filter(|target| target.facts.slot == entry.spec.target.slot);
+    let is_short = |cause| matches!(cause, Cause::DiskFull | Cause::OutOfMemory | Cause::Starting);
+    let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
+    !entry.phase().is_final()
+        && entry.spec.action.pull.is_none()
+        && now.server.since(acted_at(entry).unwrap_or(Server(created))) < LONGEST_PATIENCE
+        && targets.any(|of| of.facts.outage.diagnosis.as_ref().is_some_and(|found| is_short(found.cause)))
+}
+
+/// Its concurrency lock is released only after its end is written.
+fn has_just_failed(entry: &NodeRemediation, now: Now) -> bool {
+    let ended = entry.status.as_ref().and_then(|status| status.timeline.last());
+    entry.phase() == Phase::Failed
+        && ended.is_some_and(|last| now.server.since(Server(last.at.0.as_millisecond())) < NEXT_STEP_WITHIN)
+}
+
+fn awaits_lock(decided: &[Decided<'_>], replica: &str) -> bool {
+    decided.iter().any(|Decided { target, decision, .. }| {
+        target.facts.slot == replica
+            && matches!(decision, Decision::Refused(refusal) if refusal.guard == Guard::MaxConcurrent)
+    })
+}
