@@ -32,6 +32,8 @@ const LEAST_SPENDING: u64 = 600_000;
 const NOTED_EVERY: u64 = 300_000;
 /// A reference whose latest block is older (seconds) may have stalled, and would hide that a feed is late.
 const RECENT_BLOCK: u64 = 30;
+/// A feed that was in time counts as that for this long (milliseconds) while the references refuse requests.
+const FRESH_FEED_LASTS: u64 = 180_000;
 
 #[derive(Clone, Debug)]
 pub enum OnChainQuery {
@@ -61,6 +63,8 @@ pub struct OnChain {
     matter: OnChainQuery,
     /// Recorded balances in millionths.
     balances: VecDeque<(Mono, i64)>,
+    /// The last values of a feed and their time, if it was not overdue.
+    fresh_feed: Option<(Mono, Vec<(Signal, Value)>)>,
 }
 
 struct Answer {
@@ -95,7 +99,7 @@ impl OnChain {
     ) -> Self {
         let endpoint = |url: &String| Endpoint::new(client.clone(), Ok(url.clone()), timeout);
         let references = references.iter().map(|of| (endpoint(&of.url), of.rest.as_ref().map(endpoint))).collect();
-        Self { family, references, chain, matter, balances: VecDeque::new() }
+        Self { family, references, chain, matter, balances: VecDeque::new(), fresh_feed: None }
     }
 
     /// The answer of the first reference that has a recent one, or else the newest.
@@ -166,6 +170,29 @@ impl OnChain {
         }
     }
 
+    /// An overdue feed may have been updated since, so its values are never repeated.
+    fn keep_fresh_feed(
+        &mut self,
+        answer: Result<Vec<(Signal, Value)>, Unknown>,
+        now: Mono,
+    ) -> Result<Vec<(Signal, Value)>, Unknown> {
+        match answer {
+            Ok(values) => {
+                let is_fresh = values
+                    .iter()
+                    .any(|(signal, value)| *signal == Signal::FeedOverdue && value.micros() <= Some(1_000_000));
+                self.fresh_feed = is_fresh.then(|| (now, values.clone()));
+                Ok(values)
+            }
+            Err(why) => self
+                .fresh_feed
+                .clone()
+                .filter(|(at, _)| now.since(*at) < FRESH_FEED_LASTS)
+                .map(|(_, values)| values)
+                .ok_or(why),
+        }
+    }
+
     /// How long the balance lasts at the recent rate of spending. A top-up starts the measurement again.
     fn runway(&mut self, balance: i64, now: Mono) -> Result<Value, Unknown> {
         if self.balances.back().is_some_and(|(_, before)| balance > *before) {
@@ -202,8 +229,9 @@ impl Source for OnChain {
             OnChainQuery::Wallet { .. } => WALLET,
         };
         let mut report = Report::begin(signals, clock);
-        match self.ask(clock.wall()).await {
-            Ok(Answer { values, .. }) => {
+        let answer = self.ask(clock.wall()).await.map(|answer| answer.values);
+        match self.keep_fresh_feed(answer, clock.mono()) {
+            Ok(values) => {
                 for (signal, value) in values {
                     if let (Signal::WalletBalance, Value::Micros(balance)) = (signal, &value) {
                         report.put(Signal::WalletRunway, self.runway(*balance, clock.mono()));
@@ -250,6 +278,16 @@ mod tests {
     use mainstay_net::address::Reach;
 
     const MINUTE: u64 = 60_000;
+
+    #[test]
+    fn only_a_feed_that_was_in_time_outlasts_refused_requests() {
+        for (used, minutes, is_kept) in [(900_000, 2, true), (900_000, 3, false), (1_100_000, 1, false)] {
+            let mut source = wallet();
+            source.keep_fresh_feed(Ok(vec![(Signal::FeedOverdue, Value::Micros(used))]), Mono(0)).unwrap();
+            let refused = Err(Unknown::Invalid("HTTP 429".into()));
+            assert_eq!(source.keep_fresh_feed(refused, Mono(minutes * MINUTE)).is_ok(), is_kept);
+        }
+    }
 
     fn wallet() -> OnChain {
         let client = Client::new(Reach::Anywhere, &[]).expect("a client");

@@ -240,11 +240,14 @@ impl Chain {
         }
         let quorum = ballot.count(None);
         let claimed = self.peer_claim.and_then(|claim| claim.ahead_of(quorum.map(|quorum| quorum.height), now));
-        // Anyone can be a peer, so a reference has to be gone, and not only to refuse some requests.
-        let has_reference = self
-            .references
-            .values()
-            .any(|(_, vote)| vote.witness().is_some_and(|(at, _)| now.since(at) < 2 * DOUBT_AFTER));
+        // Anyone can be a peer, so a reference has to be gone or behind, and not only to refuse some requests.
+        let are_behind =
+            self.references.values().any(|(_, vote)| vote.counted.is_some()) && !self.has_current_reference();
+        let has_reference = !are_behind
+            && self
+                .references
+                .values()
+                .any(|(_, vote)| vote.witness().is_some_and(|(at, _)| now.since(at) < 2 * DOUBT_AFTER));
         self.peers_head =
             claimed.filter(|_| !has_reference && !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER)));
         if self.peers_head.is_none() && self.has_stood_for(self.slow_block(), now) {
@@ -263,7 +266,11 @@ impl Chain {
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.follow_halt(now);
-        self.stands_unconfirmed = self.has_stood_for(self.stalled_after, now) && !self.has_current_reference();
+        self.stands_unconfirmed = (self.has_stood_for(self.stalled_after, now) && !self.has_current_reference())
+            || (are_behind
+                && self
+                    .own_votes()
+                    .all(|(_, vote)| vote.counted.is_none() || vote.has_stood_for(self.stalled_after)));
         self.follow_upgrades(now);
         self.split = self.blocks.split(|who| match who {
             Who::Reference(name) => name.clone(),

@@ -29,8 +29,11 @@ impl Fleet {
                 Some(false)
             }
             Some(0) if policy.counts_attestations() && awaits_duties(target, poll, now) => None,
-            signs => signs
-                .map(|signs| expected_duties.note(&replica, (signs > 0).then_some(address.unwrap_or_default()))),
+            Some(signs) => {
+                Some(expected_duties.note(&replica, (signs > 0).then_some(address.unwrap_or_default())))
+            }
+            // No hang and no sync brings a key back.
+            None => expected_duties.are_lost(&replica).then_some(true),
         };
         let values =
             vec![(Signal::DutiesLost, is_lost.map(|lost| Value::Whole(lost.into())).ok_or(Unknown::Unsupported))];

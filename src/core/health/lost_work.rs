@@ -145,7 +145,10 @@ impl LostWork {
             return once.into();
         }
         let since = episode.since.max(Mono(now.0.saturating_sub(5 * RECOVERY)));
-        let percent = 100 * self.record.lost_since(since, now) / now.since(since).max(1);
+        if now.since(since) < RECOVERY / 2 {
+            return repeatedly.into();
+        }
+        let percent = 100 * self.record.lost_since(since, now) / now.since(since);
         format!("{repeatedly}: {percent}% of the last {} were lost", span(now.since(since)))
     }
 }

@@ -233,14 +233,6 @@ impl Outages {
                 outage.note_failure(&case, diagnosis);
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
-                // A new pod that is stuck is healthy until its second poll.
-                if self.shared.is_none()
-                    && !outage.flaps()
-                    && outage.repetition.is_none()
-                    && !target.facts.never_healthy
-                {
-                    outage.shared_page = None;
-                }
                 entry.take_if(|outage| outage.is_over(now.mono));
             }
         }

@@ -208,7 +208,7 @@ impl Outage {
         if is_in_a_loop
             && !pod.terminating
             && !explains_exit(&self.diagnosis)
-            && (!self.is_paged() || self.diagnosis.depth() < 2)
+            && (!self.is_paged() || (self.diagnosis.depth() < 2 && self.diagnosis.cause != Cause::Stalled))
         {
             self.diagnosis = diagnosis.clone();
         }

@@ -39,6 +39,10 @@ impl ExpectedDuties {
         false
     }
 
+    pub fn are_lost(&self, replica: &str) -> bool {
+        self.replicas.get(replica).is_some_and(|expected| expected.is_met == Some(false))
+    }
+
     pub fn forget(&mut self, replica: &str) {
         self.replicas.remove(replica);
     }

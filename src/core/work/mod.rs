@@ -7,6 +7,7 @@ mod oracle;
 mod record;
 mod relay_lag;
 mod relayer;
+mod signer;
 #[cfg(test)]
 mod tests;
 mod validator;
@@ -29,9 +30,9 @@ pub type Networks<'a> = &'a dyn Fn(&str) -> Option<(&'a NetworkPlan, &'a Chain)>
 /// What the sources of a pod have shown of its work. It begins anew when they change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub enum RoleWork {
-    /// Also a signer, whose work is to answer.
     #[default]
     Node,
+    Signer,
     Sequencer,
     Validator(ValidatorWork),
     Relayer(Box<relayer::RelayerWork>),
@@ -61,7 +62,8 @@ impl MissingWork {
 impl RoleWork {
     pub fn new(policy: &Policy) -> Self {
         match policy.role {
-            Role::FullNode | Role::Sentry | Role::Signer => Self::Node,
+            Role::FullNode | Role::Sentry => Self::Node,
+            Role::Signer => Self::Signer,
             Role::Validator if reads_op_node(&policy.sources) => Self::Sequencer,
             Role::Validator => Self::Validator(ValidatorWork::default()),
             Role::Relayer => Self::Relayer(Box::default()),
@@ -80,7 +82,7 @@ impl RoleWork {
         match (self, source) {
             (Self::Relayer(relayer), _) => return relayer.note_poll(poll, source, policy, networks),
             (Self::Oracle(oracle), SourceKind::Feed { .. }) => {
-                oracle.note_feed(poll, networks(&policy.network).map(|(_, chain)| chain))
+                oracle.note_feed(poll, networks(&policy.network).map(|(_, chain)| chain));
             }
             _ => {}
         }
@@ -91,6 +93,7 @@ impl RoleWork {
     pub fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
         match self {
             Self::Node => observed.failed_poll.or_else(|| observed.find_old_head()),
+            Self::Signer => signer::find_downtime(observed),
             Self::Sequencer => validator::find_missing_blocks(observed),
             Self::Validator(validator) => validator.find_downtime(observed),
             Self::Relayer(_) | Self::Oracle(_) => observed.failed_poll,
@@ -106,7 +109,7 @@ impl RoleWork {
         now: Mono,
     ) -> Option<MissingWork> {
         match self {
-            Self::Node | Self::Sequencer => None,
+            Self::Node | Self::Signer | Self::Sequencer => None,
             Self::Validator(validator) => validator.find_missing_work(),
             Self::Relayer(relayer) => relayer.find_missing_work(policy, values, answers_since, now),
             Self::Oracle(oracle) => oracle.find_missing_work(policy, values),

@@ -267,7 +267,7 @@ fn validator_that_signs_only_now_and_then_is_restarted_once_and_paged() {
              events: [{{fault: missesDuties, lasts: {lasts}, every: {every}}}], expect: alert, causes: [Stalled], for: 15m"
         ));
         assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
-        assert!(report.pages[0].at <= 300, "{report:#?}");
+        assert!(report.pages[0].at <= report.times.restart.unwrap() + 180, "{report:#?}");
     }
 }
 

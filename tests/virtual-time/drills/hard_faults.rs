@@ -220,17 +220,25 @@ fn stalled_majority_of_validators_is_paged_in_time() {
 }
 
 #[test]
-fn forked_node_is_not_healthy_and_its_network_is_paged_once() {
+fn forked_node_is_not_healthy_and_is_paged_once() {
     for pods in [2, 5] {
         let report = run_keeping_the_promises(&format!(
             "network: {{family: Substrate}}, workloads: [{{name: nodes, pods: {pods}}}], events: [{{fault: forked}}],
              expect: alert, causes: [WrongState], for: 6m"
         ));
-        let pages = report.pages.iter().filter(|page| page.title.starts_with("network")).count();
-        assert_eq!((report.outcome, report.restarts, pages), (Outcome::AlertedWithCause, 0, 1), "{report:#?}");
-        let names_pods = |text: &str| text.matches("by chain/nodes-").count() == 2;
+        assert_eq!(
+            (report.outcome, report.restarts, report.pages.len()),
+            (Outcome::AlertedWithCause, 0, 1),
+            "{report:#?}"
+        );
+        // Without a majority, the page is the network's, and names both sides.
+        let page = &report.pages[0];
         assert!(
-            report.pages.iter().any(|page| page.title.starts_with("network") && names_pods(&page.text)),
+            if pods == 2 {
+                page.text.matches("by chain/nodes-").count() == 2
+            } else {
+                page.title.starts_with("nodes-0")
+            },
             "{report:#?}"
         );
     }

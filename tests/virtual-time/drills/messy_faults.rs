@@ -224,7 +224,7 @@ fn validator_client_without_its_keys_is_paged_and_not_restarted() {
 fn restart_of_a_validator_client_does_not_set_back_its_time_without_work() {
     let report = run_without_failure(
         "network: {family: EthereumConsensus, references: 2}, workloads: [{name: val, role: Validator, client:
-         teku}], events: [{fault: missesDuties}], expect: alert, causes: [Stalled], within: {page: 16m}, for: 35m",
+         teku}], events: [{fault: missesDuties}], expect: alert, causes: [Stalled], within: {page: 22m}, for: 25m",
     );
     assert!(report.pages.len() == 1, "{report:#?}");
 }
@@ -295,4 +295,41 @@ fn slow_node_is_not_paged_after_its_restart_has_ended_its_stall() {
         ));
         assert!(report.pages.is_empty(), "{report:#?}");
     }
+}
+
+#[test]
+fn nodes_that_stall_ahead_of_a_slow_reference_are_paged() {
+    let report = run_without_failure(
+        "network: {references: 1}, workloads: [{name: nodes, pods: 2}], events: [{fault: {lagging: {speed: 30}},
+         targets: [references]}, {fault: stalled, targets: [nodes], at: 8m}], expect: alert,
+         causes: [Stalled, Behind, Unknown], for: 16m",
+    );
+    assert_eq!(report.pages.len(), 1, "{report:#?}");
+}
+
+#[test]
+fn lone_node_that_stalls_after_its_reference_is_restarted() {
+    let report = run_without_failure(
+        "network: {references: 1}, workloads: [{name: node}], events: [{fault: stalled, targets: [references]},
+         {fault: stalled, at: 3m, endedBy: [restart]}], expect: repair, causes: [Stalled], for: 12m",
+    );
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}
+
+#[test]
+fn signer_that_fails_its_check_in_turns_is_paged() {
+    let report = run_without_failure(
+        "network: {family: EthereumConsensus, references: 1}, workloads: [{name: signer, role: Signer}], events:
+         [{fault: unready, lasts: 25s, every: 60s}], expect: alert, causes: [Partner, Hung, Failing, Unknown], for: 18m",
+    );
+    assert_eq!((report.pages.len(), report.restarts), (1, 0), "{report:#?}");
+}
+
+#[test]
+fn validator_without_its_key_is_not_restarted_when_it_hangs() {
+    let report = run_without_failure(
+        "network: {references: 2}, workloads: [{name: val, role: Validator}], events: [{fault: losesKey},
+         {fault: hung, at: 4m}], expect: alert, causes: [Key], for: 10m",
+    );
+    assert_eq!((report.pages.len(), report.restarts), (1, 0), "{report:#?}");
 }

@@ -12,7 +12,7 @@ use super::{
 async fn assert_alert_across_leaders(scenario: &mut Scenario, kind: &str) {
     for _ in 0..3 {
         sleep(22 * MINUTE).await;
-        scenario.operators.last().unwrap().kill();
+        scenario.operators.last().expect("a leader").kill();
         scenario.start_operator();
     }
     let notices = scenario.fleet.cluster.notices();
@@ -25,7 +25,7 @@ async fn assert_alert_across_leaders(scenario: &mut Scenario, kind: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn missing_signal_has_its_alert() {
-    let rules = json!({"rules": [{"name": "disk", "signal": "disk_used_ratio", "above": 0.5, "for": "1m", "severity": "Warning"}]});
+    let rules = json!({"rules": [{"name": "disk", "signal": "disk_used_ratio", "above": "0.5", "for": "1m", "severity": "Warning"}]});
     assert_alert_across_leaders(&mut Scenario::of_full_nodes(2, &rules).await, "SignalsMissing").await;
 }
 

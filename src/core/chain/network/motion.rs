@@ -21,7 +21,18 @@ impl Chain {
                     vote.rose_within(now, span) && vote.is_current(span / 2) && vote.fresh(now) > Some(head.height)
                 })
         };
-        if now.since(since) < span || rises() { Motion::Moves } else { Motion::Stands { since } }
+        // A chain has not halted below a block that a voter had before it fell silent.
+        let was_further = || {
+            let seen = self.own.values().filter_map(|own| Some(own.others.as_ref()?.last?.0)).max();
+            head.of == 1 && seen >= Some(head.height.saturating_add(self.old_head().lead))
+        };
+        if now.since(since) < span || rises() {
+            Motion::Moves
+        } else if was_further() {
+            Motion::Unknown
+        } else {
+            Motion::Stands { since }
+        }
     }
 
     pub(super) fn has_stood_for(&self, span: u64, now: Mono) -> bool {

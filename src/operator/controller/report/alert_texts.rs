@@ -46,7 +46,8 @@ pub(super) const fn network(
             after: if matches!(upgrade, UpgradeCare::Unattended) { UpgradeCare::LONGEST_HALT } else { 0 },
             ..caused(cause_of_stall, ConditionType::ChainStalled)
         },
-        ConditionAlert { severity: of_split, ..caused(Cause::WrongState, ConditionType::Diverged) },
+        // The answers that make a majority come one after the other.
+        ConditionAlert { severity: of_split, after: 15_000, ..caused(Cause::WrongState, ConditionType::Diverged) },
         ConditionAlert {
             severity: if matches!(upgrade, UpgradeCare::Manual) { Severity::Page } else { Severity::Notify },
             ..caused(Cause::UpgradeNeeded, ConditionType::Upgrading)

@@ -78,12 +78,18 @@ pub(super) fn list_handling<'a>(
                 .and_then(|status| status.acted_at)
                 .filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
             // A validator that has caught up and still misses blocks will not recover by more waiting.
-            let is_idle = snapshot.targets.iter().any(|target| {
-                target.facts.slot == entry.spec.target.slot
-                    && target.pod.has_started_since(entry)
-                    && (target.facts.pace == Some(Pace::InStepWithoutSigning) || target.owes_attestation)
-            });
-            let patience = if is_idle { incident::patience(snapshot.policy.role) } else { patience };
+            let new_pod = snapshot
+                .targets
+                .iter()
+                .find(|target| target.facts.slot == entry.spec.target.slot && target.pod.has_started_since(entry));
+            let patience = match new_pod {
+                Some(target) if target.facts.pace == Some(Pace::InStepWithoutSigning) => {
+                    incident::patience(snapshot.policy.role)
+                }
+                // A key attests only once in an epoch.
+                Some(target) if target.owes_attestation => mainstay_core::policy::EPOCH + BEGINS_WITHIN,
+                _ => patience,
+            };
             let patience =
                 if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
             let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
