@@ -318,6 +318,10 @@ spec:
               phase:
                 description: Phase of the signing term.
                 type: string
+              withoutStandbySince:
+                description: Since when no other member could take over.
+                format: date-time
+                type: string
             type: object
         required:
         - spec

@@ -402,6 +402,9 @@ spec:
                     health:
                       description: The worst health state of its pods.
                       type: string
+                    id:
+                      description: Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
+                      type: string
                     next:
                       description: What comes next, or why nothing does.
                       type: string

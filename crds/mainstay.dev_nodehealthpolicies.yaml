@@ -1138,8 +1138,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated, preset/unsigned, preset/undelivered, preset/disconnected, preset/underived
-                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated', 'preset/unsigned', 'preset/undelivered', 'preset/disconnected', 'preset/underived']
+                      - message: a lower-case name such as slow-rpc, or one of preset/silent, preset/stalled, preset/behind, preset/lagging, preset/lonely, preset/forked, preset/corrupt, preset/fatal, preset/missing, preset/jailed, preset/tombstoned, preset/unfinal, preset/backlog, preset/deaf, preset/idle, preset/poor, preset/expiring, preset/overdue, preset/unwell, preset/mute, preset/outdated, preset/unsigned, preset/undelivered, preset/disconnected, preset/underived, preset/inactive
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') || self in ['preset/silent', 'preset/stalled', 'preset/behind', 'preset/lagging', 'preset/lonely', 'preset/forked', 'preset/corrupt', 'preset/fatal', 'preset/missing', 'preset/jailed', 'preset/tombstoned', 'preset/unfinal', 'preset/backlog', 'preset/deaf', 'preset/idle', 'preset/poor', 'preset/expiring', 'preset/overdue', 'preset/unwell', 'preset/mute', 'preset/outdated', 'preset/unsigned', 'preset/undelivered', 'preset/disconnected', 'preset/underived', 'preset/inactive']
                     severity:
                       default: Critical
                       description: Effect of a firing rule.
@@ -1154,8 +1154,8 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age), or custom/ and a name of a-z, 0-9 and _
-                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age']
+                      - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age, duties_lost), or custom/ and a name of a-z, 0-9 and _
+                        rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age', 'duties_lost']
                     stalled:
                       description: The rule is breached while the head does not rise although the network's head is ahead and rises.
                       type: object
@@ -1563,8 +1563,8 @@ spec:
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age), or custom/ and a name of a-z, 0-9 and _
-                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age']
+                            - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age, duties_lost), or custom/ and a name of a-z, 0-9 and _
+                              rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age', 'duties_lost']
                           unit:
                             description: What a value in a response is.
                             enum:
@@ -1844,6 +1844,21 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              expectedDuties:
+                description: The validators that have had duties, and are down without them; at most 256.
+                items:
+                  description: A validator that has had duties.
+                  properties:
+                    key:
+                      description: The address of its key, if its software names one.
+                      type: string
+                    replica:
+                      description: The replica, as in `spec.target.slot` of a remediation.
+                      type: string
+                  required:
+                  - replica
+                  type: object
+                type: array
               incidents:
                 description: What is wrong now, the most urgent first, at most 16.
                 items:
@@ -1882,6 +1897,9 @@ spec:
                       type: string
                     health:
                       description: The worst health state of its pods.
+                      type: string
+                    id:
+                      description: Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
                       type: string
                     next:
                       description: What comes next, or why nothing does.
@@ -1958,11 +1976,20 @@ spec:
                     cause:
                       description: Why it does not work.
                       type: string
+                    incident:
+                      description: The id of its incident.
+                      type: string
+                    intermittent:
+                      description: Whether it works in between.
+                      type: boolean
                     pod:
                       description: Its pod, which may be gone.
                       type: string
                     replica:
                       description: The replica, as in `spec.target.slot` of a remediation.
+                      type: string
+                    sharedPage:
+                      description: The end of the key of a page that it shares with other replicas.
                       type: string
                     since:
                       description: When it stopped working.
@@ -1988,6 +2015,9 @@ spec:
                       type: string
                     effect:
                       description: What did not work at the time of the page.
+                      type: string
+                    id:
+                      description: Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
                       type: string
                     pagedAt:
                       description: When the page was sent.

@@ -15,6 +15,12 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
         &[
             ["ignore", "label or annotation of a pod", "you", "`true`: the pod is observed, and never touched"],
             [
+                "expect-duties",
+                "annotation of a pod",
+                "you",
+                "`false`: this validator is meant to have lost its duties",
+            ],
+            [
                 "in-rotation",
                 "label of a pod",
                 "you, then the operator",
@@ -105,6 +111,7 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "the operator",
                 "the policy that proposed it, for `kubectl get nrem -l`; requests of users have none",
             ],
+            ["incident", "label of a `NodeRemediation`", "the operator", "the id of its incident"],
             [
                 "remediation",
                 "finalizer of a `NodeRemediation`",
