@@ -66,6 +66,9 @@ impl AnySource {
         if let Self::CometBft(source) = &mut self {
             source.share(&demand.shared);
         }
+        if let Some(peer_heads) = self.peer_heads() {
+            peer_heads.is_wanted &= !demand.is_reference;
+        }
         Scheduled { source: self, schedule: Schedule::new(demand) }
     }
 

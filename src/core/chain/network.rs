@@ -243,7 +243,9 @@ impl Chain {
         // Anyone can be a peer, so a reference has to be gone or behind, and not only to refuse some requests.
         let are_behind =
             self.references.values().any(|(_, vote)| vote.counted.is_some()) && !self.has_current_reference();
+        let is_restarting = self.peers_head.is_some() && self.own_votes().all(|(_, vote)| vote.counted.is_none());
         let has_reference = !are_behind
+            && !is_restarting
             && self
                 .references
                 .values()

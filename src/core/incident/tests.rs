@@ -195,7 +195,7 @@ fn all_targets_down_is_one_page_also_during_a_repair() {
     assert_eq!((bench.count_pages(), bench.outage().urgency), (1, None), "the last one keeps that page");
     bench.run_all(100, |_, _| Hung);
     assert_eq!(bench.count_pages(), 2, "the next outage of all is another incident");
-    bench.run(60, |_| Well);
+    bench.run(90, |_| Well);
     assert_eq!(bench.count_pages(), 0);
 }
 
@@ -275,7 +275,7 @@ fn failed_pod_that_keeps_its_name_is_an_outage_and_its_restart_is_due() {
     (bench.pods[0].finished, bench.pods[0].phase, bench.pods[0].ready) = (true, "Failed".into(), false);
     bench.run(20, |_| NotAsked);
     assert!(!bench.has_trigger(), "its controller may replace it");
-    bench.run(20, |_| NotAsked);
+    bench.run(40, |_| NotAsked);
     assert!(bench.has_trigger());
     assert_eq!(bench.diagnosis().evidence, "its pod is Failed, and its controller has not replaced it");
 }

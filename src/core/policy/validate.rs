@@ -43,7 +43,9 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let sources = validate_sources::compile(&spec.telemetry, base.sources.clone(), family, spec.role)?;
     let base = base.with_sources(spec.role, sources);
     let sources = base.sources;
-    let rules = rules(&spec.rules, base.rules.into_iter().map(|(rule, _)| rule).collect(), &sources)?;
+    let usual_rules: Vec<_> = base.rules.into_iter().map(|(rule, _)| rule).collect();
+    let rules = rules(&spec.rules, usual_rules.clone(), &sources)?;
+    let written = find_written(spec, [&rules, &usual_rules]);
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
     let mut usual_limits = base.limits;
     if escalation.fails_over_first() {
@@ -83,7 +85,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         disposable_volumes: spec.disposable_volumes.clone(),
         without_keys: spec.without_keys.unwrap_or_default(),
         log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
-        written: find_written(spec),
+        written,
         anomalies: spec.anomalies.unwrap_or_default(),
         escalation,
         limits,
@@ -346,18 +348,26 @@ pub(super) fn count(written: Option<i32>, base: u32, least: u32, place: &str) ->
     })
 }
 
-fn find_written(spec: &mainstay_resources::NodeHealthPolicySpec) -> Written {
-    let has_rule = |name: &str| spec.rules.iter().any(|rule| rule.name == name);
+/// `rules`: those of the policy and of its preset. A copy of the preset's rule, as `explain` prints it, is still the preset's.
+fn find_written(spec: &mainstay_resources::NodeHealthPolicySpec, rules: [&[Rule]; 2]) -> Written {
+    let has_rule = |name: &str| {
+        let [own, usual] = rules.map(|rules| rules.iter().find(|rule| rule.name == name));
+        own != usual
+    };
+    // Only a restart after a switch of the upstream depends on who has set the limits.
+    let has_upstream =
+        spec.needs.iter().any(|need| need.matching == mainstay_resources::policy::Matching::Serving);
     let (restart, guard) = (spec.remediation.as_ref().and_then(|steps| steps.restart.as_ref()), &spec.guard);
     Written {
         silence_rule: has_rule("preset/silent"),
         head_rules: has_rule("preset/stalled") || has_rule("preset/behind"),
         signature_rule: has_rule("preset/unsigned"),
-        restart_limits: restart
-            .is_some_and(|step| step.attempts.is_some() || step.cooldown.is_some() || step.backoff.is_some())
-            || guard.budget.is_some()
-            || guard.budget_per_target.is_some()
-            || guard.storm.is_some(),
-        warm_up: guard.warm_up.is_some(),
+        restart_limits: has_upstream
+            && (restart
+                .is_some_and(|step| step.attempts.is_some() || step.cooldown.is_some() || step.backoff.is_some())
+                || guard.budget.is_some()
+                || guard.budget_per_target.is_some()
+                || guard.storm.is_some()),
+        warm_up: has_upstream && guard.warm_up.is_some(),
     }
 }

@@ -271,9 +271,12 @@ mod tests {
     fn group_without_a_standby_has_a_notice_after_an_hour() {
         let (mut group, (active, _), mut memory) = (group(), blocked(), Watched::default());
         let members = json!([{"name": "a", "fit": true}, {"name": "b", "fit": false, "message": "it has no pod"}]);
-        group.status = serde_json::from_value(json!({"holder": "a", "members": members})).unwrap();
+        group.status = serde_json::from_value(
+            json!({"holder": "a", "members": members, "withoutStandbySince": "1970-01-01T00:00:00Z"}),
+        )
+        .unwrap();
         let texts = [0, ALONE - 1, ALONE].map(|at| {
-            let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
+            let now = Now { mono: Mono(0), wall: Wall(at.cast_signed()), server: Server(0) };
             let notices =
                 firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now).unwrap();
             notices.iter().any(|of| of.severity == Severity::Notify && of.text.starts_with("b: it has no pod"))
