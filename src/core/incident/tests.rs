@@ -272,6 +272,8 @@ fn pods_that_stop_together_have_one_id_and_one_page_and_a_later_one_has_its_own(
 #[test]
 fn failed_pod_that_keeps_its_name_is_an_outage_and_its_restart_is_due() {
     let mut bench = Bench::full_nodes(3);
+    bench.pods[0].owner =
+        Some(crate::pod::Owner { kind: "CosmosFullNode".into(), name: "node".into(), uid: "owner".into() });
     (bench.pods[0].finished, bench.pods[0].phase, bench.pods[0].ready) = (true, "Failed".into(), false);
     bench.run(20, |_| NotAsked);
     assert!(!bench.has_trigger(), "its controller may replace it");
