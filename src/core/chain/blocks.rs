@@ -48,6 +48,8 @@ pub struct Split {
     pub sides: Vec<(Hash, Vec<String>)>,
     /// Whether a majority agrees, so that the nodes on the wrong chain are known.
     pub decided: bool,
+    /// Whether it has been decided at any time. The voters of a majority may fail to answer.
+    pub had_majority: bool,
     /// Whether own nodes are on several sides, so that one of them is wrong whichever side is right.
     pub divides_own_nodes: bool,
 }
@@ -250,7 +252,8 @@ impl Blocks {
         sides.sort_by_key(|(hash, voters)| (Reverse((votes(hash), voters.len())), *hash));
         let (most, all) = (votes(&sides[0].0), counted.values().map(Side::votes).sum::<u32>());
         let divides_own_nodes = counted.values().filter(|side| side.has_own_nodes()).count() > 1;
-        Some(Split { height: *height, sides, decided: most >= 2 && most * 2 > all, divides_own_nodes })
+        let decided = most >= 2 && most * 2 > all;
+        Some(Split { height: *height, sides, decided, had_majority: decided, divides_own_nodes })
     }
 }
 

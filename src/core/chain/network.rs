@@ -274,10 +274,14 @@ impl Chain {
                     .own_votes()
                     .all(|(_, vote)| vote.counted.is_none() || vote.has_stood_for(self.stalled_after)));
         self.follow_upgrades(now);
-        self.split = self.blocks.split(|who| match who {
-            Who::Reference(name) => name.clone(),
-            Who::Own(voter) => voter.target.to_string(),
-        });
+        let had_majority = self.split.as_ref().is_some_and(|split| split.had_majority);
+        self.split = self
+            .blocks
+            .split(|who| match who {
+                Who::Reference(name) => name.clone(),
+                Who::Own(voter) => voter.target.to_string(),
+            })
+            .map(|split| Split { had_majority: had_majority || split.decided, ..split });
         self.ask(now);
         before != (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some())
     }

@@ -90,7 +90,7 @@ impl Fleet {
             } else if network.stalled_since.is_some() {
                 Some(if network.own_halt.is_some() { Cause::ChainHalted } else { network.cause_of_stall() })
             } else {
-                network.split.filter(|split| !split.decided).map(|_| Cause::WrongState)
+                network.split.filter(|split| !split.had_majority).map(|_| Cause::WrongState)
             }
         });
         Observations {

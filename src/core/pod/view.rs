@@ -198,7 +198,7 @@ fn deployment<'a>(replica_set: &'a str, hash: &str) -> Option<&'a str> {
     replica_set.strip_suffix(hash)?.strip_suffix('-').filter(|name| !name.is_empty())
 }
 
-/// The replica of a pod, where it cannot be told from the pod alone.
+/// The replica of a pod, where the pod alone does not show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replica {
     pub slot: String,

@@ -86,8 +86,8 @@ fn crash_loops_are_paged_once_and_keep_their_cause_with_new_pods() {
 
     scenario.kubectl(&["delete", "pod", "full-2"]);
     wait_for("four crashes of the new pod", || {
-        let pod = get(&["-n", &scenario.namespace, "pods", "--field-selector=metadata.name=full-2"]);
-        (pod["items"][0]["status"]["containerStatuses"][0]["restartCount"].as_u64() >= Some(4)).then_some(())
+        let pod = get(&["-n", &scenario.namespace, "pod", "full-2"]);
+        (pod["status"]["containerStatuses"][0]["restartCount"].as_u64() >= Some(4)).then_some(())
     });
     assert_eq!(sink.received("page"), std::slice::from_ref(&first));
     let status = &get(&["-n", &scenario.namespace, "nhp", "full"])["status"];

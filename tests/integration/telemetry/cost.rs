@@ -138,9 +138,9 @@ async fn healthy_node_gets_fewer_than_two_requests_a_poll_and_a_reference_fewer_
         for (source, most) in [(Some(target), of_target), (outside, of_reference)] {
             poll_for_ten_minutes(&mut Vec::from_iter(source)).await;
             let mut asked = std::mem::take(&mut *questions.lock().unwrap());
-// A recorded head stands, and only because of that a target is asked for the head of its peers.
-asked.retain(|question| most != of_target || question != "system_syncState");
-assert!(asked.len() <= most * POLLS / 10, "{kind:?}: {} requests: {asked:?}", asked.len());
+            // A recorded head stands, and only because of that a target is asked for the head of its peers.
+            asked.retain(|question| most != of_target || question != "system_syncState");
+            assert!(asked.len() <= most * POLLS / 10, "{kind:?}: {} requests: {asked:?}", asked.len());
         }
     }
 }

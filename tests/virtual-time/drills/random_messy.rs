@@ -68,7 +68,9 @@ fn list_causes(drill: &Value, events: &[Value]) -> Vec<&'static str> {
     causes.extend((first["fault"] == "scaledToZero").then_some("Configuration"));
     causes.extend(events.iter().any(|event| event["fault"] == "operatorCutOff").then_some("Configuration"));
     // The rest are the cases of "Detection" in `docs/limits.md`, which no observer can decide.
-    let hits_all = drill["workloads"][0]["pods"] == first["targets"].as_array().map_or(1, Vec::len)
+    let second_faults = events[1..].iter().filter(|event| event["endedBy"].is_array()).count();
+    let hits_all = drill["workloads"][0]["pods"]
+        == first["targets"].as_array().map_or(1, Vec::len) + second_faults
         || first["targets"][0] == "nodes";
     causes.extend((hits_all && first["fault"] == "starting").then_some("Configuration"));
     causes.extend(

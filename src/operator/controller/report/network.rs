@@ -249,7 +249,7 @@ fn alert(
                 .find_true(known)
                 .is_some_and(|before| before.reason == ConditionReason::MinorityLeft.name())
         },
-        |split| split.decided,
+        |split| split.had_majority,
     ) && policies.iter().all(|policy| policy.network != *name || policy.pages());
     let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
     for matter in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
