@@ -34,11 +34,15 @@ fn validator_that_has_lost_its_key_is_paged_until_its_owner_accepts_that() {
     wait_for("its key in the status", || (expected() == key).then_some(()));
 
     // CometBFT makes a new key, and follows the chain.
+    let file = state().join("chains").join(&scenario.namespace).join("val-0/config/priv_validator_key.json");
+    let content = fs::read(&file).expect("a key");
     stop_signing(&key, || {
-        let home = state().join("chains").join(&scenario.namespace).join("val-0");
-        fs::remove_file(home.join("config/priv_validator_key.json")).expect("a key");
+        fs::remove_file(&file).expect("a key");
         kill(&scenario, "val-0");
     });
+    // The key in this file is taken out of the validator set at the end, and an unknown one would halt the shared chain.
+    wait_for("its new key", || (read_key(&scenario, "val-0") != key).then_some(()));
+    fs::write(&file, content).expect("its first key");
     let page = wait_for_page(&sink);
     assert_eq!(
         json!([page["cause"], page["labels"]["pod"], page["canWait"]]),
