@@ -60,7 +60,7 @@ fn packet_that_hermes_has_dropped_is_cleared() {
 
     // Hermes 1.10 clears only channels that had a packet within 100 blocks. Mainstay ignores a backlog just after an arrival.
     fleet.transfers.send();
-    SOURCE.wait_for_blocks(20);
+    SOURCE.wait_for_blocks(30);
     // It gets the event, fails to ask for the packet by gRPC, and does not try again.
     refuse_to(&scenario.namespace, &relayer, "9090", true).expect("a packet filter");
     fleet.transfers.send();
