@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use mainstay_core::{
     fleet::{Fleet, TargetKey},
     health::HealthState,
-    incident::{Handling, Outages, Urgency},
+    incident::{Handling, Outages},
     plan::{
         Decision, DecisionContext, Facts, Guard, GuardResult, Hours, OwnFacts, Step, all,
         ledger::{self, Claim},
@@ -136,9 +136,7 @@ impl Run {
         let handling =
             |slot: &str| if open().any(|of| of.slot == slot) { Handling::Repairing } else { Handling::Nothing };
         self.outages.review(&snapshot, true, handling, now.mono);
-        let is_shared = self.outages.shared().is_some();
-        let paged =
-            self.outages.all().filter(|(_, of)| of.urgency == Some(Urgency::Page) || (is_shared && of.fails()));
+        let paged = self.outages.all().filter(|(_, outage)| outage.is_paged());
         self.paged.extend(paged.map(|(slot, _)| slot.to_owned()));
     }
 
