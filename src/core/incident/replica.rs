@@ -205,10 +205,14 @@ impl Outage {
         } else {
             diagnosis
         };
+        // The stall of the pod before it says more than crashes without a known cause.
+        let keeps_stall =
+            self.diagnosis.cause == Cause::Stalled && (self.is_paged() || !case.symptoms.has_answered);
         if is_in_a_loop
             && !pod.terminating
             && !explains_exit(&self.diagnosis)
-            && (!self.is_paged() || (self.diagnosis.depth() < 2 && self.diagnosis.cause != Cause::Stalled))
+            && !keeps_stall
+            && (!self.is_paged() || self.diagnosis.depth() < 2)
         {
             self.diagnosis = diagnosis.clone();
         }
