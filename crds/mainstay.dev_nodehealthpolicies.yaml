@@ -1852,6 +1852,9 @@ spec:
                     key:
                       description: The address of its key, if its software names one.
                       type: string
+                    lost:
+                      description: Whether it lacked them when it last answered.
+                      type: boolean
                     replica:
                       description: The replica, as in `spec.target.slot` of a remediation.
                       type: string
@@ -2123,6 +2126,21 @@ spec:
                         type: object
                       maxItems: 32
                       type: array
+                    lostTime:
+                      description: What its present fault has cost. The next leader counts on from there.
+                      properties:
+                        seconds:
+                          description: Its sum.
+                          format: int32
+                          type: integer
+                        until:
+                          description: The last observation.
+                          format: date-time
+                          type: string
+                      required:
+                      - seconds
+                      - until
+                      type: object
                     next:
                       description: The next step, such as `restart` or `page`.
                       type: string

@@ -77,6 +77,8 @@ pub struct Chain {
     peers_head: Option<ReferenceHead>,
     /// Whether the head has stood for `stalledAfter` according to own nodes, and references that are behind them.
     stands_unconfirmed: bool,
+    /// Whether an earlier process has seen a node stand behind the others.
+    had_stalled_node: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -124,6 +126,7 @@ impl Chain {
             peer_claim: None,
             peers_head: None,
             stands_unconfirmed: false,
+            had_stalled_node: false,
         };
         chain.adopt(plan);
         chain
@@ -240,18 +243,9 @@ impl Chain {
         }
         let quorum = ballot.count(None);
         let claimed = self.peer_claim.and_then(|claim| claim.ahead_of(quorum.map(|quorum| quorum.height), now));
-        // Anyone can be a peer, so a reference has to be gone or behind, and not only to refuse some requests.
         let are_behind =
             self.references.values().any(|(_, vote)| vote.counted.is_some()) && !self.has_current_reference();
-        let is_restarting = self.peers_head.is_some() && self.own_votes().all(|(_, vote)| vote.counted.is_none());
-        let has_reference = !are_behind
-            && !is_restarting
-            && self
-                .references
-                .values()
-                .any(|(_, vote)| vote.witness().is_some_and(|(at, _)| now.since(at) < 2 * DOUBT_AFTER));
-        self.peers_head =
-            claimed.filter(|_| !has_reference && !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER)));
+        self.peers_head = claimed.filter(|_| self.lacks_better_evidence_than_peers(are_behind, now));
         if self.peers_head.is_none() && self.has_stood_for(self.slow_block(), now) {
             self.paused_at = self.head.map(|head| head.height);
         }
@@ -284,6 +278,15 @@ impl Chain {
             .map(|split| Split { had_majority: had_majority || split.decided, ..split });
         self.ask(now);
         before != (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some())
+    }
+
+    /// Anyone can be a peer, so no vote may rise, and the references have to be gone or behind, and not only to refuse some
+    /// requests. A claim that counts goes on doing so while the nodes that would show them to be behind restart.
+    fn lacks_better_evidence_than_peers(&self, are_behind: bool, now: Mono) -> bool {
+        let is_restarting = self.peers_head.is_some() && self.own_votes().all(|(_, vote)| vote.counted.is_none());
+        let mut answers = self.references.values().filter_map(|(_, vote)| vote.witness());
+        (are_behind || is_restarting || answers.all(|(at, _)| now.since(at) >= 2 * DOUBT_AFTER))
+            && !self.votes().any(|vote| vote.rose_within(now, DOUBT_AFTER))
     }
 
     /// Whether own nodes have a head that no reference is close to.

@@ -62,12 +62,6 @@ impl Fleet {
             || lost_key.is_some_and(has_moved)
     }
 
-    pub fn restore_expected_duties(&mut self, policy: &Key, stored: &[ExpectedDuty]) {
-        if let Some(entry) = self.policies.get_mut(policy) {
-            entry.expected_duties.restore(stored);
-        }
-    }
-
     /// For the status of a policy.
     pub fn list_expected_duties(&self, policy: &Key) -> Vec<ExpectedDuty> {
         self.policies.get(policy).map(|entry| entry.expected_duties.list()).unwrap_or_default()

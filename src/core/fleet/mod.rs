@@ -47,6 +47,7 @@ mod duties;
 mod ephemeral_data;
 mod former_releases;
 mod halts;
+mod handover;
 mod history;
 mod inspection;
 mod labelling;

@@ -311,6 +311,10 @@ impl Fleet {
         let since = before.map_or((0, 0), |before| {
             (votes.height - before.height, u64::try_from(votes.time.saturating_sub(before.time)).unwrap_or(0))
         });
+        // The votes for the last blocks before a halt are read after it.
+        let previous = signatures.newest.filter(|newest| before.is_none() && votes.height <= newest.height + 2);
+        let voted_after =
+            Mono(previous.map_or(now, |newest| newest.read_at).0.saturating_sub(2 * block_time + READ_EVERY));
         signatures.newest = Some(NewestCommit { height: votes.height, time: votes.time, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
         let counts = !signatures.awaits_first_signature(votes);
@@ -318,7 +322,7 @@ impl Fleet {
             key.is_shared = shared.contains(&key.address);
             key.note_votes(votes, since, now);
             if votes.voted.contains(&key.address) {
-                key.last_signed_at = Mono(now.0.saturating_sub(2 * block_time + READ_EVERY));
+                key.last_signed_at = voted_after;
                 key.signed_at = Some(key.last_signed_at);
             } else {
                 // A single miss is ordinary.

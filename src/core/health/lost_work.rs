@@ -43,8 +43,12 @@ impl LostWork {
         let failed_poll = silent.and_then(|rule| find_failed_poll(rule, now));
         let judges_head = !self.written.head_rules && !is_syncing(values);
         let downtime = self.role.find_downtime(&Observed { values, failed_poll, judges_head, block_time, now });
-        self.record
-            .note(downtime.filter(|_| !self.is_starting).or(otherwise.map(|loss| Downtime::at(loss, now))), now);
+        self.record.note(
+            downtime
+                .filter(|_| !self.is_starting || self.record.has_inherited())
+                .or(otherwise.map(|loss| Downtime::at(loss, now))),
+            now,
+        );
         let Some(episode) = self.record.episode() else { return };
         let rule = self.find_rule(rules, episode.worst.loss).map(RuleState::rule);
         let allowed = rule.and_then(|rule| match (rule.trigger, rule.signal, rule.condition) {
@@ -78,8 +82,10 @@ impl LostWork {
     fn find_episode<'a>(&self, rules: &'a [RuleState]) -> Option<(&Episode, Option<&'a RuleState>)> {
         let episode = self.record.episode()?;
         let Downtime { loss, is_proven, .. } = episode.worst;
-        let matters =
-            self.serves_clients || self.record.is_unreliable() || matches!(loss, Loss::Blocks | Loss::Lag);
+        let matters = self.serves_clients
+            || self.record.is_unreliable()
+            || self.record.has_inherited()
+            || matches!(loss, Loss::Blocks | Loss::Lag);
         let is_users = loss == Loss::Answers && self.written.silence_rule && !self.serves_clients;
         matters.then(|| (episode, self.find_rule(rules, loss).filter(|_| is_proven && !is_users)))
     }

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     chain::NetworkView,
     policy::{Condition, FAILED_FOR, Policy, Rule, Trigger, words},
-    signal::{Arrival, LatestValues, Mono, Signal, Unknown, Value},
+    signal::{Arrival, HeadHistory, LatestValues, Mono, Signal, Unknown, Value},
 };
 
 /// How a rule of the preset treats a node. `waits_for_sync` applies to every role, the rest to those that serve clients.
@@ -197,7 +197,7 @@ impl RuleState {
         let is_new = arrival.is_some();
         if let Some(course) = arrival {
             self.course = course;
-            self.follow_heads(now);
+            self.follow_heads();
         }
         let reading = self.rule_match(now);
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
@@ -218,7 +218,7 @@ impl RuleState {
     }
 
     /// The finding, if the rule breaches or fires. `ready_since`: since when the kubelet lets the pod serve.
-    pub fn finding(&self, ready_since: Option<Mono>) -> Option<Finding> {
+    pub fn finding(&self, ready_since: Option<Mono>, heads: &HeadHistory) -> Option<Finding> {
         let (breach_since, firing) = match self.hold.phase() {
             Phase::Calm => return None,
             Phase::Breaching { since, .. } => (since, false),
@@ -233,7 +233,7 @@ impl RuleState {
             severity: self.rule.severity,
             firing,
             clearing: self.hold.rule_match() == RuleMatch::Clear,
-            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(ready)),
+            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(ready, heads)),
             intermittent: false,
             breach_since,
             observed_at: self.evidence_at,
@@ -242,23 +242,22 @@ impl RuleState {
     }
 
     /// Whether the samples prove that the node has failed its clients for `reroute.after`.
-    fn has_failed_clients(&self, ready_since: Mono) -> bool {
+    fn has_failed_clients(&self, ready_since: Mono, heads: &HeadHistory) -> bool {
         let Some(after) = self.serving.reroute_after else { return false };
         // The closed port of a start has failed no client, and is open once the pod is ready. A lag is still there.
         let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
         let lasted = |since: Mono| self.evidence_at.since(since.max(counts_from));
-        let since =
-            self.hold.run_since().map(|run| self.mark.as_deref().and_then(Mark::overtaken_at).unwrap_or(run));
+        let since = self.hold.run_since().map(|run| self.mark.as_ref().and(heads.overtaken_at()).unwrap_or(run));
         since.is_some_and(|since| lasted(since) >= after)
     }
 
-    fn follow_heads(&mut self, now: Mono) {
+    fn follow_heads(&mut self) {
         let Ok(AgingValue::Heads { own, network }) = self.course.shows else {
             return;
         };
         let observed_at = self.course.observed_at;
         match &mut self.mark {
-            Some(mark) => mark.follow(own, network, observed_at, now),
+            Some(mark) => mark.follow(own, network, observed_at),
             mark => *mark = Some(Box::new(Mark::new(own, network, observed_at))),
         }
     }

@@ -15,32 +15,26 @@ pub(super) struct Mark {
     /// Whether the newest sample raised the head.
     rose: bool,
     network: u64,
-    /// Since when the network is known to have a block that the node still lacks.
-    overtaken_at: Option<Mono>,
     rule_match: RuleMatch,
 }
 
 impl Mark {
     /// The first sample. A rise is visible only from the second one on, so the first counts as a rise.
     pub fn new(head: u64, network: u64, observed_at: Mono) -> Self {
-        Self { head, observed_at, rose: true, network, overtaken_at: None, rule_match: RuleMatch::Clear }
+        Self { head, observed_at, rose: true, network, rule_match: RuleMatch::Clear }
     }
 
     /// Compares a sample, or the same sample with a newer head of the network.
     ///
     /// A rise is relative to the previous sample, not to the highest head ever: a node that syncs from scratch is not
     /// stalled.
-    pub fn follow(&mut self, head: u64, network: u64, observed_at: Mono, now: Mono) {
+    pub fn follow(&mut self, head: u64, network: u64, observed_at: Mono) {
         if observed_at != self.observed_at {
             self.rose = head > self.head;
-            if head != self.head {
-                self.overtaken_at = None;
-            }
             self.head = head;
             self.observed_at = observed_at;
         }
         self.network = network;
-        self.overtaken_at = (network > head).then(|| self.overtaken_at.unwrap_or(now));
         self.rule_match = if self.rose {
             RuleMatch::Clear
         } else if network >= head.saturating_add(AHEAD) {
@@ -55,10 +49,6 @@ impl Mark {
 
     pub fn rule_match(&self) -> RuleMatch {
         self.rule_match
-    }
-
-    pub fn overtaken_at(&self) -> Option<Mono> {
-        self.overtaken_at
     }
 
     pub fn sentence(&self) -> String {

@@ -206,7 +206,8 @@ impl TargetState {
     /// Updates the findings, and the reason for `Unknown`.
     fn report(&mut self, now: Mono) {
         let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
-        let mut findings: Vec<Finding> = self.rules.iter().filter_map(|rule| rule.finding(ready_since)).collect();
+        let mut findings: Vec<Finding> =
+            self.rules.iter().filter_map(|rule| rule.finding(ready_since, &self.latest_values.heads)).collect();
         self.work.add_finding(&mut findings, &self.rules, ready_since.is_some(), now);
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
         // What is lowest now need not be what runs out first.

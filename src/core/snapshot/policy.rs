@@ -46,6 +46,8 @@ pub struct TargetSnapshot {
     pub owes_attestation: bool,
     /// Since when the network has had a block that it lacks.
     pub overtaken_at: Option<Mono>,
+    /// What its present fault has cost (milliseconds).
+    pub lost_time: u64,
     pub peers: Option<u64>,
     /// In millionths.
     pub disk_used: Option<i64>,

@@ -18,7 +18,7 @@ pub struct ExpectedDuties {
 struct Expectation {
     /// The address of its key; empty if its software names none.
     key: String,
-    /// `None` until this process has seen the replica.
+    /// `None` while it is unknown whether the replica still has them.
     is_met: Option<bool>,
 }
 
@@ -54,8 +54,9 @@ impl ExpectedDuties {
     /// Takes over what earlier processes have stored. Only once: the status may still have what this one has forgotten since.
     pub fn restore(&mut self, stored: &[ExpectedDuty]) {
         if !std::mem::replace(&mut self.is_restored, true) {
-            let expect =
-                |duty: &ExpectedDuty| (duty.replica.clone(), Expectation { key: duty.key.clone(), is_met: None });
+            let expect = |duty: &ExpectedDuty| {
+                (duty.replica.clone(), Expectation { key: duty.key.clone(), is_met: duty.lost.then_some(false) })
+            };
             self.replicas.extend(stored.iter().map(expect));
         }
     }
@@ -63,7 +64,11 @@ impl ExpectedDuties {
     pub fn list(&self) -> Vec<ExpectedDuty> {
         let first = self.replicas.iter().take(MOST);
         first
-            .map(|(replica, expected)| ExpectedDuty { replica: replica.clone(), key: expected.key.clone() })
+            .map(|(replica, expected)| ExpectedDuty {
+                replica: replica.clone(),
+                key: expected.key.clone(),
+                lost: self.are_lost(replica),
+            })
             .collect()
     }
 }

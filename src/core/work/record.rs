@@ -70,6 +70,8 @@ pub struct WorkRecord {
     crashes: Vec<Mono>,
     /// Whether it has replaced an unreliable pod, and has not worked yet.
     is_untried: bool,
+    /// What earlier processes of Mainstay have seen it lose, in a fault that has not ended.
+    inherited: u64,
 }
 
 impl Downtime {
@@ -177,17 +179,43 @@ impl WorkRecord {
     /// Lets the episode fire or end. `allowed`: for how long a rule allows its loss without interruption; `clears_after`: the
     /// work that ends it, unless the pod is unreliable.
     pub fn settle(&mut self, allowed: Option<u64>, clears_after: u64, now: Mono) {
-        let Some(mut episode) = self.episode else { return };
+        let Some(mut episode) = self.episode else {
+            if self.works && now.since(self.lost_until()) > PAUSE {
+                self.inherited = 0;
+            }
+            return;
+        };
         if let (Some(allowed), None, false) = (allowed, episode.paused_at, episode.fires) {
-            let since = episode.since.max(Mono(now.0.saturating_sub(allowed.saturating_mul(4))));
-            let failures = self.list_failures(since, |downtime| downtime.adds_up() && downtime.is_proven);
-            let lost = sum(&failures).saturating_sub(self.lost_until().since(now));
+            let (lost, failures) = self.count_proven_losses(
+                episode.since.max(Mono(now.0.saturating_sub(allowed.saturating_mul(4)))),
+                now,
+            );
             // A validator may have two compactions, and loses more by a restart.
             let is_repeated = failures.len() >= REPEATED && sum_beside_longest(&failures) >= allowed / 2;
+            // No step rests on a stored number alone.
+            let lost = lost + if lost >= PAUSE { self.inherited } else { 0 };
             episode.fires = lost >= allowed && (episode.worst.loss != Loss::Signatures || is_repeated);
         }
         let has_cleared = episode.paused_at.is_some_and(|at| now.since(at) >= clears_after);
         self.episode = (!has_cleared || episode.unreliable_until > Some(now)).then_some(episode);
+    }
+
+    fn count_proven_losses(&self, since: Mono, now: Mono) -> (u64, Vec<(Mono, u64)>) {
+        let failures = self.list_failures(since, |downtime| downtime.adds_up() && downtime.is_proven);
+        (sum(&failures).saturating_sub(self.lost_until().since(now)), failures)
+    }
+
+    /// What the present fault has cost, for [`Self::inherit`] in the next process.
+    pub fn count_lost_time(&self, now: Mono) -> u64 {
+        self.inherited + self.episode.map_or(0, |episode| self.count_proven_losses(episode.since, now).0)
+    }
+
+    pub const fn inherit(&mut self, lost: u64) {
+        self.inherited = lost;
+    }
+
+    pub const fn has_inherited(&self) -> bool {
+        self.inherited > 0
     }
 
     /// The record with which the next pod of its replica begins, if this one was unreliable: a few good answers prove nothing.
@@ -207,7 +235,7 @@ impl WorkRecord {
     pub fn note_crashes(&mut self, count: u64, now: Mono) {
         for _ in (0..count).take(REPEATED) {
             self.crashes.push(now);
-            self.episode = None;
+            (self.episode, self.inherited) = (None, 0);
         }
         self.crashes.drain(..self.crashes.len().saturating_sub(REPEATED));
     }

@@ -61,6 +61,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     });
     if !needs.is_empty() {
         spec["needs"] = json!(needs);
+        remove_unwritten_limits(&mut spec, policy);
     }
     if let Some(volume) = volume {
         spec["volume"] = json!(volume);
@@ -83,6 +84,22 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         "metadata": metadata,
         "spec": spec,
     })
+}
+
+/// A restart after a switch of the upstream is free of the preset's limits, and would not be of the same ones in writing.
+fn remove_unwritten_limits(spec: &mut Value, policy: &Policy) {
+    let written = policy.written;
+    let has_upstream =
+        policy.needs.iter().any(|need| need.matching == mainstay_resources::policy::Matching::Serving);
+    for (is_written, part, fields) in [
+        (written.restart_limits, "/remediation/restart", &["attempts", "cooldown", "backoff"][..]),
+        (written.restart_limits, "/guard", &["budget", "budgetPerTarget", "storm"]),
+        (written.warm_up, "/guard", &["warmUp"]),
+    ] {
+        if let Some(Value::Object(part)) = spec.pointer_mut(part).filter(|_| has_upstream && !is_written) {
+            part.retain(|field, _| !fields.contains(&field.as_str()));
+        }
+    }
 }
 
 pub fn source(source: &Source) -> Value {

@@ -79,7 +79,8 @@ mod tests {
 
     #[test]
     fn yaml_output_means_the_same_as_its_input() {
-        for text in [SHORT, LONG] {
+        let with_upstream = SHORT.replace("spec:\n", "spec:\n  needs: [{policy: upstreams, match: Serving}]\n");
+        for text in [SHORT, LONG, &with_upstream] {
             let filled = explained(text, Output::Yaml);
             let meaning = |text: &str| policy::validate(&policies(text)[0], Family::CometBFT).unwrap();
             let (short, long) = (meaning(text), meaning(&filled));

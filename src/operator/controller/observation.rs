@@ -16,6 +16,7 @@ use mainstay_core::{
 use mainstay_net::Client;
 use mainstay_resources::{
     FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus,
+    policy::NodeHealthPolicyStatus,
     reported::{ConditionType, GroupPhase},
 };
 use mainstay_telemetry::{
@@ -174,15 +175,11 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
         for policy in &stored {
             let (namespace, name) = (policy.namespace().unwrap_or_default(), policy.name_any());
-            let known = policy.status.as_ref().map_or(&[][..], |status| &status.signers);
-            let records = policy.status.as_ref().map_or(&[][..], |status| &status.replicas);
-            let key = Key { namespace, name };
-            fleet.restore_signers(&key, known);
-            fleet.restore_expected_duties(
-                &key,
-                policy.status.as_ref().map_or(&[], |status| &status.expected_duties),
+            fleet.resume_policy(
+                &Key { namespace, name },
+                policy.status.as_ref().unwrap_or(&NodeHealthPolicyStatus::default()),
+                ctx.now(),
             );
-            fleet.update_records(&key, records, ctx.now());
         }
         fleet.note_declared_signers(&list_members(ctx));
         fleet.note_standbys(list_standbys(ctx));

@@ -25,7 +25,7 @@ pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, 
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{
-    Counts, ExpectedDuty, HeldGuard, LearnedPort, NodeHealthPolicyStatus, OutageStatus, ReplicaRecord,
+    Counts, ExpectedDuty, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus, ReplicaRecord,
     TargetStatus,
 };
 pub use telemetry::{

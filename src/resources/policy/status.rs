@@ -83,6 +83,9 @@ pub struct ExpectedDuty {
     /// The address of its key, if its software names one.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub key: String,
+    /// Whether it lacked them when it last answered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lost: bool,
 }
 
 /// The port at which a source was found to answer.
@@ -157,6 +160,18 @@ pub struct TargetStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub holding: Vec<HeldGuard>,
+    /// What its present fault has cost. The next leader counts on from there.
+    pub lost_time: Option<LostTime>,
+}
+
+/// The time in which a pod was seen not to work.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LostTime {
+    /// Its sum.
+    pub seconds: i32,
+    /// The last observation.
+    pub until: Time,
 }
 
 /// A replica that does not work, whatever happens to its pods. It ends after a minute of work.

@@ -333,3 +333,49 @@ fn validator_without_its_key_is_not_restarted_when_it_hangs() {
     );
     assert_eq!((report.pages.len(), report.restarts), (1, 0), "{report:#?}");
 }
+
+#[test]
+fn new_leader_does_not_restart_a_hung_validator_without_its_key() {
+    let report = run_without_failure(
+        "network: {references: 2}, workloads: [{name: val, role: Validator}], events: [{fault: losesKey}, {fault:
+         hung, at: 4m}, {fault: operatorDown, at: 5m, lasts: 10s}], expect: alert, causes: [Key], for: 15m",
+    );
+    assert!(report.pages.len() == 1 && report.restarts == 0, "{report:#?}");
+}
+
+#[test]
+fn wait_for_a_restart_does_not_begin_again_with_each_leader() {
+    let report = run_without_failure(
+        "network: {references: 2}, workloads: [{name: nodes, pods: 3}], events: [{fault: hung, endedBy:
+         [restart]}, {fault: operatorDown, at: 1m, lasts: 10s, every: 3m}], expect: repair, within: {restart: 6m}",
+    );
+    assert!(report.pages.is_empty(), "{report:#?}");
+}
+
+#[test]
+fn time_lost_before_a_long_absence_of_mainstay_does_not_count() {
+    let report = run_without_failure(
+        "network: {references: 2}, workloads: [{name: nodes, pods: 3}], events: [{fault: hung, lasts: 170s},
+         {fault: operatorDown, at: 160s, lasts: 5m}, {fault: hung, at: 450s, lasts: 90s}], expect: wait, for: 15m",
+    );
+    assert!(report.restarts == 0, "{report:#?}");
+}
+
+#[test]
+fn validator_that_hung_during_a_halt_is_restarted_after_it() {
+    let report =
+        run("network: {references: 2}, workloads: [{name: val, role: Validator}, {name: nodes, pods: 3}], events:
+         [{fault: hung, endedBy: [restart]}, {fault: chainHalt, lasts: 10m}], expect: repair, causes:
+         [ChainHalted], for: 20m");
+    assert!(report.pages.len() == 1 && report.restarts == 1, "{report:#?}");
+}
+
+#[test]
+fn beacon_node_stays_out_while_its_execution_client_hangs_in_turns() { let report = run(
+        "network: {family: EthereumConsensus, references: 1}, workloads: [{name: beacon, pods: 2, policy: {needs:
+         [{policy: geth, match: SameOrdinal}]}}, {name: geth, pods: 2, executionOf: beacon}], events: [{fault: hung,
+         targets: [geth-0], lasts: 40s, every: 70s}],
+         expect: alert, causes: [Hung]",
+    );
+    assert!(report.reroutings <= 6 && report.restarts == 1, "{report:#?}");
+}

@@ -23,10 +23,7 @@ pub fn random_messy(seed: u64) -> String {
         2 if is_plain && role != "Validator" && events[0]["endedBy"] == json!(["restart"]) => {
             events[0]["returnsAfter"] = seconds(random.u32(150..420));
         }
-        // Without references, a new process cannot know that a silent node was ahead, and pages a halt too.
-        3 if drill["network"]["references"] != 0
-            || events.iter().all(|event| event["fault"] != "operatorDown") =>
-        {
+        3 => {
             let is_spared = |pod: &Value| {
                 events[0]["targets"].as_array().unwrap().iter().all(|target| target != pod && target != "nodes")
             };

@@ -24,7 +24,10 @@ impl Chain {
         // A chain has not halted below a block that a voter had before it fell silent.
         let was_further = || {
             let seen = self.own.values().filter_map(|own| Some(own.others.as_ref()?.last?.0)).max();
-            head.of == 1 && seen >= Some(head.height.saturating_add(self.old_head().lead))
+            let was_seen_earlier = self.had_stalled_node
+                && self.own.len() > 1
+                && self.votes().all(|vote| !vote.rose_within(now, u64::MAX));
+            head.of == 1 && (was_seen_earlier || seen >= Some(head.height.saturating_add(self.old_head().lead)))
         };
         if now.since(since) < span || rises() {
             Motion::Moves
@@ -59,6 +62,11 @@ impl Chain {
             self.halt.filter(|(height, since)| head <= Some(*height) && !has_new_block && !has_risen(*since));
         self.halt = halt;
         self.halt = halt.map(|(height, _)| height).or(head).zip(self.stalled_since(now));
+    }
+
+    /// The only node that answers may be the one that an earlier process has seen to stand behind the others.
+    pub fn resume_stall_of_a_node(&mut self) {
+        self.had_stalled_node |= self.whole.last.is_none() && self.references.is_empty();
     }
 
     /// Continues the halt that an earlier process has reported, unless this one has seen a head.

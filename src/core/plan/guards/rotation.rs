@@ -6,11 +6,13 @@
 
 use super::{checks, overload};
 use crate::{
+    cause::Cause,
     health::HealthState,
     plan::{Facts, Step, escalation::current_record, ledger},
     pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::Mono,
     snapshot::{Blocked, PodFacts, PodPresent},
+    work::RECOVERY,
 };
 
 /// How long the endpoints may take to follow a change (milliseconds): usually a second or two, longer under load.
@@ -85,6 +87,18 @@ pub(crate) fn may_return(facts: &Facts<'_>) -> Option<Blocked> {
     // The others may fail because they have its load.
     if facts.fleet.healthy_others == 0 && facts.fleet.suspect > 0 {
         return None;
+    }
+    // While its partner fails now and then, a few blocks prove nothing.
+    let proven_at = facts.target.health.since.plus(RECOVERY);
+    if let Some(partner) = facts
+        .target
+        .dependency
+        .as_ref()
+        .filter(|partner| partner.cause == Cause::Partner && partner.until.is_none())
+        && facts.fleet.healthy_others > 0
+        && facts.now.mono < proven_at
+    {
+        return Blocked::until(proven_at, &partner.why);
     }
     stays(facts, rotation, step.stay, "out of")
 }

@@ -252,7 +252,10 @@ fn alert(
         |split| split.had_majority,
     ) && policies.iter().all(|policy| policy.network != *name || policy.pages());
     let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
-    for matter in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
+    for mut matter in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
+        if follows_page_about_upgrade(matter.kind, if holds(matter.kind) { next } else { known }) {
+            matter.severity = Severity::Notify;
+        }
         let account = incidents.iter().find(|of| of.condition == matter.kind.name()).map(Account::of_status);
         let is_minority = matter.kind == ConditionType::Diverged && pods_are_paged;
         let (mut active, mut ended) = subject.alerts(&[matter], next, known, now);
@@ -269,6 +272,14 @@ fn alert(
     }
     update(ctx, &network_owner(name), (firing, over), false, now);
     incidents
+}
+
+/// The approach of an upgrade, and the halt at it, are no news to a person who was paged that nodes will not pass it.
+fn follows_page_about_upgrade(kind: ConditionType, conditions: &[Condition]) -> bool {
+    let since = |kind: ConditionType| kind.find_true(conditions).map(|condition| &condition.last_transition_time);
+    matches!(kind, ConditionType::Upgrading | ConditionType::ChainStalled)
+        && since(ConditionType::Upgrading).is_some()
+        && since(ConditionType::UpgradeAtRisk).is_some_and(|paged_at| Some(paged_at) <= since(kind))
 }
 
 /// Reports that a stored network is invalid, and why.

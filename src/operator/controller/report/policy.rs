@@ -11,10 +11,10 @@ use mainstay_core::{
     signal::Now,
     snapshot::{Blocked, PolicySnapshot, TargetSnapshot},
 };
-use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
-    policy::{Anomalies, Counts, HeldGuard, NodeHealthPolicyStatus, Severity, TargetStatus},
+    policy::{Anomalies, Counts, HeldGuard, LostTime, NodeHealthPolicyStatus, Severity, TargetStatus},
+    reported::{AlertLabel, ConditionReason, ConditionType},
 };
 
 use super::{
@@ -103,6 +103,10 @@ fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
         guard_message: String::new(),
         until: None,
         holding: Vec::new(),
+        lost_time: i32::try_from(decided.target.lost_time / 1_000)
+            .ok()
+            .filter(|seconds| *seconds > 0)
+            .map(|seconds| LostTime { seconds, until: time(now.wall) }),
     };
     match &decided.decision {
         Decision::Nothing => {
@@ -192,14 +196,13 @@ pub async fn policy(
         next.learned_ports = ports::list_learned(ctx, object, policy);
         let mut fleet = ctx.fleet();
         // The first report of a process may come before its sync has seen the status.
-        fleet.restore_signers(&Key::of(policy), &known.signers);
+        fleet.resume_policy(&Key::of(policy), &known, ctx.now());
         next.signers = fleet.list_signers(&Key::of(policy));
-        fleet.restore_expected_duties(&Key::of(policy), &known.expected_duties);
         next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
-        fleet.update_records(&Key::of(policy), &known.replicas, ctx.now());
         next.replicas = fleet.list_records(&Key::of(policy));
     } else {
         next.replicas.clone_from(&known.replicas);
+        next.targets.iter_mut().for_each(|target| target.lost_time = None);
         next.signers.clone_from(&known.signers);
         next.expected_duties.clone_from(&known.expected_duties);
         next.paged_incidents.clone_from(&known.paged_incidents);

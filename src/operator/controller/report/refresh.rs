@@ -37,7 +37,7 @@ fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus 
         |text: &mut String| *text = text.split(' ').filter(|word| !word.contains(char::is_numeric)).collect();
     for target in &mut status.targets {
         [&mut target.evidence, &mut target.cause_message, &mut target.guard_message].into_iter().for_each(clear);
-        target.until = None;
+        (target.until, target.lost_time) = (None, None);
         for guard in &mut target.holding {
             clear(&mut guard.message);
             guard.until = None;
