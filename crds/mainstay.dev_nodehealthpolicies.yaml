@@ -425,7 +425,7 @@ spec:
                 type: string
               notify:
                 default: []
-                description: Sinks of the operator's configuration that receive notices of remediations, and alerts.
+                description: 'Sinks of the operator''s configuration that receive notices of remediations, and alerts. Default: its `defaultSinks`.'
                 items:
                   maxLength: 63
                   minLength: 1
@@ -765,13 +765,20 @@ spec:
                         x-kubernetes-validations:
                         - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      graceIfHung:
+                        description: |-
+                          A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for two minutes. Any
+                          other pod keeps its own, and so does a member of a failover group. Default: none.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                       onlyIfHelped:
                         description: 'Restart again only if the node was healthy after the last restart. Default: true, unless `attempts` is set.'
                         type: boolean
                       within:
-                        description: |-
-                          Time from the removal of the pod to a healthy target. It must be longer than the pod's grace period. Default: the
-                          preset's.
+                        description: 'Time from the end of the old pod to a healthy target. Default: the preset''s.'
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:
@@ -780,7 +787,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .within
-                      message: 'within: between 10s and 168h, and longer than the pod''s own grace period'
+                      message: 'within: between 10s and 168h'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''10s'') && duration(self.within) <= duration(''168h''))'
                   resync:
                     description: Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
@@ -2044,6 +2051,25 @@ spec:
                   - effect
                   - pagedAt
                   - since
+                  type: object
+                type: array
+              protection:
+                description: Whether a pod that failed now would be restarted, re-routed, failed over and paged, as far as its role allows these.
+                items:
+                  description: Whether one step would happen.
+                  properties:
+                    change:
+                      description: The one change that would let it happen, or happen for the other pods and faults too.
+                      type: string
+                    happens:
+                      description: Whether it would, for some pods and faults at least.
+                      type: boolean
+                    step:
+                      description: '`restart`, `reroute`, `failover`, `standby` or `page`.'
+                      type: string
+                  required:
+                  - happens
+                  - step
                   type: object
                 type: array
               replicas:

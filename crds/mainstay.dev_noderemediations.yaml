@@ -342,7 +342,7 @@ spec:
                         - Delete
                         type: string
                       within:
-                        description: Time from the removal of the pod to a healthy target.
+                        description: Time from the end of the old pod to a healthy target.
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:

@@ -38,6 +38,10 @@ config:
   #   oncall: {webhook: {url: "https://pager.example.org/hook", authorizationFile: /etc/mainstay-credentials/oncall}}
   #   team: {alertmanager: {url: "http://alertmanager.monitoring:9093"}}
   sinks: {}
+  # The sinks of every policy and failover group without `notify`:
+  # defaultSinks: [oncall]
+  # Keys of providers and passwords of nodes, from files (docs/credentials.md):
+  # credentials: {provider: {url: "https://eth.example.org/v2", urlFile: /etc/mainstay-credentials/provider}}
   # Regular heartbeats, so that the receiver can detect that Mainstay itself is down; they need a sink:
   # heartbeat: {every: 60s, sinks: [oncall]}
   # Slack, Discord, Telegram and PagerDuty read their secrets from files (docs/notifications.md):

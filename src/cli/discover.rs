@@ -3,11 +3,15 @@
 mod connections;
 mod manifests;
 mod objects;
+mod services;
 
 use std::process::ExitCode;
 
+use connections::Connections;
 use futures::{StreamExt as _, stream};
-use mainstay_discovery::{Inventory, Proposal, Workload, examine, examine_without_ports, propose};
+use mainstay_discovery::{
+    Inventory, Options, Proposal, Reference, Workload, examine, examine_without_ports, propose,
+};
 
 use super::{
     api_server,
@@ -15,7 +19,6 @@ use super::{
     progress::Progress,
     terminal::{CliError, block_on, print, print_to_stderr, warn},
 };
-use connections::Connections;
 
 /// Each has at most four connections.
 const WORKLOADS_AT_ONCE: usize = 8;
@@ -47,6 +50,12 @@ pub struct Args {
     /// Also print the Networks and policies that exist already. Applying them would reset those to mode Observe
     #[arg(long)]
     include_existing: bool,
+    /// A node outside the cluster whose head is compared with yours; may be repeated. NETWORK= can be left out if there is one
+    #[arg(long, value_name = "NETWORK=URL")]
+    reference: Vec<String>,
+    /// Print your Services instead, changed so that failing pods leave them, for `kubectl replace`. It waits up to a minute until Mainstay has labelled their pods
+    #[arg(long, conflicts_with_all = ["files", "filename", "reference", "include_existing", "direct"])]
+    services: bool,
     /// What to print: manifests with a comment on each guess, or a List of the same
     #[arg(long, short, value_parser = output::accept(&[Output::Yaml, Output::Json]), default_value = "yaml")]
     output: Output,
@@ -66,9 +75,19 @@ fn parse_label(text: &str) -> Result<(String, String), &'static str> {
 
 /// Exit code 0: something was found; 1: nothing.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    if args.services {
+        return block_on(services::print_services(args))?;
+    }
+    let references =
+        args.reference.iter().map(|text| Reference::parse(text).map_err(|why| format!("--reference: {why}")));
+    let options =
+        &Options { includes_existing: args.include_existing, references: references.collect::<Result<_, _>>()? };
     let paths = [&args.files[..], &args.filename].concat();
-    let proposal =
-        if paths.is_empty() { block_on(discover_in_cluster(args))?? } else { discover_in_files(args, &paths)? };
+    let proposal = if paths.is_empty() {
+        block_on(discover_in_cluster(args, options))??
+    } else {
+        discover_in_files(args, options, &paths)?
+    };
     print(&if args.output == Output::Json {
         args.output.format(&proposal.to_list())?
     } else {
@@ -93,15 +112,15 @@ fn select<'a>(inventory: &'a Inventory, args: &Args) -> Vec<&'a Workload> {
     inventory.workloads.iter().filter(is_wanted).collect()
 }
 
-fn discover_in_files(args: &Args, paths: &[String]) -> Result<Proposal, CliError> {
+fn discover_in_files(args: &Args, options: &Options, paths: &[String]) -> Result<Proposal, CliError> {
     let objects = manifests::read_objects(paths)?;
     let inventory = Inventory::of(objects, args.namespace.first().map_or("default", String::as_str));
     // Here `-n` names the namespace of manifests without one, and hides no others.
     let workloads = inventory.workloads.iter().filter(|workload| workload.has_labels(&args.selector));
-    Ok(propose(&inventory, workloads.map(examine_without_ports).collect(), !args.include_existing))
+    Ok(propose(&inventory, workloads.map(examine_without_ports).collect(), options)?)
 }
 
-async fn discover_in_cluster(args: &Args) -> Result<Proposal, CliError> {
+async fn discover_in_cluster(args: &Args, options: &Options) -> Result<Proposal, CliError> {
     let progress = Progress::show("reading the workloads".into());
     let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
     let cluster = api_server::connect(None).await.map_err(failed)?;
@@ -109,11 +128,7 @@ async fn discover_in_cluster(args: &Args) -> Result<Proposal, CliError> {
         objects::read_inventory(&cluster, &args.namespace, args.all_namespaces).await.map_err(failed)?;
     let workloads = select(&inventory, args);
     if args.no_connect {
-        return Ok(propose(
-            &inventory,
-            workloads.into_iter().map(examine_without_ports).collect(),
-            !args.include_existing,
-        ));
+        return Ok(propose(&inventory, workloads.into_iter().map(examine_without_ports).collect(), options)?);
     }
     let connections = Connections::new((!args.direct).then_some(cluster.client));
     let asked = stream::iter(&workloads)
@@ -128,5 +143,5 @@ async fn discover_in_cluster(args: &Args) -> Result<Proposal, CliError> {
     if let Some(failure) = connections.into_failure() {
         warn(&failure);
     }
-    Ok(propose(&inventory, examined, !args.include_existing))
+    Ok(propose(&inventory, examined, options)?)
 }

@@ -140,6 +140,9 @@ fn with_own_policies(drills: &[Drill], files: &[String], network: Option<&str>) 
     let network =
         network.ok_or_else(|| wrong(&format!("add the Network {name}, or its file with another --policy")))?;
     let own = OwnPolicies::new(&network.spec, &policies).map_err(|problem| wrong(&problem))?;
+    for sentence in own.describe_protection() {
+        warn(&line(&sentence));
+    }
     for part in &own.left_out {
         warn(&line(&format!("not simulated, and left out: {part}")));
     }

@@ -18,3 +18,4 @@ pub mod remediation;
 pub mod signal;
 pub mod snapshot;
 pub mod work;
+pub mod yaml;

@@ -1,8 +1,11 @@
 //! PURE. What a policy could not do if a pod failed now, and why. Its condition `Limited`, `check`, `explain` and
 //! `simulate` show this.
 
+mod protection;
 mod repairs;
 mod sizes;
+
+pub use protection::{describe_protection, list_protection, name_outcome};
 
 use std::collections::BTreeMap;
 
@@ -170,8 +173,11 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
         }
     }
     if !has_sink {
-        let message =
-            "no sink receives notices or alerts: name a sink of the operator's configuration, such as [oncall]";
+        let message = if cluster.is_some() {
+            "no sink receives notices or alerts: set config.defaultSinks of the chart, or name a sink in notify"
+        } else {
+            "unless the installation has defaultSinks, no sink receives notices or alerts: name one, such as [oncall]"
+        };
         add(NoSink, "spec.notify", message);
     } else if !escalation.page && !escalation.is_empty() {
         add(
@@ -228,8 +234,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         let PodFacts::Present(pod) = &target.live.pod else { continue };
         let takes_part = pod.rotation.place != Place::Nowhere;
         let restart = target.facts.ephemeral_data.as_ref().map(|data| (&data.loss, &data.container));
-        let kind =
-            (restart, pod.ignored, pod.controlled, pod.host_network, takes_part, pod.grace, &target.facts.rivals);
+        let kind = (restart, pod.ignored, pod.controlled, pod.host_network, takes_part, &target.facts.rivals);
         kinds.entry(kind).or_default().push(target);
     }
     for (reason, step) in [(Guarded, Step::Restart), (NoRerouting, Step::Reroute)] {
@@ -260,9 +265,7 @@ fn standing_obstacle(
     let mut live = target.live.clone();
     let PodFacts::Present(pod) = &mut live.pod else { return None };
     let standing: &[Guard] = if step == Step::Restart {
-        if pod.grace.saturating_mul(1000) >= policy.escalation.restart?.within {
-            return Some(format!("restart.within must be longer than the pod's grace period of {} s", pod.grace));
-        }
+        policy.escalation.restart?;
         &[
             Guard::OldSchema,
             Guard::Conflict,
@@ -275,7 +278,8 @@ fn standing_obstacle(
         // The requests of a single pod have nowhere else to go.
         policy.escalation.reroute.filter(|_| cluster.decisions.snapshot().targets.len() > 1)?;
         pod.rotation.since = u64::MAX;
-        if pod.rotation.place == Place::Out {
+        // A pod that fails gets its label when it has recovered.
+        if pod.rotation.place == Place::Out || (policy.escalation.reroute?.add_label && !pod.ignored) {
             pod.rotation.place = Place::In;
         }
         if cluster.lacks_service {
@@ -409,7 +413,7 @@ mod tests {
         let found = in_cluster(2, |pod| pod.ignored = true, |_| ());
         assert_eq!(found[0].message, "no restart of node-0: the pod opted out with mainstay.dev/ignore");
         assert_eq!(reasons(&in_cluster(2, |pod| pod.host_network = true, |_| ())), ["Guarded"]);
-        assert_eq!(reasons(&in_cluster(2, |pod| pod.grace = 600, |_| ())), ["Guarded"]);
+        assert_eq!(reasons(&in_cluster(2, |pod| pod.grace = 600, |_| ())), [""; 0]);
     }
 
     #[test]

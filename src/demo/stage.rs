@@ -236,7 +236,9 @@ fn are_all_ready(server: &ApiServer) -> bool {
 }
 
 pub(super) fn documents(text: &str) -> impl Iterator<Item = Result<Value, serde_yaml::Error>> {
-    serde_yaml::Deserializer::from_str(text).map(Value::deserialize)
+    let documents = mainstay_core::yaml::read_documents(text);
+    let refusal = documents.as_ref().err().map(|why| Err(serde::de::Error::custom(why)));
+    documents.into_iter().flatten().map(Value::deserialize).chain(refusal)
 }
 
 fn connect(url: &str) -> io::Result<Client> {

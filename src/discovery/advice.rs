@@ -1,23 +1,14 @@
-//! What Mainstay could do for a workload in mode `Enforce`, and the one change that would let it do more.
+//! What Mainstay could do for a workload in mode `Enforce`, and the changes that would let it do more.
 
-use mainstay_core::client::CONTAINER_RESTART_ADVICE;
-use mainstay_resources::{IGNORE, IN_ROTATION, policy::Role};
+use mainstay_core::{
+    client::{CONTAINER_RESTART_ADVICE, Software},
+    limitations::describe_protection,
+    policy::Step,
+};
+use mainstay_resources::policy::{Protection, Role};
 use serde_json::Value;
 
-use super::{
-    Inventory, Silence, examine::Component, items, membership::UNKNOWN_CHAIN, proposal::Network,
-    selector::selects, software::Software, text,
-};
-
-/// The settings with the address at which a client listens. Without one, these clients listen on loopback.
-const ADDRESS_SETTINGS: [(&[&str], &[&str]); 4] = [
-    (&["geth", "op-geth", "reth", "erigon"], &["http-addr"]),
-    (&["besu"], &["rpc-http-host"]),
-    (&["beacon-chain", "prysm-validator"], &["http-host", "monitoring-host"]),
-    (&["lighthouse"], &["http-address", "metrics-address"]),
-];
-
-pub(crate) const HAS_POLICY: &str = "has a policy";
+use super::{Inventory, Silence, examine::Component, items, membership::UNKNOWN_CHAIN, proposal::Network, text};
 
 pub(crate) struct Situation<'a> {
     pub inventory: &'a Inventory,
@@ -25,6 +16,8 @@ pub(crate) struct Situation<'a> {
     pub chain: &'a str,
     pub network: &'a Network<'a>,
     pub has_selector: bool,
+    /// What the operator would do by the policy that is printed.
+    pub protection: &'a [Protection],
     /// The policy that selects it already.
     pub policy: Option<&'a Value>,
 }
@@ -32,74 +25,55 @@ pub(crate) struct Situation<'a> {
 #[derive(Debug)]
 pub(crate) struct Advice {
     pub can: &'static str,
-    pub change: String,
+    /// The gravest first.
+    pub changes: Vec<String>,
 }
 
 pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
-    let advice = |can, change: &str| Advice { can, change: change.to_owned() };
-    let Situation { component, network, .. } = situation;
+    let Situation { component, protection, .. } = situation;
     if let Some(policy) = situation.policy {
-        let name = text(&policy["metadata"]["name"]);
-        return advice(
-            HAS_POLICY,
-            &format!("see `mainstay explain nhp/{name} -n {}`", component.workload.namespace),
-        );
+        let (name, namespace) = (text(&policy["metadata"]["name"]), &component.workload.namespace);
+        return Advice {
+            can: "has a policy",
+            changes: vec![format!("see `mainstay explain nhp/{name} -n {namespace}`")],
+        };
     }
-    if let Some(change) = situation.find_obstacle_to_polls() {
-        return Advice { can: "nothing yet", change };
-    }
-    if let Some(change) = situation.find_obstacle_to_restarts() {
-        return Advice { can: "alert", change };
-    }
-    if !component.list_ephemeral_data().kept.is_empty() {
-        return advice("alert", CONTAINER_RESTART_ADVICE);
-    }
-    let has_references = network.existing.is_some_and(|of| !items(&of["spec"]["references"]).is_empty());
-    let own_votes = u64::from(component.guess.software.is_node() && !component.is_follower());
-    if network.nodes <= own_votes && !has_references {
-        let change = format!(
-            "add references to Network/{}, which show whether a node stalls or the chain halts",
-            network.name
-        );
-        return advice("restart if hung", &change);
-    }
-    match (component.role.value, component.guess.software) {
-        (Role::FullNode | Role::Sentry, _) if component.workload.replicas < 2 => {
-            advice("restart", "run a second pod, so that requests can be re-routed")
+    let (to_polls, budget, kept) =
+        (situation.find_obstacle_to_polls(), situation.find_closed_budget(), component.list_ephemeral_data().kept);
+    let find = |step: Step| protection.iter().find(|known| known.step == step.name() && known.happens);
+    let can = match (find(Step::Restart).filter(|_| budget.is_none() && kept.is_empty()), find(Step::Reroute)) {
+        _ if to_polls.is_some() => "nothing yet",
+        _ if protection.is_empty() => "see `mainstay status`",
+        (None, None) => "alert",
+        (None, Some(_)) => "re-route",
+        (Some(_), Some(_)) => "restart, re-route",
+        (Some(restart), None) if restart.change.is_empty() => "restart",
+        (Some(_), None) => "restart if hung",
+    };
+    // The operator may not read the `ConfigMap`s that show what a volume holds.
+    let losses = kept.iter().map(|volume| format!("its pods are not removed, because {}", volume.explain_loss()));
+    let mut changes: Vec<_> = losses
+        .chain(kept.first().map(|_| CONTAINER_RESTART_ADVICE.into()))
+        .chain(to_polls)
+        .chain(budget)
+        .collect();
+    let is_open =
+        |step: &&Protection| !step.change.is_empty() && (kept.is_empty() || step.step != Step::Restart.name());
+    changes.extend(
+        protection.iter().filter(is_open).map(|step| format!("{}: {}", describe_protection(step), step.change)),
+    );
+    let of_role = match (component.role.value, component.guess.software) {
+        (_, Software::ValidatorClient) => {
+            Some("name some of its keys in `validators` of its source, so that it is judged by the chain")
         }
-        (Role::FullNode | Role::Sentry, _) if situation.takes_part_in_rotation() => {
-            advice("restart, re-route", "")
-        }
-        (Role::FullNode | Role::Sentry, _) => advice(
-            "restart",
-            &format!(
-                "to re-route, add the label {IN_ROTATION}: \"true\" to its pods and to the selector of its Service"
-            ),
-        ),
-        (_, Software::ValidatorClient) => advice(
-            "restart",
-            "name some of its keys in `validators` of its source, so that it is judged by the chain",
-        ),
-        (_, Software::CometBftSigner) => advice("restart", ""),
-        (Role::Validator | Role::Signer, _) => {
-            advice("restart", "to fail over, give it a standby in a FailoverGroup")
-        }
-        (Role::Relayer, _) => {
-            advice("restart", "to give it another node when its own fails, use the step switchUpstream")
-        }
-        (Role::Oracle, _) => {
-            advice("restart if hung", "add a source or a rule for its feed, so that a late one is noticed")
-        }
-    }
+        (Role::Relayer, _) => Some("to give it another node when its own fails, use the step switchUpstream"),
+        _ => None,
+    };
+    changes.extend(component.guess.client.and_then(|client| client.remark.as_deref()).or(of_role).map(Into::into));
+    Advice { can, changes }
 }
 
 impl Situation<'_> {
-    fn list_selecting<'a>(&'a self, kind: &str, field: &'a str) -> impl Iterator<Item = &'a Value> {
-        let workload = self.component.workload;
-        let all = self.inventory.list(kind, &workload.namespace).iter();
-        all.filter(move |object| selects(&object["spec"][field], &workload.labels))
-    }
-
     fn find_obstacle_to_polls(&self) -> Option<String> {
         let (component, network) = (self.component, &self.network.name);
         let (workload, software) = (component.workload, component.guess.software);
@@ -146,10 +120,12 @@ impl Situation<'_> {
     fn listens_on_loopback(&self) -> bool {
         let Component { guess, container, endpoint, .. } = self.component;
         let (settings, is_metrics) = (&container.settings, endpoint.as_ref().is_some_and(|of| of.is_metrics));
-        let names = ADDRESS_SETTINGS.iter().find(|(clients, _)| clients.iter().any(|name| guess.is_client(name)));
-        let Some(name) = names.and_then(|(_, names)| names.get(usize::from(is_metrics))) else { return false };
+        let name = guess
+            .client
+            .and_then(|client| if is_metrics { &client.metrics_address } else { &client.api_address }.as_deref());
+        let Some(name) = name else { return false };
         let has_file = settings.has_any(&["config", "config-file"]);
-        settings.find_all(&[*name]).next().map_or_else(
+        settings.find_all(&[name]).next().map_or_else(
             || guess.software != Software::Beacon && settings.has_flags() && !has_file,
             |address| ["127.0.0.1", "localhost"].contains(&address.value.as_str()),
         )
@@ -180,18 +156,18 @@ impl Situation<'_> {
             (from.is_empty() || from.iter().any(is_anyone) || rule.to_string().contains("mainstay"))
                 && (ports.is_empty() || ports.iter().any(is_ours))
         };
-        let policies: Vec<_> = self.list_selecting("NetworkPolicy", "podSelector").filter(restricts).collect();
+        let policies: Vec<_> =
+            self.inventory.list_selecting("NetworkPolicy", self.component.workload).filter(restricts).collect();
         let is_admitted = policies.iter().any(|policy| items(&policy["spec"]["ingress"]).iter().any(admits));
         policies.first().filter(|_| !is_admitted).map(|policy| text(&policy["metadata"]["name"]))
     }
 
-    fn find_obstacle_to_restarts(&self) -> Option<String> {
+    /// The operator learns of one only when it evicts a pod.
+    fn find_closed_budget(&self) -> Option<String> {
         let workload = self.component.workload;
-        if workload.kind == "Pod" {
-            return Some("nothing would recreate it after a restart: run it in a StatefulSet".into());
-        }
-        if workload.labels.get(IGNORE).is_some_and(|value| value == "true") {
-            return Some(format!("remove the label {IGNORE}"));
+        // These are deleted, and not evicted.
+        if matches!(self.component.role.value, Role::Validator | Role::Signer) {
+            return None;
         }
         let allows_none = |budget: &&Value| {
             let spec = &budget["spec"];
@@ -201,18 +177,10 @@ impl Situation<'_> {
                     || spec["minAvailable"] == "100%"
                     || (workload.replicas > 0 && spec["minAvailable"].as_u64() >= Some(workload.replicas)))
         };
-        let budget = self.list_selecting("PodDisruptionBudget", "selector").find(allows_none)?;
+        let budget = self.inventory.list_selecting("PodDisruptionBudget", workload).find(allows_none)?;
         Some(format!(
             "PodDisruptionBudget {} allows no eviction: write `maxUnavailable: 1`",
             text(&budget["metadata"]["name"])
         ))
-    }
-
-    fn takes_part_in_rotation(&self) -> bool {
-        let workload = self.component.workload;
-        let gates = items(&workload.pod_spec["readinessGates"]);
-        let mut services = self.inventory.list_services(workload);
-        gates.iter().any(|gate| text(&gate["conditionType"]).starts_with("mainstay.dev/"))
-            || services.any(|service| !service["spec"]["selector"][IN_ROTATION].is_null())
     }
 }

@@ -1,10 +1,10 @@
 //! Well-known chains, and the chain that the settings and labels of a workload name.
 
+use mainstay_core::client::{Setting, Software, has_words};
 use mainstay_resources::Family::{self, CometBFT, EthereumConsensus, EthereumExecution, Solana, Substrate};
+use mainstay_telemetry::identify::is_chain_id;
 
-use super::{
-    Fact, Workload, answers::is_chain_id, clients::Guess, container::Container, slug, software::Software,
-};
+use super::{Fact, Workload, clients::Guess, container::Container, slug};
 
 /// Family, chain id, block time in milliseconds, and names: first that of its Network, then those that clients use.
 /// The lag of Hyperlane is known only if the Network has its name for the chain.
@@ -111,16 +111,29 @@ pub(crate) fn read_chains(
     let (family, settings) = (software.family(), &container.settings);
     let several = if software.is_node() { 1 } else { usize::MAX };
     // A Cosmos node has no names for chains, and `mainnet` is another one for each fork of geth.
-    let is_fork =
-        container.guess().iter().any(|guess| guess.client.is_some_and(|of| !["1", ""].contains(&of.chain)));
+    let is_fork = container
+        .guess()
+        .iter()
+        .any(|guess| guess.client.is_some_and(|of| !["1", ""].contains(&of.chain.as_str())));
     let by_name = |name: &str| {
         let is_ambiguous =
             family == CometBFT || (family == EthereumExecution && is_fork && slug(name) == "mainnet");
         find(family, name).filter(|_| !is_ambiguous).map(|known| known.1.to_owned())
     };
-    for (names, are_ids) in [(ID_SETTINGS, true), (NAME_SETTINGS, false), (LISTS, false)] {
+    let client = container.client.map(|(client, _)| client);
+    let own: Vec<_> = client.iter().flat_map(|client| &client.chain_settings).map(String::as_str).collect();
+    let is_of_its_chain = |setting: &&Setting| {
+        // A private chain may have any network id, and a public one is mined only by its own client.
+        let is_private = setting.name.contains("network")
+            && family == EthereumExecution
+            && settings.has_any(&["mine"])
+            && find(family, &setting.value).is_some()
+            && client.is_none_or(|client| client.chain != setting.value);
+        !is_private && !["l1", "parent"].iter().any(|word| has_words(&setting.name, word))
+    };
+    for (names, are_ids) in [(&own[..], true), (ID_SETTINGS, true), (NAME_SETTINGS, false), (LISTS, false)] {
         let mut chains = Vec::new();
-        for name in settings.find_all(names).flat_map(|setting| setting.value.split(',')) {
+        for name in settings.find_all(names).filter(is_of_its_chain).flat_map(|setting| setting.value.split(',')) {
             let chain = if are_ids { resolve(family, name) } else { by_name(name) };
             chains.extend(chain.filter(|chain| !chains.contains(chain) && chains.len() < several));
         }
@@ -168,7 +181,7 @@ pub(crate) fn find_default(
     {
         return None;
     }
-    let family = client.software.family();
-    let chain = translate(family, &resolve(family, client.chain)?, guess.software.family())?;
-    Some(Fact::guessed(vec![chain], format!("the default of {}", client.names[0])))
+    let family = client.kind?.family();
+    let chain = translate(family, &resolve(family, &client.chain)?, guess.software.family())?;
+    Some(Fact::guessed(vec![chain], format!("the default of {}", client.name)))
 }

@@ -22,6 +22,8 @@ pub(crate) struct Container {
     /// Those of TCP.
     pub ports: Vec<Port>,
     pub settings: Settings,
+    /// See [`Self::find_client`].
+    pub client: Option<(&'static mainstay_core::client::Client, bool)>,
     /// A place that may have further settings, and was not read.
     pub unread: Option<String>,
     /// What shows that it signs.
@@ -50,9 +52,10 @@ impl Container {
         let setup = ContainerSetup::read(container, pod_spec, &config_map);
         let probes = ["readinessProbe", "livenessProbe", "startupProbe"]
             .map(|probe| container[probe]["httpGet"]["port"].clone());
-        Self {
+        let read = Self {
             ports: list_ports(container).collect(),
             probed_ports: probes.into(),
+            client: None,
             signing: setup.find_signing(),
             signs_only_by_flag: setup.signs_only_by_flag(),
             is_archive: setup.find_archive().is_some(),
@@ -60,7 +63,8 @@ impl Container {
             image: setup.image,
             unread: setup.unread,
             settings: setup.settings,
-        }
+        };
+        Self { client: read.find_client(), ..read }
     }
 
     /// Whether it is a port of peers, signers, engines or key managers, by its name, its number or a setting.

@@ -1,6 +1,6 @@
 //! Which data a workload would lose with a pod, and which of them it is meant to lose.
 
-use mainstay_core::client::{Content, EphemeralVolume, PodSetup};
+use mainstay_core::client::{Content, EphemeralVolume, PodSetup, Signs};
 use mainstay_resources::policy::Role;
 
 use super::examine::Component;
@@ -16,8 +16,7 @@ impl Component<'_> {
         let (setup, role, containers) =
             (PodSetup::read(&self.workload.pod_spec), self.role.value, &self.workload.containers);
         let may_lose = matches!(role, Role::FullNode | Role::Sentry)
-            // Nimbus signs with the keys in its folder, without any setting.
-            && !self.guess.is_client("nimbus_beacon_node")
+            && self.guess.client.is_none_or(|client| client.signs != Signs::ByKeysInItsData)
             && self.container.unread.is_none()
             && containers.iter().all(|container| !container.is_archive && container.signing.is_none());
         let is_fetched = |volume: &EphemeralVolume| {

@@ -1,20 +1,21 @@
 //! What one workload runs: guessed from its containers, and confirmed or corrected by its ports.
 
 use futures::{StreamExt as _, stream};
+use mainstay_core::client::Software;
 use mainstay_resources::{
     Family,
     policy::{PortName, Role},
 };
+use mainstay_telemetry::identify::Identity;
 
 use super::{
     Fact, Pod, Ports, Silence, Workload,
-    answers::{Answer, Session},
+    answers::Session,
     chains,
     clients::Guess,
     container::{Container, Port},
     ports::Candidate,
     roles::{Heard, choose_role},
-    software::Software,
 };
 
 /// Pods that are asked until one answers: the first may start or hang.
@@ -38,7 +39,7 @@ pub(crate) struct Component<'a> {
     /// The metrics of a validator client in the pod of this beacon node.
     pub validator_client: Option<Endpoint>,
     pub chains: Option<Fact<Vec<String>>>,
-    pub answer: Option<Answer>,
+    pub answer: Option<Identity>,
     /// Why its port gave no answer.
     pub silence: Option<Silence>,
 }
@@ -52,15 +53,12 @@ pub(crate) struct Endpoint {
 }
 
 /// A port, whether it was asked for metrics, and its answer.
-type PortResult = (Port, bool, Result<Answer, Silence>);
+type PortResult = (Port, bool, Result<Identity, Silence>);
 
 fn find_path(guess: Option<&Guess>, is_metrics: bool) -> &'static str {
-    match (guess.and_then(|guess| guess.client).map(|client| client.names[0]), is_metrics) {
-        (Some("avalanchego"), false) => "/ext/bc/C/rpc",
-        (Some("geth" | "op-geth" | "bsc" | "bor" | "erigon" | "nitro"), true) => "/debug/metrics/prometheus",
-        (Some("rly"), true) => "/relayer/metrics",
-        _ => "",
-    }
+    guess
+        .and_then(|guess| guess.client)
+        .map_or("", |client| if is_metrics { &client.metrics_path } else { &client.api_path })
 }
 
 pub fn examine_without_ports(workload: &Workload) -> Examined<'_> {
@@ -95,7 +93,7 @@ async fn ask_pods(
     ports: &impl Ports,
     (port, apis): &Candidate,
     path: &str,
-) -> Result<Answer, Silence> {
+) -> Result<Identity, Silence> {
     let name = workload.name_port(port);
     let ask = async |pod: &Pod, apis: &[Software]| {
         let named = pod.ports.iter().find(|of| of.0.clone().map(PortName::Name).as_ref() == Some(&name));
@@ -122,7 +120,7 @@ async fn ask_pods(
 /// An answer outranks a guess. A guess stays where its port is silent.
 fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[PortResult]) -> Vec<Component<'a>> {
     let (guesses, declares_ports) = (container.guess(), !workload.list_declared_ports().is_empty());
-    let new = |guess: Guess, answer: Option<&Answer>| {
+    let new = |guess: Guess, answer: Option<&Identity>| {
         let family = guess.software.family();
         let of_answer = answer.map(|answer| {
             let is_named = matches!(guess.software, Software::HyperlaneRelayer | Software::HyperlaneValidator);

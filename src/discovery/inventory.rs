@@ -6,16 +6,24 @@ use mainstay_core::{
     client::{list_config_maps, list_containers},
     policy::name_port,
 };
-use mainstay_resources::policy::PortName;
+use mainstay_resources::{IN_ROTATION, policy::PortName};
 use serde_json::Value;
 
 use super::{
     container::{Container, Port, list_ports},
     items,
-    selector::{Labels, contains_all, keep_stable, read_labels},
+    selector::{Labels, contains_all, keep_stable, read_labels, selects},
     text,
 };
 
+pub(crate) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+/// Kinds that select pods, and by which field.
+const SELECTORS: [(&str, &str); 4] = [
+    ("Service", "selector"),
+    ("PodDisruptionBudget", "selector"),
+    ("NetworkPolicy", "podSelector"),
+    ("NodeHealthPolicy", "selector"),
+];
 const WORKLOAD_KINDS: [&str; 3] = ["StatefulSet", "Deployment", "DaemonSet"];
 
 #[derive(Debug)]
@@ -24,6 +32,8 @@ pub struct Inventory {
     pub workloads: Vec<Workload>,
     /// By kind and namespace. Pods and workloads are not among them.
     objects: BTreeMap<(String, String), Vec<Value>>,
+    /// The places of the workloads by namespace and label; with the label "", of all.
+    by_label: BTreeMap<[String; 3], Vec<usize>>,
 }
 
 /// A `StatefulSet`, Deployment or `DaemonSet`, or similar pods of another operator.
@@ -43,6 +53,13 @@ pub struct Workload {
     pub(crate) has_claims: bool,
     pub(crate) containers: Vec<Container>,
     pub(crate) pods: Vec<Pod>,
+    /// The objects of its namespace that select it, by kind and place.
+    selecting: Vec<(&'static str, usize)>,
+    /// The URLs in its init containers, in its other containers, and in their `ConfigMap`s.
+    pub(crate) urls: Vec<String>,
+    /// How many of its pods have the label for re-routing, and whether each new one will.
+    pub(crate) labelled_pods: usize,
+    pub(crate) has_label_in_template: bool,
 }
 
 #[derive(Debug)]
@@ -61,17 +78,17 @@ impl Inventory {
     /// Objects without a namespace get `namespace`.
     pub fn of(objects: Vec<Value>, namespace: &str) -> Self {
         let (mut workloads, mut pods) = (Workloads::new(), Vec::new());
-        let mut inventory = Self { workloads: Vec::new(), objects: BTreeMap::new() };
+        let mut inventory = Self { workloads: Vec::new(), objects: BTreeMap::new(), by_label: BTreeMap::new() };
         for mut object in objects.into_iter().filter(|object| object["metadata"].is_object()) {
             if text(&object["metadata"]["namespace"]).is_empty() && object["kind"] != "Network" {
                 object["metadata"]["namespace"] = namespace.into();
             }
-            if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() {
+            if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() && !is_controller(&object) {
                 continue;
             }
             match text(&object["kind"]) {
                 "Pod" => pods.push(object),
-                kind if WORKLOAD_KINDS.contains(&kind) => {
+                _ if is_controller(&object) => {
                     let of = Workload::of_controller(&object);
                     workloads.insert((of.namespace.clone(), of.name.clone(), of.kind.clone()), of);
                 }
@@ -83,8 +100,58 @@ impl Inventory {
         }
         inventory.workloads = workloads.into_values().collect();
         inventory.workloads.sort_by(|a, b| (&a.namespace, &a.name).cmp(&(&b.namespace, &b.name)));
+        inventory.index_labels();
         inventory.add_config_maps(Vec::new());
         inventory
+    }
+
+    /// Comparing every selector with every workload would take quadratic time.
+    fn index_labels(&mut self) {
+        for (place, workload) in self.workloads.iter().enumerate() {
+            for (key, value) in workload.labels.clone().into_iter().chain([Default::default()]) {
+                self.by_label.entry([workload.namespace.clone(), key, value]).or_default().push(place);
+            }
+        }
+        let mut found = Vec::new();
+        for ((kind, namespace), objects) in &self.objects {
+            let Some((kind, field)) = SELECTORS.into_iter().find(|(known, _)| known == kind) else { continue };
+            for (at, selector) in objects.iter().map(|object| &object["spec"][field]).enumerate() {
+                let selected = if kind == "Service" {
+                    self.list_served(namespace, selector)
+                } else {
+                    self.find_with_labels(namespace, &read_labels(&selector["matchLabels"]))
+                        .into_iter()
+                        .filter(|place| selects(selector, &self.workloads[*place].labels))
+                        .collect()
+                };
+                found.extend(selected.into_iter().map(|place| (place, (kind, at))));
+            }
+        }
+        for (place, object) in found {
+            self.workloads[place].selecting.push(object);
+        }
+    }
+
+    /// The places of the workloads that have all these labels.
+    pub(crate) fn find_with_labels(&self, namespace: &str, labels: &Labels) -> Vec<usize> {
+        let lists = labels.clone().into_iter().chain([Default::default()]).map(|(key, value)| {
+            self.by_label.get(&[namespace.to_owned(), key, value]).map_or(&[][..], Vec::as_slice)
+        });
+        let shortest = lists.min_by_key(|places| places.len()).unwrap_or_default();
+        shortest.iter().copied().filter(|place| contains_all(&self.workloads[*place].labels, labels)).collect()
+    }
+
+    /// The same for those of which the selector of a Service means any pod, now or once Mainstay has labelled it.
+    pub(crate) fn list_served(&self, namespace: &str, selector: &Value) -> Vec<usize> {
+        let mut wanted = read_labels(selector);
+        wanted.retain(|key, _| !key.starts_with("mainstay.dev/"));
+        let Some(pod) = wanted.remove(POD_NAME) else {
+            return if wanted.is_empty() { Vec::new() } else { self.find_with_labels(namespace, &wanted) };
+        };
+        let owner = self.workloads.binary_search_by_key(&(namespace, strip_ordinal(&pod)), |workload| {
+            (&workload.namespace, &workload.name)
+        });
+        owner.into_iter().filter(|place| contains_all(&self.workloads[*place].labels, &wanted)).collect()
     }
 
     fn keep(&mut self, object: Value) {
@@ -97,7 +164,11 @@ impl Inventory {
         let mut wanted = BTreeSet::new();
         for workload in &self.workloads {
             let containers = list_containers(&workload.pod_spec).zip(&workload.containers);
-            for (container, _) in containers.filter(|(_, read)| read.may_be_relevant()) {
+            let relevant: Vec<_> =
+                containers.filter(|(_, read)| read.may_be_relevant()).map(|(container, _)| container).collect();
+            // An init container may choose the partner of a client.
+            let inits = items(&workload.pod_spec["initContainers"]).iter().filter(|_| !relevant.is_empty());
+            for container in relevant.iter().copied().chain(inits) {
                 let (mounted, with_variables) = list_config_maps(container, &workload.pod_spec);
                 let names = mounted.into_iter().chain(with_variables);
                 wanted.extend(names.map(|name| (workload.namespace.clone(), name.to_owned())));
@@ -112,13 +183,25 @@ impl Inventory {
             self.keep(config_map);
         }
         let mut workloads = std::mem::take(&mut self.workloads);
+        let known: BTreeMap<_, _> = self
+            .list_objects()
+            .filter(|object| object["kind"] == "ConfigMap")
+            .map(|map| {
+                (
+                    (text(&map["metadata"]["namespace"]).to_owned(), text(&map["metadata"]["name"]).to_owned()),
+                    &map["data"],
+                )
+            })
+            .collect();
         for workload in &mut workloads {
-            let (spec, known) = (&workload.pod_spec, self.list("ConfigMap", &workload.namespace));
-            let data = |name: &str| Some(&known.iter().find(|of| of["metadata"]["name"] == name)?["data"]);
+            let spec = &workload.pod_spec;
+            let data = |name: &str| known.get(&(workload.namespace.clone(), name.to_owned())).copied();
+            workload.urls = list_urls(spec, data);
             workload.containers = list_containers(spec).map(|of| Container::read(of, spec, data)).collect();
             // Where a chart declares no ports, its Services still name them.
             if workload.list_declared_ports().is_empty() {
-                let ports: BTreeSet<_> = self.list_services(workload).flat_map(list_target_ports).collect();
+                let ports: BTreeSet<_> =
+                    self.list_selecting("Service", workload).flat_map(list_target_ports).collect();
                 workload.containers.iter_mut().take(1).for_each(|first| first.ports.extend(ports.iter().cloned()));
             }
         }
@@ -130,20 +213,49 @@ impl Inventory {
         self.objects.get(&(kind.to_owned(), namespace.to_owned())).map_or(&[], Vec::as_slice)
     }
 
-    pub(crate) fn has_kind(&self, kind: &str) -> bool {
-        self.objects.keys().any(|(known, _)| known == kind)
+    pub(crate) fn list_objects(&self) -> impl Iterator<Item = &Value> {
+        self.objects.values().flatten()
     }
 
-    /// The Services that select a workload, or one of its pods.
-    pub(crate) fn list_services<'a>(&'a self, workload: &Workload) -> impl Iterator<Item = &'a Value> + use<'a> {
-        let selects = |service: &&Value| {
-            let mut wanted = read_labels(&service["spec"]["selector"]);
-            let pod = wanted.remove("statefulset.kubernetes.io/pod-name");
-            let is_own = pod.as_ref().map(|pod| strip_ordinal(pod) == workload.name);
-            is_own.unwrap_or(!wanted.is_empty()) && contains_all(&workload.labels, &wanted)
-        };
-        self.list("Service", &workload.namespace).iter().filter(selects).collect::<Vec<_>>().into_iter()
+    /// The objects of a kind that select a workload, or one of its pods.
+    pub(crate) fn list_selecting<'a>(
+        &'a self,
+        kind: &str,
+        workload: &Workload,
+    ) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let all = self.list(kind, &workload.namespace);
+        workload
+            .selecting
+            .iter()
+            .filter(|(known, _)| *known == kind)
+            .map(|(_, place)| &all[*place])
+            .collect::<Vec<_>>()
+            .into_iter()
     }
+}
+
+/// Whether it keeps pods of a template running, as a Rollout of Argo does too.
+fn is_controller(object: &Value) -> bool {
+    WORKLOAD_KINDS.contains(&text(&object["kind"]))
+        || (object["spec"]["template"]["spec"]["containers"].is_array()
+            && object["kind"] != "Job"
+            && object["metadata"]["ownerReferences"].is_null())
+}
+
+fn list_urls<'a>(pod_spec: &Value, config_map: impl Fn(&str) -> Option<&'a Value>) -> Vec<String> {
+    let mut urls = Vec::new();
+    for container in items(&pod_spec["initContainers"]).iter().chain(items(&pod_spec["containers"])) {
+        let (mounted, with_variables) = list_config_maps(container, pod_spec);
+        let files = mounted.into_iter().chain(with_variables).filter_map(&config_map).map(Value::to_string);
+        for json in files.chain(["command", "args", "env"].map(|field| container[field].to_string())) {
+            urls.extend(
+                json.split([' ', ',', '"', '\'', '\\', '='])
+                    .filter(|word| word.contains("://"))
+                    .map(str::to_owned),
+            );
+        }
+    }
+    urls
 }
 
 fn list_target_ports(service: &Value) -> impl Iterator<Item = Port> {
@@ -189,11 +301,16 @@ fn add_pod(workloads: &mut Workloads, pod: &Value) {
         replicas: 0,
         labels: Labels::new(),
         selected_by: shared,
+        labelled_pods: 0,
+        has_label_in_template: false,
         pod_spec: Value::Null,
         has_claims: false,
         containers: Vec::new(),
         pods: Vec::new(),
+        selecting: Vec::new(),
+        urls: Vec::new(),
     });
+    workload.labelled_pods += usize::from(labels.contains_key(IN_ROTATION));
     if workload.pods.is_empty() {
         (workload.pod_spec, workload.labels) = (pod["spec"].clone(), labels);
     } else {
@@ -217,10 +334,14 @@ impl Workload {
             replicas: spec["replicas"].as_u64().unwrap_or(1),
             labels: read_labels(&spec["template"]["metadata"]["labels"]),
             selected_by: read_labels(&spec["selector"]["matchLabels"]),
+            labelled_pods: 0,
+            has_label_in_template: spec["template"]["metadata"]["labels"][IN_ROTATION] == "true",
             pod_spec: spec["template"]["spec"].clone(),
             has_claims: !items(&spec["volumeClaimTemplates"]).is_empty(),
             containers: Vec::new(),
             pods: Vec::new(),
+            selecting: Vec::new(),
+            urls: Vec::new(),
         }
     }
 

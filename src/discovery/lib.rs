@@ -12,14 +12,17 @@ mod container;
 mod ephemeral_data;
 mod examine;
 mod inventory;
+mod left_out;
 mod membership;
 mod pairs;
 mod policy;
 mod ports;
 mod proposal;
+mod references;
+mod rehearsal;
 mod roles;
 mod selector;
-mod software;
+mod services;
 mod table;
 mod yaml;
 
@@ -27,7 +30,9 @@ pub use answers::{Ports, Question, Reply, Silence};
 pub use examine::{Examined, examine, examine_without_ports};
 pub use inventory::{Inventory, Pod, Workload};
 use mainstay_core::client::{has_words, items, slug, text};
-pub use proposal::{Proposal, propose};
+pub use proposal::{Options, Proposal, propose};
+pub use references::Reference;
+pub use services::ServiceChanges;
 
 /// Something about a workload, and how sure it is.
 #[derive(Clone, Debug, PartialEq, Eq)]

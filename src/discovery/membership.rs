@@ -1,6 +1,6 @@
 //! Which chain each component is on.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::Family;
 
@@ -53,25 +53,21 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
     inherit(components);
     use_defaults(components, true);
     inherit(components);
-    for at in 0..components.len() {
-        let own = &components[at];
-        if own.chains.is_some() || own.guess.software.is_node() {
-            continue;
-        }
-        let is_neighbour = |of: &&Component<'_>| {
-            of.guess.software.is_node()
-                && of.guess.software.family() == own.guess.software.family()
-                && of.workload.namespace == own.workload.namespace
-        };
-        let nearby: BTreeSet<_> = components
-            .iter()
-            .filter(is_neighbour)
-            .filter_map(|of| of.chains.as_ref()?.value.first().cloned())
-            .collect();
-        if nearby.len() == 1 {
-            components[at].chains =
-                Some(Fact::guessed(nearby.into_iter().collect(), "the nodes of its namespace"));
-        }
+    let mut of_neighbours = BTreeMap::<_, BTreeSet<String>>::new();
+    for node in components.iter().filter(|component| component.guess.software.is_node()) {
+        of_neighbours
+            .entry((&node.workload.namespace, node.guess.software.family()))
+            .or_default()
+            .extend(node.chains.iter().filter_map(|chains| chains.value.first().cloned()));
+    }
+    for client in
+        components.iter_mut().filter(|component| component.chains.is_none() && !component.guess.software.is_node())
+    {
+        let only = of_neighbours
+            .get(&(&client.workload.namespace, client.guess.software.family()))
+            .filter(|chains| chains.len() == 1);
+        client.chains =
+            only.map(|chain| Fact::guessed(chain.iter().cloned().collect(), "the nodes of its namespace"));
     }
     use_defaults(components, false);
 

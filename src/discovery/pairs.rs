@@ -1,16 +1,16 @@
 //! Which components need which: the settings of one name the Service of another.
 
-use mainstay_core::client::Setting;
+use std::collections::{BTreeMap, BTreeSet};
+
+use mainstay_core::client::{
+    Setting,
+    Software::{self, Beacon, CometBft, CometBftSigner, Execution, OpNode, ValidatorClient, Web3Signer},
+};
 use mainstay_resources::policy::{Matching, Role};
 
-use super::{
-    Fact, Inventory,
-    examine::Component,
-    has_words,
-    inventory::strip_ordinal,
-    software::Software::{self, Beacon, CometBft, CometBftSigner, Execution, OpNode, ValidatorClient, Web3Signer},
-    text,
-};
+use super::{Fact, Inventory, examine::Component, has_words, inventory::strip_ordinal, text};
+
+const ENGINE_PORT: &str = ":8551";
 
 /// Components by their places in one list.
 #[derive(Clone, Debug)]
@@ -23,16 +23,15 @@ pub(crate) struct Pair {
 }
 
 /// Whether the setting of a component may name another that it cannot work without.
-fn may_need(user: &Component<'_>, setting: &Setting, needed: &Component<'_>) -> bool {
+fn may_need(user: &Component<'_>, setting: &str, needed: &Component<'_>) -> bool {
     let (software, other) = (user.guess.software, needed.guess.software);
     match (software, other) {
         (Beacon | OpNode, Execution) | (ValidatorClient, Beacon | Web3Signer) | (Beacon, Web3Signer) => true,
         // Erigon's rpcdaemon.
-        (Execution, Execution) => setting.name == "private-api-addr",
-        (Execution, CometBft) => setting.name.contains("heimdall"),
+        (Execution, Execution) => setting == "private-api-addr",
+        (Execution, CometBft) => setting.contains("heimdall"),
         (CometBft, CometBft) => {
-            (user.role.value, needed.role.value) == (Role::Validator, Role::Sentry)
-                && setting.name.contains("peers")
+            (user.role.value, needed.role.value) == (Role::Validator, Role::Sentry) && setting.contains("peers")
         }
         _ => !software.is_node() && other.is_node() && software.family() == other.family(),
     }
@@ -65,44 +64,154 @@ fn is_host_of(host: &str, namespace: &str, component: &Component<'_>, services: 
     }
 }
 
+/// A host that a component may connect to.
+struct Mention<'a> {
+    host: &'a str,
+    /// `None` if only another container of its pod has it.
+    setting: Option<&'a Setting>,
+}
+
+/// The components with the names of their Services.
+struct Directory<'a> {
+    components: &'a [Component<'a>],
+    services: Vec<Vec<&'a str>>,
+    /// By namespace, and the name of their workload or of a Service.
+    places: BTreeMap<(&'a str, &'a str), Vec<usize>>,
+}
+
+/// Sorted by their users. The components of one workload follow each other.
 pub(crate) fn find_pairs(inventory: &Inventory, components: &[Component<'_>]) -> Vec<Pair> {
-    let names = |of: &Component<'_>| {
-        inventory.list_services(of.workload).map(|of| text(&of["metadata"]["name"])).collect()
-    };
-    let services: Vec<Vec<&str>> = components.iter().map(names).collect();
-    let mut pairs = Vec::new();
+    let (directory, mut pairs) = (Directory::of(inventory, components), Vec::new());
     for (user, own) in components.iter().enumerate() {
-        let hosts =
-            own.container.settings.all.iter().flat_map(|of| list_hosts(&of.value).map(move |host| (of, host)));
-        let hosts: Vec<_> = hosts.collect();
-        for (needed, other) in components.iter().enumerate().filter(|(needed, _)| *needed != user) {
-            let (software, other_software) = (own.guess.software, other.guess.software);
-            if std::ptr::eq(own.workload, other.workload) {
-                // Else two policies for one pod would be in conflict.
-                let matching = Fact::guessed(Matching::SamePod, "both run in one pod");
-                let shares_chain = matches!((software, other_software), (Beacon | OpNode, Execution));
-                pairs.extend((needed < user).then_some(Pair { user, needed, matching, shares_chain }));
-                continue;
-            }
-            let mention = hosts.iter().find(|(setting, host)| {
-                may_need(own, setting, other)
-                    && is_host_of(host, &own.workload.namespace, other, &services[needed])
+        let (software, first) = (own.guess.software, pairs.len());
+        // Else two policies for one pod would be in conflict.
+        for needed in (0..user).rev().take_while(|other| std::ptr::eq(components[*other].workload, own.workload)) {
+            let shares_chain = drives(software, components[needed].guess.software);
+            pairs.push(Pair {
+                user,
+                needed,
+                matching: Fact::guessed(Matching::SamePod, "both run in one pod"),
+                shares_chain,
             });
-            let Some((setting, host)) = mention else { continue };
-            let is_l1 = has_words(&setting.name, "l1");
-            let is_engine = matches!((software, other_software), (Beacon | OpNode, Execution)) && !is_l1;
-            let is_one_to_one = [own, other].iter().all(|of| of.workload.kind == "StatefulSet")
-                && own.workload.replicas == other.workload.replicas
-                && (host.contains('$') || (is_engine && own.workload.replicas == 1));
-            let matching = if is_one_to_one { Matching::SameOrdinal } else { Matching::Any };
-            let matching = Fact::guessed(matching, setting.describe());
-            let shares_chain = !is_l1 && !is_client_of_many(software);
-            // A remote signer dials its node, which is the one that needs the other.
-            let (user, needed) = if software == CometBftSigner { (needed, user) } else { (user, needed) };
-            pairs.push(Pair { user, needed, matching, shares_chain });
+        }
+        let settings = own.container.settings.all.iter();
+        pairs.extend(directory.resolve(
+            user,
+            settings.flat_map(|setting| {
+                list_hosts(&setting.value).map(move |host| Mention { host, setting: Some(setting) })
+            }),
+        ));
+        let is_partner = |pair: &Pair| {
+            pair.shares_chain && Some(components[pair.needed].guess.software) == find_partner_kind(software)
+        };
+        if !pairs[first..].iter().any(is_partner) {
+            // A sidecar may name any node for its own use, but not an Engine API.
+            let urls =
+                own.workload.urls.iter().filter(|url| software == ValidatorClient || url.contains(ENGINE_PORT));
+            pairs.extend(
+                directory
+                    .resolve(
+                        user,
+                        urls.flat_map(|url| list_hosts(url)).map(|host| Mention { host, setting: None }),
+                    )
+                    .into_iter()
+                    .filter(is_partner),
+            );
         }
     }
+    pairs.sort_by_key(|pair| (pair.user, pair.needed));
     pairs
+}
+
+/// Whether the first sends the second its blocks, over the Engine API.
+pub(crate) const fn drives(software: Software, other: Software) -> bool {
+    matches!((software, other), (Beacon | OpNode, Execution))
+}
+
+/// What it cannot work without.
+const fn find_partner_kind(software: Software) -> Option<Software> {
+    match software {
+        Beacon | OpNode => Some(Execution),
+        ValidatorClient => Some(Beacon),
+        _ => None,
+    }
+}
+
+/// Says which partner a component must have, if none of its `pairs` has it.
+pub(crate) fn describe_missing_partner(
+    own: &Component<'_>,
+    pairs: &[Pair],
+    components: &[Component<'_>],
+) -> Option<String> {
+    let software = own.guess.software;
+    let missing = match find_partner_kind(software) {
+        Some(kind)
+            if !pairs.iter().any(|pair| pair.shares_chain && components[pair.needed].guess.software == kind) =>
+        {
+            kind.name()
+        }
+        None if is_client_of_many(software) && pairs.is_empty() => "upstream node",
+        _ => return None,
+    };
+    Some(format!(
+        "its {missing} was not found, whose faults would restart it: if that runs in its namespace, name its policy in `needs`"
+    ))
+}
+
+impl<'a> Directory<'a> {
+    fn of(inventory: &'a Inventory, components: &'a [Component<'a>]) -> Self {
+        let (mut services, mut places) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        for (place, Component { workload, .. }) in components.iter().enumerate() {
+            let own: Vec<_> = inventory
+                .list_selecting("Service", workload)
+                .map(|service| text(&service["metadata"]["name"]))
+                .collect();
+            for name in own.iter().copied().chain([workload.name.as_str()]) {
+                places.entry((workload.namespace.as_str(), name)).or_default().push(place);
+            }
+            services.push(own);
+        }
+        Self { components, services, places }
+    }
+
+    /// One pair for each component of another workload that these hosts mean.
+    fn resolve(&self, user: usize, mentions: impl Iterator<Item = Mention<'a>>) -> Vec<Pair> {
+        let (own, mut found) = (&self.components[user], BTreeMap::<usize, Vec<Mention<'_>>>::new());
+        let namespace = own.workload.namespace.as_str();
+        for Mention { host, setting } in mentions {
+            let (first, rest) = host.split_once('.').unwrap_or((host, ""));
+            let names = [first, strip_ordinal(first.split("-$").next().unwrap_or(first))];
+            let keys =
+                rest.split('.').chain([namespace]).flat_map(|namespace| names.map(|name| (namespace, name)));
+            for needed in keys.filter_map(|key| self.places.get(&key)).flatten() {
+                let other = &self.components[*needed];
+                if !std::ptr::eq(own.workload, other.workload)
+                    && may_need(own, setting.map_or("", |setting| &setting.name), other)
+                    && is_host_of(host, namespace, other, &self.services[*needed])
+                {
+                    found.entry(*needed).or_default().push(Mention { host, setting });
+                }
+            }
+        }
+        found.into_iter().map(|(needed, mentions)| self.build_pair(user, needed, &mentions)).collect()
+    }
+
+    fn build_pair(&self, user: usize, needed: usize, mentions: &[Mention<'_>]) -> Pair {
+        let (own, other, Mention { host, setting }) =
+            (&self.components[user], &self.components[needed], &mentions[0]);
+        let (software, is_l1) =
+            (own.guess.software, setting.is_some_and(|setting| has_words(&setting.name, "l1")));
+        let has_host_per_pod = mentions.iter().map(|mention| mention.host).collect::<BTreeSet<_>>().len() as u64
+            >= own.workload.replicas;
+        let is_one_to_one = [own, other].iter().all(|component| component.workload.kind == "StatefulSet")
+            && own.workload.replicas == other.workload.replicas
+            && (host.contains('$') || (drives(software, other.guess.software) && !is_l1 && has_host_per_pod));
+        let from = setting.map_or_else(|| "an address in another container of its pod".into(), Setting::describe);
+        let matching = Fact::guessed(if is_one_to_one { Matching::SameOrdinal } else { Matching::Any }, from);
+        // A remote signer dials its node, which is the one that needs the other.
+        let (user, needed) = if software == CometBftSigner { (needed, user) } else { (user, needed) };
+        Pair { user, needed, matching, shares_chain: !is_l1 && !is_client_of_many(software) }
+    }
 }
 
 pub(crate) const fn is_client_of_many(software: Software) -> bool {

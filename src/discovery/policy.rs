@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_core::{client::CONTAINER_RESTART_ADVICE, policy::preset};
+use mainstay_core::{client::Software, policy::preset};
 use mainstay_resources::policy::{Matching, Role};
 use serde_json::{Value, json};
 
@@ -10,12 +10,14 @@ use super::{
     examine::{Component, Endpoint},
     membership::Chain,
     pairs::Pair,
-    software::Software,
     yaml::Resource,
 };
 
 /// The limit of `needs` and of `joins`.
 pub(crate) const MOST_PARTNERS: usize = 8;
+
+/// In seconds: the default grace period of Kubernetes.
+const GRACE_IF_HUNG: u64 = 30;
 
 pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str, selector: Value) -> Resource {
     let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
@@ -35,12 +37,7 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
             Some("it fetches its data at every start, so a step may drop them"),
         );
     }
-    for volume in &data.kept {
-        policy.remark(&format!("its pods are not removed, because {}", volume.explain_loss()));
-    }
-    if !data.kept.is_empty() {
-        policy.remark(CONTAINER_RESTART_ADVICE);
-    }
+    write_steps(&mut policy, component);
     // By this name it replaces the source of the preset.
     let main =
         preset(software.family(), role).sources.first().map_or_else(|| "metrics".into(), |of| of.name.clone());
@@ -74,6 +71,31 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
     policy
 }
 
+/// Those of the preset, where one of them needs a setting.
+fn write_steps(policy: &mut Resource, component: &Component<'_>) {
+    let (workload, role) = (component.workload, component.role.value);
+    let adds_label =
+        component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
+    // The grace period is that of the whole pod, whose other containers may have data of their own.
+    let shortens_grace = !matches!(role, Role::Validator | Role::Signer)
+        && workload.pod_spec["terminationGracePeriodSeconds"].as_u64() > Some(2 * GRACE_IF_HUNG)
+        && workload.containers.iter().all(|other| {
+            other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()
+        });
+    if !adds_label && !shortens_grace {
+        return;
+    }
+    let mut steps = json!({"restart": {}, "page": {}});
+    if matches!(role, Role::FullNode | Role::Sentry) {
+        steps["reroute"] = if adds_label { json!({"addLabel": true}) } else { json!({}) };
+    }
+    if shortens_grace {
+        steps["restart"]["graceIfHung"] = format!("{GRACE_IF_HUNG}s").into();
+    }
+    policy.set("remediation", steps, None);
+}
+
+/// `pairs`: its own.
 pub(crate) fn write_needs(
     policy: &mut Resource,
     pairs: &[Pair],
@@ -82,16 +104,15 @@ pub(crate) fn write_needs(
     chains: &[Chain],
     names: &[String],
 ) {
-    let own: Vec<_> = pairs.iter().filter(|pair| pair.user == user).collect();
     let mut written = BTreeSet::from([&names[user]]);
-    for pair in &own {
+    for pair in pairs {
         let (needed, name) = (&components[pair.needed], &names[pair.needed]);
-        let is_alike = |other: &&&Pair| {
+        let is_alike = |other: &&Pair| {
             (components[other.needed].guess.software, &chains[other.needed])
                 == (needed.guess.software, &chains[pair.needed])
         };
         // With a fallback, the failure of one of them explains nothing.
-        if own.iter().filter(is_alike).count() > 1 && pair.matching.value != Matching::SamePod {
+        if pairs.iter().filter(is_alike).count() > 1 && pair.matching.value != Matching::SamePod {
             policy.remark(&format!("it uses {name} among others, so that is no need"));
         } else if needed.workload.namespace != components[user].workload.namespace {
             policy.remark(&format!(

@@ -1,13 +1,14 @@
 //! Which ports of a container may be asked, and which one the policy gets if none answers.
 
-use mainstay_core::client::Setting;
-use mainstay_core::policy::{is_api_name, is_metrics_name};
+use mainstay_core::{
+    client::{Setting, Software, list_clients},
+    policy::{is_api_name, is_metrics_name},
+};
 use mainstay_resources::policy::Role;
 
 use super::{
     clients::Guess,
     container::{Container, Port},
-    software::Software,
 };
 
 /// Asked for in this order: a Substrate node may also have the API of Ethereum, and not the other way round.
@@ -24,27 +25,23 @@ const WITH_API: [Software; 7] = [
 /// A port with the APIs to try there, the likeliest first; none for a page of metrics.
 pub(crate) type Candidate = (Port, Vec<Software>);
 
-/// The settings that name the port of an API or of metrics.
-const fn list_port_settings(software: Software, is_metrics: bool) -> &'static [&'static str] {
-    match software {
-        _ if is_metrics => &[
-            "metrics-port",
-            "monitoring-port",
-            "prometheus-port",
-            "telemetry-port",
-            "metricsport",
-            "debug-addr",
-            "debugaddr",
-            "metrics-listen-addr",
-            "instrumentation-prometheus-listen-addr",
-        ],
-        Software::CometBft => &["rpc-laddr"],
-        Software::Execution => &["http-port", "rpc-http-port", "jsonrpc-port", "node-httpport"],
-        Software::Beacon => &["beacon-api-port", "rest-api-port", "rest-port", "grpc-gateway-port", "http-port"],
-        Software::Web3Signer => &["http-listen-port"],
-        Software::Chainlink => &["webserver-httpport", "chainlink-port"],
-        _ => &["rpc-port"],
+#[rustfmt::skip]
+const METRICS_SETTINGS: [&str; 9] = [
+    "metrics-port", "monitoring-port", "prometheus-port", "telemetry-port", "metricsport", "debug-addr", "debugaddr",
+    "metrics-listen-addr", "instrumentation-prometheus-listen-addr",
+];
+
+/// The settings that name the port of an API or of metrics: first those of its client, then those of similar ones.
+fn list_port_settings(guess: &Guess, is_metrics: bool) -> Vec<&'static str> {
+    if is_metrics {
+        return METRICS_SETTINGS.into();
     }
+    if guess.software == Software::Beacon && guess.client.is_some_and(|client| client.beacon_api_port.is_some()) {
+        return vec!["beacon-api-port"];
+    }
+    let alike =
+        guess.client.into_iter().chain(list_clients()).filter(|client| client.kind == Some(guess.software));
+    alike.flat_map(|client| &client.port_settings).map(String::as_str).collect()
 }
 
 impl Container {
@@ -52,10 +49,12 @@ impl Container {
     pub fn guess_port(&self, guess: &Guess, is_metrics: bool, declares_ports: bool) -> Option<Port> {
         let source = guess.software.source(is_metrics);
         let is_metrics = is_metrics || !guess.software.has_api();
-        let own = guess.client.filter(|of| of.software == guess.software && is_metrics != of.software.has_api());
-        let own = own.map(|client| client.port);
+        let own = guess
+            .client
+            .filter(|client| client.kind == Some(guess.software) && is_metrics != guess.software.has_api());
+        let own = own.and_then(|client| client.port);
         let declared = |number: u16| self.ports.iter().find(|port| port.1 == number).cloned();
-        let setting = self.settings.find(list_port_settings(guess.software, is_metrics)).and_then(Setting::port);
+        let setting = self.settings.find(&list_port_settings(guess, is_metrics)).and_then(Setting::port);
         if !declares_ports {
             // tmkms has no metrics, and Horcrux only on request.
             let usual = own

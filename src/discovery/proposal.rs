@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mainstay_core::client::Software;
 use mainstay_resources::Duration;
 use serde_json::{Value, json};
 
@@ -11,14 +12,17 @@ use super::{
     chains,
     examine::Component,
     items,
+    left_out::describe_left_out,
     membership::{Chain, UNKNOWN_CHAIN, settle_chains},
-    pairs::{find_pairs, is_client_of_many},
+    pairs::{describe_missing_partner, find_pairs, is_client_of_many},
     policy::{MOST_PARTNERS, write_needs, write_policy},
+    references::{Reference, assign_references},
+    rehearsal::predict_protection,
     roles::note_remote_signers,
-    selector::{choose_selector, selects},
+    selector::choose_selector,
+    services::write_service,
     slug,
-    software::Software,
-    table::{Row, join_names},
+    table::Row,
     text,
     yaml::Resource,
 };
@@ -27,13 +31,13 @@ use super::{
 const MOST_NAMESPACES: usize = 64;
 /// Names become the values of labels, and some get a suffix.
 const LONGEST_NAME: usize = 56;
-/// Resources from which an operator creates pods.
-const KINDS_WITH_PODS: [&str; 3] = ["CosmosFullNode", "ChainNode", "ChainNodeSet"];
 
 #[derive(Debug)]
 pub struct Proposal {
     pub(crate) resources: Vec<Resource>,
     pub(crate) rows: Vec<Row>,
+    /// Reasons, each with its workloads.
+    pub(crate) left_out: Vec<(String, Vec<String>)>,
     /// What concerns no single workload.
     pub(crate) notes: Vec<String>,
 }
@@ -49,91 +53,147 @@ pub(crate) struct Network<'a> {
     members: Vec<usize>,
 }
 
-/// `keeps_existing`: whether the Networks and policies in the inventory stay as they are. Printed again, they would lose
-/// their references and their mode when they are applied.
-pub fn propose(inventory: &Inventory, examined: Vec<Examined<'_>>, keeps_existing: bool) -> Proposal {
-    let mut examined = examined;
-    examined.sort_by_key(|of| (&of.workload.namespace, &of.workload.name, &of.workload.kind));
-    let notes = describe_others(&examined).into_iter().collect();
-    let mut components: Vec<_> = examined.into_iter().flat_map(|of| of.components).collect();
+#[derive(Debug, Default)]
+pub struct Options {
+    /// Whether the Networks and policies in the inventory are printed too. Applied, they lose their references and their mode.
+    pub includes_existing: bool,
+    pub references: Vec<Reference>,
+}
+
+/// Fails if a reference fits no Network.
+pub fn propose(
+    inventory: &Inventory,
+    mut examined: Vec<Examined<'_>>,
+    options: &Options,
+) -> Result<Proposal, String> {
+    examined.sort_by_key(|Examined { workload, .. }| (&workload.namespace, &workload.name, &workload.kind));
+    let left_out = describe_left_out(
+        inventory,
+        examined.iter().filter(|examined| examined.components.is_empty()).map(|examined| examined.workload),
+    );
+    let mut components: Vec<_> = examined.into_iter().flat_map(|examined| examined.components).collect();
     let pairs = find_pairs(inventory, &components);
     note_remote_signers(&mut components, &pairs);
-    let existing = |kind, namespace: &str| if keeps_existing { inventory.list(kind, namespace) } else { &[] };
-    let known = existing("Network", "");
-    let find_policy = |of: &Component<'_>| {
-        existing("NodeHealthPolicy", &of.workload.namespace).iter().find(|policy| {
-            let network = known.iter().find(|network| network["metadata"]["name"] == policy["spec"]["network"]);
-            selects(&policy["spec"]["selector"], &of.workload.labels)
-                && network.is_none_or(|network| network["spec"]["family"] == json!(of.guess.software.family()))
-        })
-    };
-    let watched: Vec<_> = components.iter().map(find_policy).collect();
+    let existing =
+        |kind, namespace: &str| if options.includes_existing { &[] } else { inventory.list(kind, namespace) };
+    let watched: Vec<_> = components
+        .iter()
+        .map(|component| find_policy(inventory, component).filter(|_| !options.includes_existing))
+        .collect();
     let chains = settle_chains(&mut components, &pairs);
-    let networks = name_networks(&components, &chains, known, &watched);
+    let networks = name_networks(&components, &chains, existing("Network", ""), &watched);
+    let names =
+        name_policies(&components, &watched, |namespace| list_names(existing("NodeHealthPolicy", namespace)));
+    let selectors: Vec<_> =
+        components.iter().map(|component| choose_selector(component.workload, inventory)).collect();
 
-    let mut taken = BTreeMap::<&str, BTreeSet<String>>::new();
-    let mut names = Vec::new();
-    for (component, policy) in components.iter().zip(&watched) {
-        let namespace = component.workload.namespace.as_str();
-        let taken = taken.entry(namespace).or_insert_with(|| list_names(existing("NodeHealthPolicy", namespace)));
-        let shares_pod = components.iter().filter(|of| std::ptr::eq(of.workload, component.workload)).count() > 1;
-        let wanted = format!("{}-{}", component.workload.name, if shares_pod { name_part(component) } else { "" });
-        names
-            .push(policy.map_or_else(|| take_name(&wanted, taken), |of| text(&of["metadata"]["name"]).to_owned()));
+    let mut used = BTreeMap::<&Chain, BTreeSet<&str>>::new();
+    for (at, component) in
+        components.iter().enumerate().filter(|(at, _)| selectors[*at].is_some() && watched[*at].is_none())
+    {
+        for chain in list_joined(component, &chains[at], &networks).into_iter().chain([&chains[at]]) {
+            used.entry(chain).or_default().insert(&component.workload.namespace);
+        }
+    }
+    let printed: Vec<_> = used.keys().filter(|chain| networks[*chain].existing.is_none()).collect();
+    let printed_names: Vec<_> =
+        printed.iter().map(|chain| (networks[**chain].name.as_str(), chain.1.as_str())).collect();
+    let mut references: BTreeMap<_, _> =
+        printed.into_iter().zip(assign_references(&options.references, &printed_names)?).collect();
+    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new() };
+    let mut objects = BTreeMap::new();
+    for (chain, namespaces) in &used {
+        objects.insert(
+            *chain,
+            proposal.add_network(
+                chain,
+                &networks[*chain],
+                namespaces,
+                &components,
+                references.remove(chain).unwrap_or_default(),
+            ),
+        );
     }
 
-    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), notes };
-    let (mut policies, mut used) = (Vec::new(), BTreeMap::<&Chain, BTreeSet<&str>>::new());
+    let mut service_names = BTreeMap::new();
     for (at, component) in components.iter().enumerate() {
         let (workload, network) = (component.workload, &networks[&chains[at]]);
-        let others = inventory
-            .workloads
-            .iter()
-            .filter(|of| of.namespace == workload.namespace && !std::ptr::eq(*of, workload));
-        let selector = choose_selector(workload, others.map(|other| &other.labels));
         let situation = Situation {
             inventory,
             component,
             chain: &chains[at].1,
             network,
-            has_selector: selector.is_some(),
+            has_selector: selectors[at].is_some(),
+            protection: &[],
             policy: watched[at],
         };
-        proposal.rows.push(Row::of(component, &network.name, advise(&situation)));
-        let Some(selector) = selector.filter(|_| watched[at].is_none()) else { continue };
-        let mut policy = write_policy(component, &names[at], &network.name, selector);
+        let Some(selector) = selectors[at].as_ref().filter(|_| watched[at].is_none()) else {
+            proposal.rows.push(Row::of(component, &network.name, advise(&situation)));
+            continue;
+        };
+        let mut policy = write_policy(component, &names[at], &network.name, selector.clone());
         let joined = list_joined(component, &chains[at], &networks);
-        for chain in joined.iter().copied().chain([&chains[at]]) {
-            used.entry(chain).or_default().insert(&workload.namespace);
-        }
         if !joined.is_empty() {
             policy.set("joins", joined.iter().map(|chain| networks[*chain].name.as_str()).collect(), None);
         }
-        write_needs(&mut policy, &pairs, at, &components, &chains, &names);
-        policies.push(policy);
+        let own_pairs =
+            &pairs[pairs.partition_point(|pair| pair.user < at)..pairs.partition_point(|pair| pair.user <= at)];
+        write_needs(&mut policy, own_pairs, at, &components, &chains, &names);
+        let protection = &predict_protection(workload, &policy.object, &objects[&chains[at]], network.nodes)
+            .unwrap_or_default();
+        let mut advice = advise(&Situation { protection, ..situation });
+        advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
+        advice.changes.iter().for_each(|change| policy.remark(change));
+        proposal.rows.push(Row::of(component, &network.name, advice));
+        proposal.resources.push(policy);
+        let taken = service_names
+            .entry(&workload.namespace)
+            .or_insert_with(|| list_names(inventory.list("Service", &workload.namespace)));
+        // The name of a Service begins with a letter.
+        let name = take_name(
+            &format!("{:.48}-healthy", names[at].trim_start_matches(|first: char| !first.is_ascii_alphabetic())),
+            taken,
+        );
+        proposal.resources.extend(write_service(inventory, component, &name, selector));
     }
-    for (chain, namespaces) in used {
-        proposal.add_network(chain, &networks[chain], &namespaces, &components);
-    }
-    proposal.resources.extend(policies);
-    for kind in KINDS_WITH_PODS.into_iter().filter(|kind| inventory.has_kind(kind)) {
-        proposal.notes.push(format!("The pods of a {kind} are not in its manifest: run discover on the cluster."));
-    }
-    proposal
+    Ok(proposal)
 }
 
-/// So that a node that was missed is noticed.
-fn describe_others(examined: &[Examined<'_>]) -> Option<String> {
-    let others = examined.iter().filter(|of| of.components.is_empty());
-    let mut others: Vec<_> = others
-        .map(|of| of.workload)
-        .filter(|of| of.containers.iter().any(|of| !of.is_no_node() && !of.is_named_like_a_signer()))
-        .collect();
-    // Nodes keep data.
-    others.sort_by_key(|workload| workload.kind != "StatefulSet");
-    let names: Vec<_> = others.iter().map(|of| format!("{}/{}", of.namespace, of.name)).collect();
-    (!names.is_empty())
-        .then(|| format!("Not recognised: {}. If one is a node, name its API port `rpc`.", join_names(&names)))
+/// The policy that watches it already.
+fn find_policy<'a>(inventory: &'a Inventory, component: &Component<'_>) -> Option<&'a Value> {
+    inventory.list_selecting("NodeHealthPolicy", component.workload).find(|policy| {
+        let network = inventory
+            .list("Network", "")
+            .iter()
+            .find(|network| network["metadata"]["name"] == policy["spec"]["network"]);
+        network.is_none_or(|network| network["spec"]["family"] == json!(component.guess.software.family()))
+    })
+}
+
+fn name_policies(
+    components: &[Component<'_>],
+    watched: &[Option<&Value>],
+    list_taken: impl Fn(&str) -> BTreeSet<String>,
+) -> Vec<String> {
+    let (mut taken, mut names) = (BTreeMap::new(), Vec::new());
+    for of_one_pod in components.chunk_by(|first, second| std::ptr::eq(first.workload, second.workload)) {
+        for component in of_one_pod {
+            let taken =
+                taken.entry(&component.workload.namespace).or_insert_with_key(|namespace| list_taken(namespace));
+            let wanted = format!(
+                "{}-{}",
+                component.workload.name,
+                if of_one_pod.len() > 1 { name_part(component) } else { "" }
+            );
+            names.push(
+                watched[names.len()].map_or_else(
+                    || take_name(&wanted, taken),
+                    |policy| text(&policy["metadata"]["name"]).to_owned(),
+                ),
+            );
+        }
+    }
+    names
 }
 
 fn name_networks<'a>(
@@ -143,15 +203,18 @@ fn name_networks<'a>(
     watched: &[Option<&Value>],
 ) -> BTreeMap<Chain, Network<'a>> {
     let (mut networks, mut taken) = (BTreeMap::new(), list_names(existing));
+    let in_use: BTreeSet<_> = chains
+        .iter()
+        .zip(watched)
+        .filter_map(|(chain, policy)| Some((chain, text(&(*policy)?["spec"]["network"]))))
+        .collect();
     for (at, (family, id)) in chains.iter().enumerate() {
         let network = networks.entry((*family, id.clone())).or_insert_with(|| {
             let is_same = |network: &&Value| {
                 let (spec, name) = (&network["spec"], &network["metadata"]["name"]);
                 // A Network may give its chain by another name, such as the genesis hash.
-                let mut users = chains.iter().zip(watched).filter(|(chain, _)| **chain == chains[at]);
                 spec["family"] == json!(family)
-                    && (spec["chainId"] == *id
-                        || users.any(|(_, policy)| policy.is_some_and(|of| of["spec"]["network"] == *name)))
+                    && (spec["chainId"] == *id || in_use.contains(&(&chains[at], text(name))))
             };
             let existing = existing.iter().find(is_same);
             let wanted =
@@ -218,13 +281,15 @@ fn list_joined<'a>(
 }
 
 impl Proposal {
+    /// Returns the object, whether it is printed or exists.
     fn add_network(
         &mut self,
         (family, id): &Chain,
         network: &Network<'_>,
         namespaces: &BTreeSet<&str>,
         all: &[Component<'_>],
-    ) {
+        references: Vec<Value>,
+    ) -> Value {
         let name = &network.name;
         if let Some(existing) = network.existing {
             let allowed = items(&existing["spec"]["allowedNamespaces"]);
@@ -234,7 +299,7 @@ impl Proposal {
                     "Network/{name} exists and is not printed: add {namespace} to its allowedNamespaces."
                 ));
             }
-            return;
+            return existing.clone();
         }
         let members: Vec<_> = network.members.iter().map(|at| &all[*at]).collect();
         let answers = || members.iter().filter_map(|member| member.answer.as_ref());
@@ -276,7 +341,12 @@ impl Proposal {
                 json!(on_hosts)
             ));
         }
+        for reference in references {
+            resource.push("references", reference, None);
+        }
+        let object = resource.object.clone();
         self.resources.push(resource);
+        object
     }
 
     /// Whether any blockchain software was found.

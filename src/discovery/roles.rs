@@ -1,12 +1,14 @@
 //! Whether a node signs. A full node gets bolder steps than a validator, so that role needs evidence.
 
-use mainstay_core::pod::is_labelled_as_signer;
+use mainstay_core::{
+    client::{Signs, Software, list_clients},
+    pod::is_labelled_as_signer,
+};
 use mainstay_resources::policy::Role;
 use serde_json::Value;
 
 use super::{
     Fact, Workload, clients::Guess, container::Container, examine::Component, has_words, items, pairs::Pair, slug,
-    software::Software,
 };
 
 /// Words in the name and the labels of a workload.
@@ -17,8 +19,6 @@ const FULL_NODE_WORDS: [&str; 8] =
     ["full", "fullnode", "fullnodes", "rpc", "archive", "seed", "seeds", "snapshot"];
 /// The keys of labels that say what a pod is, without their prefix.
 const ROLE_LABELS: [&str; 6] = ["role", "type", "node-type", "mode", "component", "group"];
-/// These make no blocks without a flag or a consensus client. Besu and Nethermind may, on a chain of authorities.
-const FOLLOWING_CLIENTS: [&str; 7] = ["geth", "reth", "erigon", "op-geth", "bsc", "bor", "nitro"];
 
 /// What is known of a node besides its manifest.
 #[derive(Clone, Copy, Debug)]
@@ -67,9 +67,15 @@ pub(crate) fn choose_role(
     let never_signs = match software {
         Software::Beacon | Software::OpNode => true,
         Software::Execution => {
-            FOLLOWING_CLIENTS
-                .iter()
-                .any(|name| guess.is_client(name) || (guess.client.is_none() && heard.version.starts_with(name)))
+            let by_version = || {
+                list_clients()
+                    .iter()
+                    .find(|client| client.programs.first().is_some_and(|name| heard.version.starts_with(name)))
+            };
+            guess
+                .client
+                .or_else(by_version)
+                .is_some_and(|client| matches!(client.signs, Signs::BySetting | Signs::OnlyByFlag))
                 || heard.is_on_ethereum
                 || container.ports.iter().any(|port| port.1 == 8551)
                 || settings.all.iter().any(|setting| {

@@ -60,8 +60,8 @@ pub(crate) fn selects(selector: &Value, labels: &Labels) -> bool {
         && items(&selector["matchExpressions"]).iter().all(holds)
 }
 
-/// `None` if no label distinguishes its pods from those of `others`, which are the labels of the other workloads of its namespace.
-pub(crate) fn choose_selector<'a>(workload: &Workload, others: impl Iterator<Item = &'a Labels>) -> Option<Value> {
+/// `None` if no label distinguishes its pods from those of the other workloads of its namespace.
+pub(crate) fn choose_selector(workload: &Workload, inventory: &super::Inventory) -> Option<Value> {
     let mut wanted = workload.selected_by.clone();
     wanted.retain(|key, _| !key.starts_with("mainstay.dev/"));
     if wanted.is_empty() {
@@ -69,7 +69,11 @@ pub(crate) fn choose_selector<'a>(workload: &Workload, others: impl Iterator<Ite
     }
     wanted = wanted.into_iter().take(MOST_LABELS / 2).collect();
     let mut absent = Vec::new();
-    for other in others {
+    let alike = inventory
+        .find_with_labels(&workload.namespace, &wanted)
+        .into_iter()
+        .map(|place| &inventory.workloads[place]);
+    for other in alike.filter(|other| !std::ptr::eq(*other, workload)).map(|other| &other.labels) {
         if !contains_all(other, &wanted) || absent.iter().any(|key| other.contains_key(key)) {
             continue;
         }

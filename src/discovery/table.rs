@@ -1,14 +1,10 @@
 //! The table of what was found, for a person.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeMap, fmt::Write as _};
 
 use mainstay_core::signal::text::line;
 
-use super::{
-    Proposal, Silence,
-    advice::{Advice, HAS_POLICY},
-    examine::Component,
-};
+use super::{Proposal, Silence, advice::Advice, examine::Component};
 
 const HEADINGS: [&str; 9] =
     ["NAMESPACE", "WORKLOAD", "PODS", "SOFTWARE", "NETWORK", "ROLE", "PORT", "FOUND BY", "MAINSTAY CAN"];
@@ -38,18 +34,12 @@ impl Row {
             found_by.into(),
             advice.can.into(),
         ];
-        // No other obstacle may hide a loss of data.
-        let losses = component.list_ephemeral_data().kept.into_iter().filter(|_| advice.can != HAS_POLICY);
-        let changes = losses.map(|volume| volume.explain_loss()).chain([advice.change]);
-        Self {
-            cells: cells.map(|cell| line(&cell)),
-            changes: changes.filter(|change| !change.is_empty()).collect(),
-        }
+        Self { cells: cells.map(|cell| line(&cell)), changes: advice.changes }
     }
 }
 
 /// The first ones, and how many follow.
-pub(crate) fn join_names(names: &[String]) -> String {
+fn join_names(names: &[String]) -> String {
     const NAMED: usize = 12;
     let more = if names.len() > NAMED { format!(" and {} more", names.len() - NAMED) } else { String::new() };
     names[..names.len().min(NAMED)].join(", ") + &more
@@ -66,11 +56,12 @@ impl Proposal {
             let padded: Vec<_> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
             let _ = writeln!(table, "{}", padded.join("  ").trim_end());
         }
-        let mut changes = Vec::<(&str, Vec<String>)>::new();
+        let (mut changes, mut places) = (Vec::<(&str, Vec<String>)>::new(), BTreeMap::new());
         let advised = self.rows.iter().flat_map(|row| row.changes.iter().map(|change| (&row.cells, change)));
         for ([namespace, name, ..], change) in advised {
             let workload = format!("{namespace}/{name}");
-            match changes.iter_mut().find(|(known, _)| known == change) {
+            let place = *places.entry(change).or_insert(changes.len());
+            match changes.get_mut(place) {
                 Some((_, workloads)) => {
                     workloads.extend((workloads.last() != Some(&workload)).then_some(workload));
                 }
@@ -82,6 +73,17 @@ impl Proposal {
         }
         for (change, workloads) in changes {
             let _ = writeln!(table, "  {}: {}", join_names(&workloads), line(change));
+        }
+        if !self.left_out.is_empty() {
+            table += "\nLeft out:\n";
+        }
+        for (reason, names) in &self.left_out {
+            let _ = writeln!(
+                table,
+                "  {}: {}",
+                names.iter().map(|name| line(name)).collect::<Vec<_>>().join(", "),
+                line(reason)
+            );
         }
         for note in &self.notes {
             let _ = write!(table, "\n{}\n", line(note));

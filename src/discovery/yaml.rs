@@ -14,7 +14,7 @@ const NOT_TEXT: [&str; 9] = ["true", "false", "yes", "no", "on", "off", "y", "n"
 pub(crate) struct Resource {
     /// The comment above it.
     pub about: String,
-    object: Value,
+    pub object: Value,
     /// Those of its spec, in their order.
     lines: Vec<String>,
 }
@@ -36,7 +36,9 @@ fn format_value(value: &Value) -> String {
         Value::Array(all) => format!("[{}]", all.iter().map(format_value).collect::<Vec<_>>().join(", ")),
         Value::Object(fields) => {
             let mut fields: Vec<_> = fields.iter().collect();
-            fields.sort_by_key(|(name, _)| !["name", "policy", "port", "matchLabels"].contains(&name.as_str()));
+            fields.sort_by_key(|(name, _)| {
+                !["name", "policy", "port", "matchLabels", "reroute", "restart"].contains(&name.as_str())
+            });
             let field =
                 |(name, value): (&String, _)| format!("{}: {}", format_value(&json!(name)), format_value(value));
             format!("{{{}}}", fields.into_iter().map(field).collect::<Vec<_>>().join(", "))
@@ -47,7 +49,11 @@ fn format_value(value: &Value) -> String {
 
 impl Resource {
     pub fn new(kind: &str, metadata: Value) -> Self {
-        let version = format!("{}/{}", mainstay_resources::GROUP, mainstay_resources::VERSION);
+        let version = if kind == "Service" {
+            "v1".into()
+        } else {
+            format!("{}/{}", mainstay_resources::GROUP, mainstay_resources::VERSION)
+        };
         let mut object = json!({"apiVersion": version, "kind": kind, "spec": {}});
         object["metadata"] = metadata;
         Self { about: String::new(), object, lines: Vec::new() }

@@ -17,7 +17,7 @@ pub struct PolicyFile(Vec<Value>, usize);
 impl PolicyFile {
     pub fn parse(file: &str, text: &str) -> Result<Self, Box<dyn Error>> {
         require_valid(file, text)?;
-        let documents = serde_yaml::Deserializer::from_str(text).map(Value::deserialize);
+        let documents = mainstay_core::yaml::read_documents(text)?.map(Value::deserialize);
         let mut documents = documents.collect::<Result<Vec<_>, _>>()?;
         documents.retain(|document| !document.is_null());
         let policies: Vec<_> =

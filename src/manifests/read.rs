@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use mainstay_apiserver::without_nulls;
+use mainstay_core::yaml::{self, MOST_DEPTH, MOST_NODES};
 use mainstay_resources::{Network, NodeHealthPolicy};
 use serde::{
     Deserialize, Deserializer,
@@ -22,10 +23,6 @@ pub struct SyntaxError {
     pub line: Option<u64>,
     pub message: String,
 }
-
-/// Maximum number of values in one document, and how deep they may be nested.
-const MOST_NODES: usize = 3_000_000;
-const MOST_DEPTH: usize = 64;
 
 /// The documents of a file, up to the first syntax error. The items of a `List` are documents of their own.
 pub fn documents(text: &str) -> (Vec<Document>, Option<SyntaxError>) {
@@ -55,14 +52,10 @@ pub fn check_limits(text: &str) -> Result<(), String> {
             _ => {}
         }
         if values > MOST_NODES || depth > MOST_DEPTH {
-            return Err(too_large(MOST_NODES));
+            return Err(yaml::describe_limits(MOST_NODES));
         }
     }
     Ok(())
-}
-
-fn too_large(most_nodes: usize) -> String {
-    format!("too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep")
 }
 
 /// The readable policies of a YAML text.
@@ -94,17 +87,13 @@ fn documents_within(
 ) -> (Vec<Document>, Option<SyntaxError>) {
     let mut reader = text.as_bytes();
     let mut documents = Vec::new();
-    let options = serde_saphyr::options! {
-        duplicate_keys: twice,
-        budget: serde_saphyr::budget! {
-            max_nodes: most_nodes,
-            max_events: 2 * most_nodes,
-            max_depth: MOST_DEPTH,
-            max_documents: most_nodes,
-            // An alias repeats the text of its anchor.
-            max_total_scalar_bytes: text.len().saturating_mul(16).max(1 << 20),
-        },
-    };
+    // A value takes two bytes at least.
+    if text.len() > 2 * most_nodes
+        && let Err(message) = yaml::check_size(text, most_nodes)
+    {
+        return (documents, Some(SyntaxError { line: None, message }));
+    }
+    let options = yaml::build_options(text, most_nodes, twice);
     for read in serde_saphyr::read_with_options::<_, Node>(&mut reader, options) {
         match read {
             Ok(node) => node.unfold(&mut documents),
@@ -124,12 +113,7 @@ fn describe_error(error: &serde_saphyr::Error, most_nodes: usize) -> String {
         let key = key.as_ref().map_or_else(|| "a key".into(), |key| format!("the key `{key}`"));
         return format!("not YAML: {key} occurs twice: remove one, or put `---` between two objects");
     }
-    let error = error.to_string();
-    if error.contains("budget") || error.contains("recursion limit") {
-        too_large(most_nodes)
-    } else {
-        format!("not YAML: {error}")
-    }
+    if yaml::is_beyond_limits(error) { yaml::describe_limits(most_nodes) } else { format!("not YAML: {error}") }
 }
 
 impl Document {

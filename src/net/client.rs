@@ -1,9 +1,10 @@
-//! The HTTP client of all probes. It sends no credentials to targets, follows no redirects, and limits every answer.
+//! The HTTP client of all probes. It sends credentials only where they are bound, follows no redirects, and limits every answer.
 //!
 //! A poll of a pod makes a connection of its own, which also shows that the pod still accepts new clients, and takes no memory
 //! between polls. Connections to names and over TLS are kept, and so are those for frequent pages of metrics.
 
 use std::{
+    collections::BTreeMap,
     fmt,
     net::{IpAddr, SocketAddr},
     sync::Arc,
@@ -29,6 +30,7 @@ use super::{
     tls,
     transport::{Canned, Transport},
 };
+use crate::credential::{Bindings, Credential};
 
 pub use super::failure::Failure;
 
@@ -54,6 +56,7 @@ pub struct Client {
     reach: Reach,
     denied: Arc<[IpAddr]>,
     pub(super) transport: Transport,
+    credentials: Option<Arc<Bindings>>,
 }
 
 /// The time by which an answer must be complete.
@@ -152,7 +155,15 @@ impl Client {
                 settings().tls_certs_only([]).build()
             }),
         };
-        Ok(Self { pooled: pooled.map_err(BuildError)?, idle: None, closes: false, reach, denied, transport })
+        Ok(Self {
+            pooled: pooled.map_err(BuildError)?,
+            idle: None,
+            closes: false,
+            reach,
+            denied,
+            transport,
+            credentials: None,
+        })
     }
 
     /// A client without a network: `canned` has every answer. Tests and fuzzing use it to run the production code.
@@ -171,6 +182,19 @@ impl Client {
     #[must_use]
     pub fn for_one_poll(&self) -> Self {
         Self { idle: Some(Idle::default()), ..self.clone() }
+    }
+
+    #[must_use]
+    pub fn with_credentials(self, credentials: impl IntoIterator<Item = Arc<Credential>>) -> Self {
+        let all: Vec<_> = credentials.into_iter().collect();
+        Self { credentials: (!all.is_empty()).then(|| Arc::new(Bindings::new(all))), ..self }
+    }
+
+    /// Replaces the ports of pods that get a credential, also for all clones.
+    pub fn bind_credentials(&self, of_pods: BTreeMap<SocketAddr, Arc<Credential>>) {
+        if let Some(credentials) = &self.credentials {
+            credentials.bind(of_pods);
+        }
     }
 
     pub const fn reach(&self) -> Reach {
@@ -259,6 +283,35 @@ impl Client {
     }
 
     async fn receive(
+        &self,
+        request: Request<'_>,
+        deadline: Deadline,
+        cap: usize,
+        on: &mut (impl FnMut(Piece<'_>) + Send),
+    ) -> Result<(u16, Duration), Failure> {
+        let find =
+            |bindings: &Arc<Bindings>| bindings.find_secrets(request.url, request.body.as_deref()).map(Box::new);
+        let Some(secrets) = self.credentials.as_ref().and_then(find) else {
+            return self.exchange(request, deadline, cap, on).await;
+        };
+        // Boxed, so that only a request with a credential has room for it.
+        Box::pin(async {
+            let (secrets, mut body) = ((*secrets).map_err(Failure::OurSide)?, Vec::new());
+            let mut request = Request { url: secrets.url.as_str(), ..request };
+            request.headers.extend(secrets.headers.clone());
+            // A key may lie across two pieces.
+            let mut keep = |piece: Piece<'_>| match piece {
+                Piece::ContentType(kind) => on(Piece::ContentType(&secrets.mask(kind.as_bytes()))),
+                Piece::Body(bytes) => body.extend_from_slice(bytes),
+            };
+            let answer = self.exchange(request, deadline, cap, &mut keep).await?;
+            on(Piece::Body(secrets.mask(&body).as_bytes()));
+            Ok(answer)
+        })
+        .await
+    }
+
+    async fn exchange(
         &self,
         request: Request<'_>,
         deadline: Deadline,

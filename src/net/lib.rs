@@ -8,6 +8,7 @@ pub mod address;
 mod client;
 mod clock;
 mod connection;
+pub mod credential;
 mod direct;
 mod environment;
 mod exchange;

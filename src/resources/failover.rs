@@ -57,7 +57,7 @@ pub struct FailoverGroupSpec {
     /// active signer is gone.
     #[serde(default)]
     pub automatic: bool,
-    /// Sinks of the operator's configuration that receive alerts and notices about this group.
+    /// Sinks of the operator's configuration that receive alerts and notices about this group. Default: its `defaultSinks`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(min = 1, max = 63)))]
     pub notify: Vec<String>,

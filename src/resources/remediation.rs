@@ -164,7 +164,7 @@ pub struct RestartAction {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub container: Option<String>,
-    /// Time from the removal of the pod to a healthy target.
+    /// Time from the end of the old pod to a healthy target.
     pub within: Duration,
     /// How long the new pod must be healthy without interruption.
     pub clear: Duration,

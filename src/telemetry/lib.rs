@@ -21,6 +21,7 @@ mod forks;
 mod heights;
 mod hermes_backlog;
 mod http_json;
+pub mod identify;
 pub mod key_activity;
 mod number;
 mod onchain;

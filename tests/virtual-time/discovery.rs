@@ -95,7 +95,7 @@ async fn assert_healed(manifests: &str, hung: &str, follower: Option<&str>) -> V
         examined.push(examine(workload, &ports).await);
     }
     assert!(PRIVATE_PORTS.iter().all(|port| !ports.asked.borrow().contains(port)), "{:?}", ports.asked);
-    let proposal = propose(&inventory, examined, true);
+    let proposal = propose(&inventory, examined, &mainstay_discovery::Options::default()).unwrap();
     let manifests =
         proposal.format_yaml().replace("mode: Observe", "mode: Enforce").replace("# hostNetworkN", "hostNetworkN");
     cluster.create_all(&manifests).unwrap();

@@ -262,7 +262,8 @@ impl Account {
     }
 
     pub fn describe_done(&self, now: Timestamp) -> String {
-        steps::describe(&self.done, now).unwrap_or_else(|| "nothing".to_owned())
+        steps::describe(&self.done, now)
+            .unwrap_or_else(|| if self.paged_at().is_some() { "no repair" } else { "nothing" }.to_owned())
     }
 
     pub fn describe_next(&self, now: Timestamp) -> String {

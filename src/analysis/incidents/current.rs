@@ -221,7 +221,9 @@ impl<'a> PolicyOutages<'a> {
         }
         let advice = if is_of_the_chain {
             "nothing for this pod".to_owned()
-        } else if !self.has_sink || !self.policy.pages() {
+        } else if !self.has_sink {
+            "nothing yet, but watch it: this policy has no sink, and pages no one".to_owned()
+        } else if !self.policy.pages() {
             "nothing yet, but watch it: this policy pages no one about a single pod".to_owned()
         } else if is_left_alone && next.activity != Activity::Waiting {
             format!("nothing yet: you are paged by {} if it stays so", format::clock(self.time_of(pages_at).0))
@@ -266,7 +268,7 @@ impl<'a> PolicyOutages<'a> {
             (_, role) => {
                 let requests = match role {
                     Role::FullNode if any(|of| of.fails() && of.gets_requests) => {
-                        format!("Clients still reach {it}. ")
+                        format!("Requests still go to {it}, and suffer. ")
                     }
                     Role::FullNode => format!("{gets} no requests. "),
                     _ => String::new(),

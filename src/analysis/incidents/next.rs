@@ -117,8 +117,12 @@ impl Situation<'_> {
         if let Some(entry) = open_step {
             let next = Next::of_open_step(entry);
             let noun = Step::of(&entry.spec.action).spec().words.noun;
+            let fails_alike = Step::of(&entry.spec.action).spec().replaces_the_pod
+                && target.is_some_and(|target| {
+                    target.pod.has_started_since(entry) && target.facts.health.kind == HealthState::Unhealthy
+                });
             return match handling {
-                Handling::Verifying if !self.outage.progresses => {
+                _ if (fails_alike || matches!(handling, Handling::Verifying)) && !self.outage.progresses => {
                     Next { text: format!("the {noun} has not helped so far, and Mainstay waits"), ..next }
                 }
                 _ => next,

@@ -17,7 +17,7 @@ pub fn parse(text: &str) -> Result<(Vec<NodeRemediation>, Vec<NodeHealthPolicy>)
     let documents: Documents<'_> = if text.trim_start().starts_with(['{', '[']) {
         Box::new(serde_json::Deserializer::from_str(text).into_iter().map(|read| Ok(read?)))
     } else {
-        Box::new(serde_yaml::Deserializer::from_str(text).map(|document| Ok(Value::deserialize(document)?)))
+        Box::new(mainstay_core::yaml::read_documents(text)?.map(|document| Ok(Value::deserialize(document)?)))
     };
     let (mut entries, mut policies, mut is_empty) = (Vec::new(), Vec::new(), true);
     let shorten = |error: serde_json::Error| excerpt(error.to_string().as_bytes());

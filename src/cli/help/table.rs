@@ -24,6 +24,10 @@ pub const GROUPS: &[Group] = &[
                     ("Write Networks and policies for the whole cluster", "mainstay discover > policies.yaml"),
                     ("Begin to observe one namespace", "mainstay discover -n cosmos | kubectl apply -f -"),
                     (
+                        "Let failing pods leave the Services that you have",
+                        "mainstay discover --services | kubectl replace -f -",
+                    ),
+                    (
                         "From a chart, without a cluster",
                         "helm template geth ./geth | mainstay discover -n ethereum -f -",
                     ),

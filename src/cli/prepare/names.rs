@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use mainstay_core::client::{Names, collect_names};
+
 /// What a reset leaves in place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kept {
@@ -12,22 +14,9 @@ pub(super) enum Kept {
 }
 
 pub(super) const SIGNING_STATE: &str = "priv_validator_state.json";
-/// Of `CometBFT` and the Cosmos SDK, Ethereum's clients, op-node, Substrate, Agave and Bitcoin Core.
-#[rustfmt::skip]
-pub(super) const IDENTITIES: [&str; 29] = [
-    "node_key.json", "priv_validator_key.json", "nodekey", "jwtsecret", "key", "enr.dat", "discovery-secret", "jwt.hex",
-    "node.key.plain", "jwt-secret", "network-keys", "secret_ed25519", "jwt.txt", "generated-node-key.dat",
-    "opnode_p2p_priv.txt", "validator-keypair.json", "keyring-file", "keyring-test", "keyring-os", "peer-id.json", "enr",
-    "protection_keys", "local-enr-seqno.dat", "metaData", "jwt", "api-token.txt", "wallets", "wallet.dat",
-    "onion_v3_private_key",
-];
-/// Folders that are empty unless the node signs: of Teku and Lodestar.
-pub(super) const SIGNING_FOLDERS: [&str; 4] = ["slashprotection", "validator-db", "keystores", "remoteKeys"];
-/// Files that only a node which signs has: of Prysm, Lighthouse, Nimbus and NEAR.
-#[rustfmt::skip]
-const SIGNING_FILES: [&str; 5] = [
-    "validator.db", "all-accounts.keystore.json", "voting-keystore.json", "remote_keystore.json", "validator_key.json",
-];
+pub(super) static IDENTITIES: Names = Names::new(|| collect_names(|client| &client.identity_files));
+pub(super) static SIGNING_FOLDERS: Names = Names::new(|| collect_names(|client| &client.signing_folders));
+static SIGNING_FILES: Names = Names::new(|| collect_names(|client| &client.signing_files));
 /// Substrate has its session keys in it, and geth the keys of accounts.
 pub(super) const KEYSTORE: &str = "keystore";
 /// They look like settings, and describe a database: of Teku, Erigon and Besu.

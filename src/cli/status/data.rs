@@ -24,6 +24,7 @@ pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bo
         "attentionNotListed": overview.more,
         "failoverGroups": groups.collect::<Vec<_>>(),
         "networks": overview.networks,
+        "protection": mainstay_operator::dashboard::ProtectedPolicies::list(state, filter),
     })
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Settings, has_any_word, has_words, items, list_command, slug, text};
+use super::{Client, Settings, has_any_word, has_words, items, list_clients, list_command, slug, text};
 
 /// Settings that name a file with further settings.
 #[rustfmt::skip]
@@ -129,14 +129,14 @@ impl ContainerSetup {
         }
     }
 
-    /// The first of these that is its program, or the end of the name of its image.
-    pub(super) fn find_program<'a>(&self, names: &[&'a str]) -> Option<&'a str> {
-        let image = format!("-{}", self.image.join("-"));
-        let programs: Vec<_> = self.settings.programs.iter().map(|program| slug(program)).collect();
-        names.iter().copied().find(|name| {
-            programs.iter().any(|program| program == name)
-                || image.strip_suffix(name).is_some_and(|rest| rest.ends_with('-'))
-        })
+    /// The clients whose name is that of its program, or the end of that of its image.
+    pub(super) fn list_clients(&self) -> impl Iterator<Item = &'static Client> {
+        let (image, programs) = (self.image.join("-"), &self.settings.programs);
+        let is_its = move |name: &String| {
+            programs.iter().any(|program| program.trim_end_matches(".sh") == name)
+                || image.strip_suffix(name.as_str()).is_some_and(|rest| rest.is_empty() || rest.ends_with('-'))
+        };
+        list_clients().iter().filter(move |client| client.programs.iter().any(&is_its))
     }
 }
 

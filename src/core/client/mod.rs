@@ -2,6 +2,7 @@
 //! `check`, the guards and `prepare` all ask here, so that they cannot disagree.
 
 mod archive;
+mod catalogue;
 mod config_file;
 mod container;
 mod settings;
@@ -10,6 +11,7 @@ mod signing;
 mod tests;
 mod volumes;
 
+pub use catalogue::{Client, Names, Namesakes, Signs, Software, collect_names, list_clients};
 pub use container::{ContainerSetup, list_config_maps, list_containers};
 use serde_json::Value;
 pub use settings::{Setting, Settings};

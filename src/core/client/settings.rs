@@ -182,6 +182,11 @@ impl Setting {
         self.name == name || (name.contains('-') && self.ends_with(name))
     }
 
+    /// Whether its value has one of these.
+    pub(super) fn has_any_word(&self, words: &[String]) -> bool {
+        slug(&self.value).split('-').any(|own| words.iter().any(|word| word == own))
+    }
+
     pub(super) fn is_enabled(&self) -> bool {
         let is_off =
             ["false", "0", "no", "off", "null", "[]"].iter().any(|off| self.value.eq_ignore_ascii_case(off));

@@ -4,7 +4,7 @@ use mainstay_resources::policy::Role;
 use serde_json::Value;
 
 use super::{
-    ContainerSetup, PodSetup, Settings,
+    ContainerSetup, Names, PodSetup, Settings, collect_names,
     container::{Mount, is_within},
     has_any_word, has_words, items, list_command, list_containers, slug, text,
 };
@@ -12,18 +12,8 @@ use super::{
 pub const CONTAINER_RESTART_ADVICE: &str =
     "to restart only its container, which keeps the data, install the chart with containerRestart.enabled=true";
 
-/// Settings that name the folder of a client.
-#[rustfmt::skip]
-const HOMES: [&str; 14] = [
-    "datadir", "data-dir", "data-path", "data-base-path", "base-path", "home", "ledger", "daemon-home", "chain-home", "cmthome",
-    "tmhome", "geth-datadir", "persistent-global-config", "persistent-chain",
-];
-/// Settings that put a part of its data elsewhere.
-#[rustfmt::skip]
-const PARTS: [&str; 12] = [
-    "db-dir", "db-path", "datadir-ancient", "datadir-static-files", "init-basedbpath", "freezer-dir", "data-beacon-path",
-    "data-validator-path", "validators-dir", "validatorsdbdir", "tower", "priv-validator-state-file",
-];
+static HOMES: Names = Names::new(|| collect_names(|client| &client.home_settings));
+static PARTS: Names = Names::new(|| collect_names(|client| &client.part_settings));
 /// Where clients have their database within their folder.
 const DATABASES: [&str; 7] = ["data", "db", "chaindata", "geth", "chains", "beacon", "validators"];
 /// Words in the name of a volume, or of the folder at which it is mounted.
@@ -38,14 +28,7 @@ const SCRATCH_WORDS: [&str; 33] = [
     "token", "tls", "certs", "key", "keys", "keystore", "socket", "sockets", "ipc", "gate", "bin", "scripts", "tools", "genesis",
     "chainspec", "nodeport", "cosmovisor", "accounts",
 ];
-/// These have their state in another process.
-const WITHOUT_DATA: [&str; 3] = ["op-node", "rpcdaemon", "web3signer"];
-/// Of beacon nodes, Nitro and Agave.
-#[rustfmt::skip]
-const FETCHING: [&str; 6] = [
-    "checkpoint-sync-url", "checkpointsyncurl", "initial-state", "init-url",
-    "init-latest", "known-validator",
-];
+static FETCHING: Names = Names::new(|| collect_names(|client| &client.fetch_settings));
 
 /// From the least to the most valuable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -190,7 +173,7 @@ fn has_peers(container: &Value) -> bool {
 }
 
 fn find_content(mount: Mount<'_>, mounts: &[Mount<'_>], setup: &ContainerSetup) -> Content {
-    if setup.find_program(&WITHOUT_DATA).is_some() {
+    if setup.list_clients().any(|client| client.has_no_data) {
         return Content::Scratch;
     }
     let list_folders = |names: &'static [&'static str]| {

@@ -17,6 +17,8 @@ pub(super) struct Answers {
     saw_start: bool,
     silence: Option<Silence>,
     pub timed_out_at: Option<Mono>,
+    /// Since when every poll has got a connection, and not even an error for an answer.
+    pub hung_since: Option<Mono>,
 }
 
 /// The answers of all targets of a policy, since its ports last changed.
@@ -49,7 +51,7 @@ enum Silence {
 impl Answers {
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
-        Self { last: None, first: None, saw_start: is_new, silence: None, timed_out_at: None }
+        Self { last: None, first: None, saw_start: is_new, silence: None, timed_out_at: None, hung_since: None }
     }
 
     /// Notes a change of the pod's status.
@@ -72,7 +74,7 @@ impl Answers {
         errors_count_for: Option<u64>,
     ) -> Option<Fault> {
         let reachable = poll.value(Signal::Reachable)?;
-        let before = self.silence.take();
+        let (before, hung_since) = (self.silence.take(), self.hung_since.take());
         match reachable {
             Ok(value) if value.whole() == Some(1) => {
                 self.last = Some(poll.observed_at);
@@ -89,6 +91,7 @@ impl Answers {
                 });
                 let has_accepted = matches!(silence, Silence::Accepted | Silence::NoLongerAccepted);
                 self.timed_out_at = has_accepted.then_some(poll.observed_at).or(self.timed_out_at);
+                self.hung_since = has_accepted.then(|| hung_since.unwrap_or(poll.asked_at));
                 (has_accepted && of_policy.ever).then_some(Fault::Hung)
             }
             Err(Unknown::Invalid(_)) => {

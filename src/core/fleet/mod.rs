@@ -46,6 +46,7 @@ mod doubt;
 mod duties;
 mod ephemeral_data;
 mod former_releases;
+mod grace;
 mod halts;
 mod handover;
 mod history;

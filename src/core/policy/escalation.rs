@@ -82,8 +82,11 @@ impl RerouteStep {
 pub struct RestartStep {
     /// How the pod is removed; depends on the role.
     pub method: RestartMethod,
-    /// From the accepted removal to a healthy target.
+    /// From the end of the old pod to a healthy target.
     pub within: u64,
+    /// The grace period of a pod that has shown no sign of life for minutes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace_if_hung: Option<u64>,
     /// Maximum per incident.
     pub attempts: u32,
     /// Whether a further attempt is made only if the target was healthy after the last.
@@ -223,6 +226,8 @@ fn restart(written: &Restart, base: Option<RestartStep>) -> Result<RestartStep, 
     )?;
     Ok(RestartStep {
         method: base.method,
+        // Without any, the next pod would start while this one may still run.
+        grace_if_hung: written.grace_if_hung.map(|grace| grace.as_millis().max(1_000)),
         within: written.within.map_or(base.within, Duration::as_millis),
         attempts: count(written.attempts, base.attempts, 1, "spec.remediation.restart.attempts")?,
         only_if_helped: written.only_if_helped.unwrap_or(written.attempts.is_none()),

@@ -8,6 +8,7 @@ mod ports;
 mod preset;
 mod selector;
 mod share;
+mod software;
 mod source;
 mod step;
 mod step_settings;

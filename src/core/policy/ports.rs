@@ -3,12 +3,15 @@
 //! A request to the wrong port can do harm: a node takes any connection to its signer port for its signer, and bans peers
 //! that speak HTTP. So a port has to look like an API by its name or its usual number, and like nothing else.
 
+use std::{cmp::Reverse, collections::BTreeMap, sync::LazyLock};
+
 use mainstay_resources::{
     Family,
     policy::{Exporter, PortName, Role},
 };
 
 use super::{Policy, SourceKind};
+use crate::client::{Software, list_clients};
 
 /// The name and the number of a container port.
 pub type DeclaredPort = (Option<String>, u16);
@@ -51,6 +54,25 @@ pub fn is_api_name(name: &str) -> bool {
     !is_metrics_name(name) && API_NAMES.iter().any(|part| name.contains(part))
 }
 
+/// The most common first.
+fn list_api_ports(software: Software) -> &'static [u16] {
+    static PORTS: LazyLock<BTreeMap<Software, Vec<u16>>> = LazyLock::new(|| {
+        let ports = list_clients()
+            .iter()
+            .flat_map(|client| [client.kind.zip(client.port), Some(Software::Beacon).zip(client.beacon_api_port)]);
+        let mut all: Vec<_> = ports.flatten().collect();
+        all.sort_unstable();
+        let mut alike: Vec<_> = all.chunk_by(PartialEq::eq).collect();
+        alike.sort_by_key(|clients| Reverse(clients.len()));
+        let mut by_software = BTreeMap::<_, Vec<_>>::new();
+        for (software, port) in alike.into_iter().map(|clients| clients[0]) {
+            by_software.entry(software).or_default().push(port);
+        }
+        by_software
+    });
+    PORTS.get(&software).map_or(&[], Vec::as_slice)
+}
+
 impl SourceKind {
     /// The same source at another port.
     #[must_use]
@@ -73,15 +95,14 @@ impl SourceKind {
     }
 
     /// The default ports of its clients. None for a source whose answer would not show that the port is the right one.
-    pub const fn usual_ports(&self) -> &'static [u16] {
+    pub fn usual_ports(&self) -> &'static [u16] {
         match self {
-            Self::CometBft { .. } => &[26657],
-            Self::Execution(_) => &[8545],
-            // Lighthouse and Nimbus, Teku, Prysm, Lodestar, Erigon.
-            Self::Consensus(_) => &[5052, 5051, 3500, 9596, 5555],
-            Self::OpNode(_) => &[9545],
+            Self::CometBft { .. } => list_api_ports(Software::CometBft),
+            Self::Execution(_) => list_api_ports(Software::Execution),
+            Self::Consensus(_) => list_api_ports(Software::Beacon),
+            Self::OpNode(_) => list_api_ports(Software::OpNode),
             Self::Substrate(_) => &[9944, 9933],
-            Self::Solana { .. } => &[8899],
+            Self::Solana { .. } => list_api_ports(Software::Solana),
             Self::Web3Signer(_) => &[PEERS_OR_SIGNER],
             Self::Hermes(_) => &[3000],
             Self::Chainlink(_) => &[6688],

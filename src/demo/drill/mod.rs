@@ -63,7 +63,7 @@ pub fn catalogue() -> Result<Vec<Drill>, FormatError> {
 pub fn parse(file: &str, text: &str) -> Result<Vec<Drill>, FormatError> {
     let wrong = |problem: String| FormatError { file: file.to_owned(), problem };
     let mut drills: Vec<Drill> = Vec::new();
-    for document in serde_yaml::Deserializer::from_str(text) {
+    for document in mainstay_core::yaml::read_documents(text).map_err(wrong)? {
         let drill = Option::<Drill>::deserialize(document).map_err(|error| wrong(error.to_string()))?;
         let Some(drill) = drill else { continue };
         validate::check(&drill).map_err(|problem| wrong(format!("drill {}: {problem}", drill.name)))?;

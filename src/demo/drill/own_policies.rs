@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use mainstay_core::{
-    policy::{self, Policy},
+    limitations::{limitations, list_protection},
+    policy::{self, Policy, Step},
     signal::Signal,
 };
 use mainstay_resources::{
     Family, NetworkSpec, NodeHealthPolicy,
-    policy::{Exporter, Role, TelemetrySource},
+    policy::{Exporter, Protection, Role, TelemetrySource},
 };
 use serde_json::{Map, Value, json};
 
@@ -26,6 +27,8 @@ pub struct OwnPolicies {
     policies: Vec<(Role, bool, Map<String, Value>)>,
     /// What the drills run without, for the user.
     pub left_out: Vec<String>,
+    /// By policy.
+    protection: Vec<(String, Vec<Protection>)>,
 }
 
 fn fields(object: Value) -> Map<String, Value> {
@@ -44,7 +47,7 @@ impl OwnPolicies {
         }
         let (family, block_time, references) = (Some(spec.family), Some(spec.block_time), spec.references.len());
         let network = Network { family, block_time, references, own_spec, ..Network::default() };
-        let mut own = Self { network, policies: Vec::new(), left_out };
+        let mut own = Self { network, policies: Vec::new(), left_out, protection: Vec::new() };
         for object in policies {
             let role = object.spec.role;
             if own.policies.iter().any(|(other, ..)| *other == role) {
@@ -55,8 +58,18 @@ impl OwnPolicies {
             let client = is_for_clients.then_some(Software::ValidatorClient(ValidatorClient::Lighthouse));
             let fields = own.simulate(object.clone(), spec, client.unwrap_or(own.network.software(role)))?;
             own.policies.push((role, is_for_clients, fields));
+            own.protection.extend(find_protection(object, spec));
         }
         Ok(own)
+    }
+
+    /// What each policy would do in mode `Enforce`, and what the drills assume for that.
+    pub fn describe_protection(&self) -> impl Iterator<Item = String> {
+        self.protection.iter().flat_map(|(name, steps)| {
+            mainstay_operator::dashboard::describe_steps(steps)
+                .into_iter()
+                .map(move |sentence| format!("in mode Enforce, a pod of {name} is {sentence}"))
+        })
     }
 
     /// The fields of a policy that a drill can run.
@@ -150,6 +163,27 @@ impl OwnPolicies {
         let has_pairs = drill.workloads.iter().any(|workload| workload.execution_of.is_some());
         (has_family && !has_pairs && is_concerned && validate::check(&own).is_ok()).then_some(own)
     }
+}
+
+/// A manifest shows neither the labels of the pods nor the sinks of the installation.
+fn find_protection(object: &NodeHealthPolicy, network: &NetworkSpec) -> Option<(String, Vec<Protection>)> {
+    let policy = Policy {
+        mode: mainstay_resources::policy::Mode::Enforce,
+        sinks: vec![String::new()],
+        ..policy::validate(object, network).ok()?
+    };
+    let network =
+        policy::validate_network(&mainstay_resources::Network::new(&policy.network, network.clone())).ok();
+    let mut steps = list_protection(&policy, &limitations(&policy, network.as_ref(), None), None, true);
+    for step in steps.iter_mut().filter(|step| step.happens) {
+        if step.step == Step::Reroute.name() && policy.escalation.reroute.is_some_and(|reroute| !reroute.add_label)
+        {
+            step.change = "the drills assume the label mainstay.dev/in-rotation on pods and Service; write reroute: {addLabel: true}".into();
+        } else if step.step == Step::Page.name() && object.spec.notify.is_empty() {
+            step.change = "the drills assume a sink; set config.defaultSinks of the chart".into();
+        }
+    }
+    Some((policy.id.name, steps))
 }
 
 /// Whether the simulated software answers a source.

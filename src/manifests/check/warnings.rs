@@ -37,8 +37,8 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
             admission(&group.spec.network, namespace, &networks, &mut warn);
             key(group, objects.iter().filter_map(|object| object.identity.as_ref()), &mut warn);
             if group.spec.notify.is_empty() {
-                let message = "no sink receives the alert when a failover is blocked: name a sink of the operator's \
-                               configuration, such as [oncall]";
+                let message = "unless the installation has defaultSinks, no sink receives the alert when a failover is \
+                               blocked: name a sink of the operator's configuration, such as [oncall]";
                 warn("spec.notify", message.into());
             }
         }

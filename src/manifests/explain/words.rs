@@ -69,7 +69,11 @@ impl Page {
             "  Of several policies in mode Approve or Enforce on one pod, only the highest priority acts; this one has {}.",
             policy.priority
         );
-        let sinks = if policy.sinks.is_empty() { "none".into() } else { policy.sinks.join(", ") };
+        let sinks = if policy.sinks.is_empty() {
+            "the installation's defaultSinks".into()
+        } else {
+            policy.sinks.join(", ")
+        };
         let _ = writeln!(self.0, "  Sinks for notices and alerts: {sinks}.");
         let _ = writeln!(
             self.0,

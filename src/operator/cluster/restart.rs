@@ -25,6 +25,8 @@ pub struct RestartOrder {
     /// Precondition: the pod has not changed since it was read.
     pub resource_version: String,
     pub method: RestartMethod,
+    /// In seconds, instead of the pod's own grace period.
+    pub grace: Option<u32>,
 }
 
 impl RestartOrder {
@@ -35,6 +37,7 @@ impl RestartOrder {
             pod: pod.name.clone(),
             uid: pod.uid.clone(),
             resource_version: pod.resource_version.clone(),
+            grace: None,
             method,
         }
     }
@@ -51,7 +54,7 @@ pub async fn delete_by_force(actuator: &Client, pod: &PodView) -> Outcome {
     objects::delete(actuator, &objects::collection(&pod.namespace, "pods"), &pod.name, &pod.uid, Some(0)).await
 }
 
-/// Removes the pod if it has not changed. One attempt, with the pod's own grace period. A refused eviction never becomes a
+/// Removes the pod if it has not changed. One attempt. A refused eviction never becomes a
 /// deletion.
 pub async fn restart(actuator: &Client, order: &RestartOrder) -> Outcome {
     let pods: Api<Pod> = Api::namespaced(actuator.clone(), &order.namespace);
@@ -74,6 +77,7 @@ async fn evict(pods: &Api<Pod>, order: &RestartOrder, dry_run: bool) -> Outcome 
         },
         delete_options: Some(DeleteOptions {
             preconditions: Some(preconditions),
+            grace_period_seconds: order.grace.map(Into::into),
             dry_run: dry_run.then(|| vec!["All".into()]),
             ..DeleteOptions::default()
         }),
@@ -96,7 +100,8 @@ async fn delete(pods: &Api<Pod>, order: &RestartOrder) -> Outcome {
         uid: Some(order.uid.clone()),
         resource_version: Some(order.resource_version.clone()),
     };
-    let params = DeleteParams::default().preconditions(preconditions);
+    let params =
+        DeleteParams { grace_period_seconds: order.grace, ..DeleteParams::default() }.preconditions(preconditions);
     let answer = deadline(DEADLINE, pods.delete(&order.pod, &params)).await;
     // The answer is the pod if it ends gracefully, and a Status if it is gone at once.
     match answer {
@@ -122,6 +127,7 @@ mod tests {
 
     fn order(method: RestartMethod) -> RestartOrder {
         RestartOrder {
+            grace: None,
             namespace: "cosmos".into(),
             pod: "val-0".into(),
             uid: "u1".into(),

@@ -27,6 +27,8 @@ const MAX_QUERY: usize = 4096;
 const CONCURRENCY: std::ops::RangeInclusive<u16> = 1..=64;
 const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(5)..=Duration::from_secs(24 * 3600);
 const MAX_HEADERS: usize = 16;
+/// As many as a policy may name.
+const MAX_DEFAULT_SINKS: usize = 16;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -38,6 +40,8 @@ struct RawConfig {
     dashboard_url: Option<String>,
     metrics: Option<Value>,
     reference_proxy_url: Option<String>,
+    default_sinks: Option<Value>,
+    credentials: Option<Value>,
 }
 
 #[derive(Deserialize)]
@@ -91,7 +95,10 @@ impl Config {
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let not_yaml = |source| ConfigError::Yaml { path: path.to_owned(), source };
         // Parsed to a YAML value first, because that detects duplicate keys.
-        let yaml: serde_yaml::Value = serde_yaml::from_str(text).map_err(not_yaml)?;
+        let yaml = mainstay_core::yaml::read_documents(text)
+            .map_err(serde::de::Error::custom)
+            .and_then(serde_yaml::Value::deserialize)
+            .map_err(not_yaml)?;
         let understood = match yaml {
             serde_yaml::Value::Null => Ok(Self::default()),
             // The manual shows it as values of the chart.
@@ -120,11 +127,27 @@ fn read(path: &Path) -> io::Result<String> {
 }
 
 fn config(value: Value) -> Result<Config, Problem> {
-    let RawConfig { concurrency, sinks, heartbeat, prometheus, dashboard_url, metrics, reference_proxy_url } =
-        typed("top level", value)?;
+    let RawConfig {
+        concurrency,
+        sinks,
+        heartbeat,
+        prometheus,
+        dashboard_url,
+        metrics,
+        reference_proxy_url,
+        default_sinks,
+        credentials,
+    } = typed("top level", value)?;
     let defaults = Config::default();
     let sinks = sinks.map_or(Ok(defaults.sinks), sinks::sinks)?;
+    let default_sinks: Vec<String> = default_sinks.map_or(Ok(Vec::new()), |names| typed("defaultSinks", names))?;
+    require_sinks("defaultSinks", &default_sinks, &sinks)?;
+    if default_sinks.len() > MAX_DEFAULT_SINKS {
+        return Err(problem("defaultSinks", format!("write at most {MAX_DEFAULT_SINKS} names")));
+    }
     Ok(Config {
+        default_sinks,
+        credentials: credentials.map_or(Ok(Vec::new()), super::credentials::read_all)?,
         concurrency: concurrency.map_or(Ok(defaults.concurrency), self::concurrency)?,
         heartbeat: heartbeat.map(|value| self::heartbeat(value, &sinks)).transpose()?,
         prometheus: prometheus.map(self::prometheus).transpose()?,
@@ -164,7 +187,7 @@ fn prometheus(value: Value) -> Result<PrometheusServer, Problem> {
 }
 
 fn concurrency(value: Value) -> Result<u16, Problem> {
-    let number = typed("concurrency", value)?;
+    let number = typed("concurrency", unquote(value))?;
     if !CONCURRENCY.contains(&number) {
         return Err(problem("concurrency", "write a whole number from 1 to 64"));
     }
@@ -265,11 +288,7 @@ fn heartbeat(value: Value, known: &BTreeMap<String, NamedSink>) -> Result<Heartb
     if sinks.is_empty() {
         return Err(problem("heartbeat.sinks", "write the name of at least one sink, or leave `heartbeat` out"));
     }
-    if let Some(unknown) = sinks.iter().find(|name| !known.contains_key(*name)) {
-        let names: Vec<_> = known.keys().map(String::as_str).collect();
-        let text = format!("`{}` is not a sink: write one of [{}]", unknown.escape_debug(), names.join(", "));
-        return Err(problem("heartbeat.sinks", text));
-    }
+    require_sinks("heartbeat.sinks", &sinks, known)?;
     let chats = |name: &&String| known.get(*name).is_some_and(|known| known.sink.is_read_by_people());
     if let Some(chat) = sinks.iter().find(chats) {
         let text =
@@ -277,6 +296,12 @@ fn heartbeat(value: Value, known: &BTreeMap<String, NamedSink>) -> Result<Heartb
         return Err(problem("heartbeat.sinks", text));
     }
     Ok(Heartbeat { every, sinks })
+}
+
+fn require_sinks(place: &str, sinks: &[String], known: &BTreeMap<String, NamedSink>) -> Result<(), Problem> {
+    let Some(unknown) = sinks.iter().find(|name| !known.contains_key(*name)) else { return Ok(()) };
+    let names: Vec<_> = known.keys().map(String::as_str).collect();
+    Err(problem(place, format!("`{}` is not a sink: write one of [{}]", unknown.escape_debug(), names.join(", "))))
 }
 
 pub(super) fn duration(place: &str, value: Value) -> Result<Duration, Problem> {
@@ -304,6 +329,11 @@ pub(super) fn duration(place: &str, value: Value) -> Result<Duration, Problem> {
 
 pub(super) fn typed<T: DeserializeOwned>(place: &str, value: Value) -> Result<T, Problem> {
     serde_json::from_value(value).map_err(|error| problem(place, error.to_string()))
+}
+
+/// Helm's `--set-string` and many templates put numbers in quotes.
+pub(super) fn unquote(value: Value) -> Value {
+    value.as_str().and_then(|text| text.trim().parse::<i64>().ok()).map_or(value, Value::from)
 }
 
 pub(super) fn problem(place: impl Into<String>, problem: impl Into<String>) -> Problem {

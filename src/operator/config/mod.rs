@@ -10,6 +10,9 @@
 //!     slack: {urlFile: /etc/mainstay-credentials/chat}     # the address is a secret
 //!     minSeverity: page         # no messages about actions and their ends
 //!     reminders: 4h             # of alerts that are still active; `never` for none
+//! defaultSinks: [oncall]        # for policies and failover groups without `notify`
+//! credentials:                  # for nodes and references; see `credentials.rs`
+//!   provider: {url: "https://eth.example.org/v2", urlFile: /etc/mainstay-credentials/provider}
 //! prometheus:                   # named queries, which policies may use
 //!   url: http://prometheus.monitoring:9090
 //!   # These also apply to sinks. Instead of bearerTokenFile, authorizationFile has the whole header.
@@ -36,10 +39,12 @@ use reqwest::Url;
 use serde::Deserialize;
 
 mod access;
+mod credentials;
 mod file;
 mod sinks;
 
 pub use access::{Access, text};
+pub use credentials::{NamedCredential, PodBinding};
 pub use file::{DEFAULT_PATH, address};
 
 /// The validated configuration with all defaults.
@@ -49,6 +54,9 @@ pub struct Config {
     pub concurrency: u16,
     /// Where pages and notices go, by name.
     pub sinks: BTreeMap<String, NamedSink>,
+    /// The sinks of every policy and failover group that names none. All of them exist.
+    pub default_sinks: Vec<String>,
+    pub credentials: Vec<NamedCredential>,
     /// The signal for a dead man's switch.
     pub heartbeat: Option<Heartbeat>,
     /// The server for named queries.
@@ -194,6 +202,8 @@ impl Default for Config {
         Self {
             concurrency: 8,
             sinks: BTreeMap::new(),
+            default_sinks: Vec::new(),
+            credentials: Vec::new(),
             heartbeat: None,
             prometheus: None,
             target_metrics: TargetMetrics::All,

@@ -188,7 +188,12 @@ fn channel(place: &str, value: Value) -> Result<PathBuf, Problem> {
     Ok(url_file)
 }
 
-fn telegram(place: &str, value: Value) -> Result<Sink, Problem> {
+fn telegram(place: &str, mut value: Value) -> Result<Sink, Problem> {
+    for field in ["chat", "topic"] {
+        if let Some(number) = value.get_mut(field) {
+            *number = super::file::unquote(number.take());
+        }
+    }
     let RawTelegram { token_file, chat, topic, url } = typed(place, value)?;
     absolute(place, "tokenFile", &token_file)?;
     let is_chat = match &chat {

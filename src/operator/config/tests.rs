@@ -243,3 +243,27 @@ fn invalid_chat_service_is_refused() {
     let heartbeat = refusal("sinks: {a: {slack: {urlFile: /a}}}\nheartbeat: {sinks: [a]}");
     assert!(heartbeat.contains("`a` would get a message every 60 s"), "{heartbeat}");
 }
+
+#[test]
+fn numbers_in_quotes_are_numbers() {
+    let read = |quote: &str| {
+        let text = "{concurrency: ~4~, sinks: {chat: {telegram: {tokenFile: /token, chat: ~-1001~, topic: ~7~}}}}";
+        Config::parse("config.yaml".as_ref(), &text.replace('~', quote)).unwrap()
+    };
+    assert_eq!(read("'"), read(""));
+}
+
+#[test]
+fn unbound_credential_and_unknown_default_sink_are_refused() {
+    for (text, words) in [
+        ("defaultSinks: [oncall]", "`oncall` is not a sink"),
+        ("credentials: {a: {bearerTokenFile: /a}}", "write either `url`"),
+        ("credentials: {a: {namespaces: [a], port: 1, urlFile: /a}}", "write either `url`"),
+        ("credentials: {a: {url: 'https://a.test'}}", "write `urlFile`"),
+        ("credentials: {a: {url: 'https://a.test', urlFile: /a, methods: ['*']}}", "write each in full"),
+        ("credentials: {a: {url: 'https://a.test', headerFiles: {Host: /a}}}", "is set already"),
+    ] {
+        let error = Config::parse("config.yaml".as_ref(), text).unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}

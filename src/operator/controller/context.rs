@@ -306,6 +306,16 @@ impl Context {
         policy.sinks.iter().filter(|sink| !unknown.contains(&sink.as_str())).cloned().collect()
     }
 
+    /// The sinks that an object names, or else those of the installation that serve its namespace.
+    pub fn choose_sinks(&self, object: &kube::api::ObjectMeta, written: &[String]) -> Vec<String> {
+        if !written.is_empty() {
+            return written.to_vec();
+        }
+        let defaults = &self.config.default_sinks;
+        let foreign = self.notifier.unknown(object.namespace.as_deref().unwrap_or_default(), defaults);
+        defaults.iter().filter(|sink| !foreign.contains(&sink.as_str())).cloned().collect()
+    }
+
     /// Where both locks are needed, this one is taken before that of the fleet state.
     pub fn foresight(&self) -> MutexGuard<'_, Foresight> {
         self.foresight.lock().unwrap_or_else(PoisonError::into_inner)

@@ -8,6 +8,7 @@ mod chain_nodes;
 mod clocks;
 mod commits;
 pub mod context;
+mod credentials;
 mod dashboard;
 mod disks;
 mod evidence;

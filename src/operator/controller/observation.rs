@@ -162,13 +162,17 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
             let slashing = ctx.known.external().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
-            Some(ports::with_learned(ctx, policy, adapted(policy, network, slashing)?))
+            let mut valid = ports::with_learned(ctx, policy, adapted(policy, network, slashing)?);
+            valid.sinks = ctx.choose_sinks(&policy.metadata, &valid.sinks);
+            Some(valid)
         })
         .collect();
     let now = ctx.clock.mono();
     let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
     let pods = assign_replicas(ctx.stores.pods.list(), &ctx.stores.remediations.list());
+    // Before any probe starts: a new pod may have the address of one that had a credential.
+    super::credentials::bind_to_pods(ctx, &pods);
     let (wanted, policies, touched) = {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, &pods, seen_at, now);

@@ -143,7 +143,8 @@ impl Operator {
                 reach,
                 &denied,
                 &[],
-            )?,
+            )?
+            .with_credentials(config.credentials.iter().map(|named| Arc::clone(&named.credential))),
             poll_threads: PollThreads::start(transport).map_err(RunError::PollThreads)?,
             lead,
             foresight: std::sync::Mutex::default(),

@@ -9,7 +9,7 @@ use mainstay_core::{
     },
     remediation::entry::entry,
     signal::{Mono, Now, Server},
-    snapshot::{Blocked, Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{Blocked, Live, PeerView, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase};
 
@@ -225,13 +225,6 @@ async fn begin(
             Decision::Refused(refusal) => return Ok(Begun::No(refusal)),
             Decision::Nothing => return Ok(Begun::No(moved("the state changed during the check"))),
         }
-        let within = policy.escalation.restart.map_or(0, |step| step.within);
-        if proposal.step == Step::Restart
-            && let PodFacts::Present(pod) = &live.pod
-            && pod.grace.saturating_mul(1000) >= within
-        {
-            return Ok(Begun::No(too_slow(pod.grace, within)));
-        }
     }
     let slot = &target.facts.slot;
     let record = plan::ledger::record(round.ledger(), &policy.id.uid, slot, false).attempt;
@@ -260,17 +253,6 @@ async fn begin(
 fn moved(why: &str) -> Refusal {
     let held = Blocked { why: why.into(), until: None };
     Refusal { step: None, guard: Guard::Moved, held, results: Vec::new() }
-}
-
-fn too_slow(grace: u64, within: u64) -> Refusal {
-    let why =
-        format!("restart.within ({} s) must be longer than the pod's grace period ({grace} s)", within / 1000);
-    Refusal {
-        step: Some(Step::Restart),
-        guard: Guard::Evidence,
-        held: Blocked { why, until: None },
-        results: Vec::new(),
-    }
 }
 
 /// The cached journal entries of a policy.

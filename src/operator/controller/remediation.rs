@@ -82,7 +82,14 @@ impl<'a> RunningRemediation<'a> {
         let uid = object.metadata.uid.clone()?;
         let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
         let created_at = ctx.known.ages.created(&uid, stamped(&object), ctx.now()).0;
-        let order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
+        let mut order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
+        // `within` begins when the old pod has ended, so the deadline and the lock allow for its whole grace period.
+        let old_pod = ctx
+            .stores
+            .pods
+            .get(&key.namespace, &object.spec.target.pod)
+            .filter(|pod| pod.uid == order.uid && order.step == Step::Restart);
+        order.within = order.within.saturating_add(old_pod.map_or(0, |pod| pod.grace.saturating_mul(1_000)));
         Some(Self { ctx, object, order, key, uid, services: Vec::new(), switch: Switch::default() })
     }
 
@@ -189,7 +196,21 @@ impl<'a> RunningRemediation<'a> {
                 Observation::Unknown("its policy or Network is gone, so the target is not observed".into());
             return Event::Observed { observation, now: now.server.0.max(deadline) };
         }
-        Event::Observed { observation, now: now.server.0 }
+        Event::Observed {
+            observation,
+            now: if self.is_new_pod_late(now.server) { now.server.0.max(deadline) } else { now.server.0 },
+        }
+    }
+
+    /// The old pod may end long before its grace period does. A new one with its name shows when it has.
+    fn is_new_pod_late(&self, now: Server) -> bool {
+        let pod = self.ctx.stores.pods.get(&self.key.namespace, &self.object.spec.target.pod);
+        let created = pod
+            .filter(|pod| pod.uid != self.order.uid && self.order.step == Step::Restart)
+            .and_then(|pod| pod.created);
+        created
+            .zip(acted_at(&self.object))
+            .is_some_and(|(created, acted_at)| now.since(created.max(acted_at)) >= self.order.within)
     }
 
     /// Whether the outcome can no longer be verified: the journal is being deleted with its policy, or a restart has lost its

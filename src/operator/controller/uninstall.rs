@@ -68,7 +68,7 @@ pub(super) async fn report(ctx: &Context, group: &FailoverGroup) -> bool {
     let list = AlertList::new(client, &ctx.installation.namespace, &ctx.installation.lease());
     // The uninstall deletes the list and the permissions while this process still runs.
     let begun_at = list.read().await.map_or(Some(marked_at), |listed| listed.uninstalled_at);
-    let page = build_page(group, Wall(marked_at.0));
+    let page = build_page(ctx, group, Wall(marked_at.0));
     if !is_under_way(begun_at, now.server) {
         if !ctx.is_foreign(&group.spec.network) {
             ctx.notifier.resolve_lasting(page, timestamp(now.wall));
@@ -87,7 +87,7 @@ pub(super) async fn report(ctx: &Context, group: &FailoverGroup) -> bool {
     true
 }
 
-fn build_page(group: &FailoverGroup, since: Wall) -> Alert {
+fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
     let (namespace, name) = (group.namespace().unwrap_or_default(), group.name_any());
     let notice = Notice {
         // It concerns no single signing term.
@@ -105,5 +105,5 @@ fn build_page(group: &FailoverGroup, since: Wall) -> Alert {
         can_wait: false,
         starts_at: timestamp(since),
     };
-    Alert { sinks: group.spec.notify.clone(), notice }
+    Alert { sinks: ctx.choose_sinks(&group.metadata, &group.spec.notify), notice }
 }

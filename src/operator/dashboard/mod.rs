@@ -15,8 +15,8 @@ mod views;
 
 pub use facts::{
     Details, Filter, FoundTargets, LiveNetwork, Look, Lookup, Mark, Matter, NetworkRow, Overview, Partner,
-    Partners, Period, PolicyDetails, RelayerValues, SignalValue, Source, State, Subject, TargetRow, Threshold,
-    UpgradeDetails, UpgradeOutlook, infer_health,
+    Partners, Period, PolicyDetails, ProtectedPolicies, RelayerValues, SignalValue, Source, State, Subject,
+    TargetRow, Threshold, UpgradeDetails, UpgradeOutlook, describe_steps, infer_health,
 };
 pub use server::{router, serve};
 pub use text::{format_account, text_lines};

@@ -4,7 +4,9 @@ use jiff::Timestamp;
 use mainstay_analysis::incidents::{Account, signer::describe_signer};
 use mainstay_core::signal::text::line;
 
-use super::facts::{Filter, Look, Matter, NetworkRow, Overview, State, Subject, format, names};
+use super::facts::{
+    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_steps, format, names,
+};
 
 /// The width of the headings of an account.
 const HEADING: usize = 12;
@@ -34,7 +36,12 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     for paused in &overview.paused {
         say(Some(Look::Suspect), &format!("  paused: {paused}"));
     }
-    for matter in &overview.matters {
+    if state.policies.is_empty() && state.notes.is_empty() {
+        say(None, "`mainstay discover` prints policies for the nodes of your cluster.");
+    }
+    let warnings = overview.group_warnings();
+    for matter in overview.matters.iter().filter(|matter| is_verbose || warnings.is_none() || !matter.is_warning())
+    {
         let kind = match &matter.subject {
             Subject::Target { namespace, policy, .. } => format!("policy {namespace}/{policy}, network"),
             Subject::Policy { namespace, .. } => format!("policy in {namespace}, network"),
@@ -51,6 +58,10 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
         let details = if is_verbose { list_details(state, matter) } else { Vec::new() };
         format_account(&matter.account, state.now).iter().chain(&details).for_each(|text| say(None, text));
     }
+    if let Some(warnings) = warnings.filter(|_| !is_verbose) {
+        say(None, "");
+        say(Some(Look::Suspect), &format!("{warnings}; --verbose has each"));
+    }
     if overview.more > 0 {
         say(None, &format!("and {} more", overview.more));
     }
@@ -64,6 +75,15 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     }
     if overview.networks.iter().any(|row| row.height.is_some() && row.risen_at.is_none() && !row.stalled) {
         say(None, "Heights in this table are up to a minute old.");
+    }
+    for ProtectedPolicies { policies, steps } in ProtectedPolicies::list(state, filter) {
+        say(None, "");
+        for (row, names) in policies.chunks(4).enumerate() {
+            say(None, &format!("{} {}", if row == 0 { "If a pod fails in" } else { "or in" }, names.join(", ")));
+        }
+        for sentence in describe_steps(&steps) {
+            say(None, &format!("  {sentence}"));
+        }
     }
     page
 }

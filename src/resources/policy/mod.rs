@@ -25,8 +25,8 @@ pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, 
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{
-    Counts, ExpectedDuty, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus, ReplicaRecord,
-    TargetStatus,
+    Counts, ExpectedDuty, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus, Protection,
+    ReplicaRecord, TargetStatus,
 };
 pub use telemetry::{
     CometBftSource, Exporter, FeedSource, HttpJsonSource, PortName, PortSource, PrometheusSource, ScrapeSource,
@@ -140,7 +140,7 @@ pub struct NodeHealthPolicySpec {
     /// Guards and limits. Omitted fields have the preset's values.
     #[serde(default)]
     pub guard: Guard,
-    /// Sinks of the operator's configuration that receive notices of remediations, and alerts.
+    /// Sinks of the operator's configuration that receive notices of remediations, and alerts. Default: its `defaultSinks`.
     #[serde(default)]
     #[schemars(length(max = 16), inner(length(min = 1, max = 63)))]
     pub notify: Vec<String>,

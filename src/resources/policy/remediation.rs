@@ -84,11 +84,13 @@ pub struct Reroute {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('10s') && duration(self.within) <= duration('168h'))").message("within: between 10s and 168h, and longer than the pod's own grace period").field_path(".within"))]
+#[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('10s') && duration(self.within) <= duration('168h'))").message("within: between 10s and 168h").field_path(".within"))]
 pub struct Restart {
-    /// Time from the removal of the pod to a healthy target. It must be longer than the pod's grace period. Default: the
-    /// preset's.
+    /// Time from the end of the old pod to a healthy target. Default: the preset's.
     pub within: Option<Duration>,
+    /// A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for two minutes. Any
+    /// other pod keeps its own, and so does a member of a failover group. Default: none.
+    pub grace_if_hung: Option<Duration>,
     /// Maximum number of restarts in one incident. Default: the preset's.
     #[schemars(range(min = 1, max = 10))]
     pub attempts: Option<i32>,

@@ -29,6 +29,9 @@ pub struct NodeHealthPolicyStatus {
     /// The last 20 incidents about which a person was paged, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paged_incidents: Vec<crate::PagedIncident>,
+    /// Whether a pod that failed now would be restarted, re-routed, failed over and paged, as far as its role allows these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub protection: Vec<Protection>,
     /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
@@ -52,6 +55,19 @@ pub struct NodeHealthPolicyStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
+}
+
+/// Whether one step would happen.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Protection {
+    /// `restart`, `reroute`, `failover`, `standby` or `page`.
+    pub step: String,
+    /// Whether it would, for some pods and faults at least.
+    pub happens: bool,
+    /// The one change that would let it happen, or happen for the other pods and faults too.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub change: String,
 }
 
 /// A full node or sentry that has answered.

@@ -262,13 +262,29 @@ pub struct PrometheusSource {
 }
 
 /// A container port, by name or number.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(untagged)]
 pub enum PortName {
     /// By number.
     Number(u16),
     /// By the name in the container's ports.
     Name(String),
+}
+
+/// The name of a port has a letter, so digits in quotes are a number.
+impl<'de> Deserialize<'de> for PortName {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "write the name of a port, or a number up to 65535")]
+        enum Written {
+            Number(u16),
+            Name(String),
+        }
+        Ok(match Written::deserialize(deserializer)? {
+            Written::Number(number) => Self::Number(number),
+            Written::Name(name) => name.parse().map_or(Self::Name(name), Self::Number),
+        })
+    }
 }
 
 impl PortName {

@@ -25,28 +25,34 @@ kind() {
   "$LAUNCHER" load-image "$3"
 }
 
+# Right after the first apply, `status` may exit with 1.
+mainstay() {
+  command mainstay "$@" || [[ $1 == status ]]
+}
+
 follow_readme() {
   local commands
   commands=$(awk '/^## / { install = $0 == "## Install" } /^```/ { inside = install && !inside; next } inside' README.md)
-  (cd "$WORK" && eval "$commands")
+  (cd "$WORK" && eval "${commands//https:\/\/pager.example.org\/hook/http://$address:19093}")
 }
 
 # The ports are those of scenario.rs.
 add_rights_and_sink() {
-  local server address
-  server=$(kubectl config view -o 'jsonpath={.clusters[0].cluster.server}' | grep -oE '([0-9]+\.){3}[0-9]+')
-  address=$(ip -oneline route get "$server" | sed 's/.* src \([^ ]*\).*/\1/')
-  helm upgrade mainstay "$FILES.tgz" -n mainstay-system -f tests/e2e/acceptance/values.yaml \
+  helm upgrade mainstay "$FILES.tgz" --reset-then-reuse-values -n mainstay-system -f tests/e2e/acceptance/values.yaml \
     --set-string "podAnnotations.build=$build" \
     --set "config.sinks.test.webhook.url=http://$address:19093,config.prometheus.url=http://$address:19090" >/dev/null
   kubectl -n mainstay-system rollout status deployment/mainstay --timeout=300s
 }
 
+server=$(kubectl config view -o 'jsonpath={.clusters[0].cluster.server}' | grep -oE '([0-9]+\.){3}[0-9]+')
+address=$(ip -oneline route get "$server" | sed 's/.* src \([^ ]*\).*/\1/')
 build=$(find "$TARGET/images/mainstay" charts tests/e2e/acceptance/values.yaml -type f -exec cat {} + | cksum)
 mkdir -p "$WORK/bin" "$WORK/dist"
 if [[ ! -f $WORK/dist/policies.yaml ]]; then
   kubectl taint node node2 mainstay.test/will-be-lost:NoSchedule --overwrite
   "$LAUNCHER" chain up --namespace healthy --validators 1 --full-nodes 2 --block-time 2000
+  kubectl -n healthy create service clusterip rpc --tcp 26657
+  kubectl -n healthy set selector service rpc set=full
   follow_readme
 elif [[ $(cat "$WORK/build" 2>/dev/null) == "$build" ]]; then
   exit
@@ -55,5 +61,4 @@ else
   kind load image-archive "$FILES-linux-amd64.image.tar"
 fi
 add_rights_and_sink
-kubectl -n healthy patch nhp val full --type merge -p '{"spec": {"mode": "Enforce", "notify": ["test"]}}'
 echo "$build" >"$WORK/build"

@@ -2,8 +2,10 @@
 //! outcomes; the times are those of the tests in virtual time.
 
 mod chains;
+mod geth;
 mod incidents;
 mod nodes;
+mod readme;
 mod relayers;
 mod repairs;
 mod repeated;

@@ -87,7 +87,7 @@ pub fn finish(scenario: &Scenario, sink: &Sink, removed: &[&str], pages: usize) 
 pub fn check_healthy_chain(sink: &Sink) {
     for (name, pods) in [("val", 1), ("full", 2)] {
         let policy = get(&["-n", HEALTHY, "nhp", name]);
-        assert_eq!(json!([policy["spec"]["mode"], policy["spec"]["notify"]]), json!(["Enforce", ["test"]]));
+        assert_eq!(policy["status"]["protection"][2], json!({"step": "page", "happens": true}));
         // The status also has the pages of times without a scenario, when no sink listens.
         assert_eq!(policy["status"]["pagedIncidents"][0], Value::Null);
         wait_for("the healthy chain to count as healthy", || all_healthy(HEALTHY, name, pods));

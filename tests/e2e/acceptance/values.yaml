@@ -1,5 +1,4 @@
 # What the scenarios need beyond README's installation: the rights of the steps that no preset has.
-logs: {enabled: true}
 failover: {enabled: true}
 jobs:
   enabled: true

@@ -15,6 +15,7 @@ const WITHOUT_IO: &[&str] = &[
     "mainstay-resources",
     "postcard",
     "serde",
+    "serde-saphyr",
     "serde_json",
     "sha2",
     "thiserror",

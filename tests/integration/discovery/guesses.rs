@@ -49,18 +49,18 @@ const FLEETS: [(&str, &[&str]); 15] = [
 ];
 
 /// A `StatefulSet` of one pod, whose only label is its name.
-fn stateful_set(name: &str, containers: &Value) -> Value {
+pub(super) fn stateful_set(name: &str, containers: &Value) -> Value {
     json!({"kind": "StatefulSet", "metadata": {"name": name}, "spec": {"selector": {"matchLabels": {"app": name}},
         "template": {"metadata": {"labels": {"app": name}}, "spec": {"containers": containers}}}})
 }
 
-fn container(image: &str, script: &str, ports: &[(&str, u16)]) -> Value {
+pub(super) fn container(image: &str, script: &str, ports: &[(&str, u16)]) -> Value {
     let ports: Vec<_> =
         ports.iter().map(|(name, number)| json!({"name": name, "containerPort": number})).collect();
     json!({"name": "main", "image": image, "command": ["sh", "-c", script], "ports": ports})
 }
 
-fn join(objects: &[Value]) -> String {
+pub(super) fn join(objects: &[Value]) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string()
 }
 

@@ -3,7 +3,9 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod clients;
 mod command;
+mod completeness;
 mod guesses;
 
 use mainstay_discovery::{Inventory, Proposal, examine_without_ports, propose};
@@ -11,5 +13,10 @@ use mainstay_test_support::discovery::{read_fleet, read_objects, summarise};
 
 fn guess(manifests: &str) -> Proposal {
     let inventory = Inventory::of(read_objects(manifests), "chain");
-    propose(&inventory, inventory.workloads.iter().map(examine_without_ports).collect(), true)
+    propose(
+        &inventory,
+        inventory.workloads.iter().map(examine_without_ports).collect(),
+        &mainstay_discovery::Options::default(),
+    )
+    .unwrap()
 }

@@ -165,6 +165,15 @@ impl Scenario {
         &self.operators[index]
     }
 
+    /// With these lines beside the usual sink in its configuration.
+    pub fn start_configured_operator(&mut self, lines: &str) -> &Replica {
+        use mainstay_demo::virtual_time::{SINK, SINK_URL, options};
+        let text = format!("sinks: {{{SINK}: {{webhook: {{url: '{SINK_URL}'}}}}}}\n{lines}");
+        let config = mainstay_operator::config::Config::parse("config.yaml".as_ref(), &text).unwrap();
+        self.operators.push(self.fleet.cluster.start_operator_with(options("mainstay-0"), config, 0).unwrap());
+        self.operators.last().unwrap()
+    }
+
     /// Starts an operator whose requests for the Lease reach another one, so that it leads beside the first.
     /// `interceptor` decides about its other requests.
     pub fn start_second_leader(

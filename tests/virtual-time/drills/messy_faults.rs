@@ -371,7 +371,8 @@ fn validator_that_hung_during_a_halt_is_restarted_after_it() {
 }
 
 #[test]
-fn beacon_node_stays_out_while_its_execution_client_hangs_in_turns() { let report = run(
+fn beacon_node_stays_out_while_its_execution_client_hangs_in_turns() {
+    let report = run(
         "network: {family: EthereumConsensus, references: 1}, workloads: [{name: beacon, pods: 2, policy: {needs:
          [{policy: geth, match: SameOrdinal}]}}, {name: geth, pods: 2, executionOf: beacon}], events: [{fault: hung,
          targets: [geth-0], lasts: 40s, every: 70s}],

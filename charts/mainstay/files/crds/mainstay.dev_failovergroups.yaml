@@ -196,7 +196,7 @@ spec:
                 minLength: 1
                 type: string
               notify:
-                description: Sinks of the operator's configuration that receive alerts and notices about this group.
+                description: 'Sinks of the operator''s configuration that receive alerts and notices about this group. Default: its `defaultSinks`.'
                 items:
                   maxLength: 63
                   minLength: 1

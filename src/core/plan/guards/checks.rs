@@ -67,11 +67,11 @@ pub(crate) fn never_touched(facts: &Facts<'_>) -> Option<Blocked> {
         return None;
     };
     if pod.ignored {
-        Blocked::because("the pod opted out with mainstay.dev/ignore")
+        Blocked::because("the pod opted out with mainstay.dev/ignore: remove that to allow steps")
     } else if pod.protected {
         Blocked::because("the pod belongs to Mainstay or to kube-system")
     } else if !pod.controlled {
-        Blocked::because("the pod has no controller that would recreate it")
+        Blocked::because("the pod has no controller that would recreate it: run it in a StatefulSet")
     } else if pod.host_network && !facts.network.allows_host_network(&facts.policy.id.namespace) {
         Blocked::because("the pod uses the host network: a probe may reach another process of the machine")
     } else {

@@ -26,7 +26,8 @@ pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
         Place::Out => return Blocked::because("the pod is already out of rotation"),
         Place::Nowhere => {
             return Blocked::because(
-                "re-routing is not enabled for the pod: its label mainstay.dev/in-rotation is not set to true",
+                "re-routing is not enabled for the pod: its label mainstay.dev/in-rotation is not set to true; write \
+                 reroute: {addLabel: true}",
             );
         }
     }
@@ -40,7 +41,8 @@ pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     if services.is_empty() {
         return Blocked::because(match rotation.switch {
             Switch::Label => {
-                "no Service in the namespace selects the pod by mainstay.dev/in-rotation: the label has no effect"
+                "no Service in the namespace selects the pod by mainstay.dev/in-rotation: the label has no effect \
+                 until you apply `mainstay discover --services`"
             }
             Switch::Gate => {
                 "no Service in the namespace selects the pod while it is ready: the readiness gate has no effect"

@@ -103,7 +103,16 @@ fn find_ended_pod(target: &TargetSnapshot, now: Mono) -> Option<String> {
 
 fn write_settings(escalation: &Escalation, remediation: &mut Value) {
     let Some(step) = escalation.restart else { return };
-    let RestartStep { method: _, within, attempts, only_if_helped, cooldown, backoff_factor, backoff_max } = step;
+    let RestartStep {
+        method: _,
+        within,
+        grace_if_hung,
+        attempts,
+        only_if_helped,
+        cooldown,
+        backoff_factor,
+        backoff_max,
+    } = step;
     remediation["restart"] = json!({
         "within": duration(within),
         "attempts": attempts,
@@ -111,4 +120,7 @@ fn write_settings(escalation: &Escalation, remediation: &mut Value) {
         "cooldown": duration(cooldown),
         "backoff": {"factor": backoff_factor, "max": duration(backoff_max)},
     });
+    if let Some(grace) = grace_if_hung {
+        remediation["restart"]["graceIfHung"] = json!(duration(grace));
+    }
 }

@@ -21,7 +21,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         to_do: "Switch to the new release",
         done: "switched to the new release",
         letter: "N",
-        accepted: "the image is switched; waiting for the node to pass the upgrade",
+        accepted: "the image is switched; waiting for its first blocks with the new release",
     },
     checks: &[
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Upgrade)),

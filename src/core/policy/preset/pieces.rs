@@ -109,6 +109,7 @@ impl Restarts {
 
     pub fn escalation(self) -> Escalation {
         let restart = RestartStep {
+            grace_if_hung: None,
             method: self.method,
             within: self.within,
             attempts: self.attempts,

@@ -81,6 +81,9 @@ impl Page {
                 own(|restart| restart.backoff.is_some()),
                 "repeated restarts must not keep a node down",
             );
+            if let Some(grace) = policy.escalation.restart.and_then(|restart| restart.grace_if_hung) {
+                self.line(&format!("  a pod that has hung for two minutes gets {} s to end", grace / 1_000), true);
+            }
             let grace = preset(policy.family, policy.role).least_grace;
             self.origin(
                 &format!("  its pods should have terminationGracePeriodSeconds of {grace} or more"),

@@ -143,7 +143,7 @@ impl Owners {
             for group in scope.list_groups(ctx) {
                 let Some(uid) = group.uid().filter(|uid| owners.contains_key(uid)) else { continue };
                 file(&uid);
-                paged.extend(group.spec.notify.clone());
+                paged.extend(ctx.choose_sinks(&group.metadata, &group.spec.notify));
                 ctx.queues.groups.push(Key { namespace: scope.namespace.clone(), name: group.name_any() }, now);
             }
             for policy in owners.keys().filter_map(|uid| ctx.fleet().policy(uid)) {

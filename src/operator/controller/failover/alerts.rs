@@ -95,7 +95,7 @@ pub fn update(
     let who = memory.who_signs(group, record, status);
     let sync = |notices: &[Notice]| {
         let alert = |notice: &Notice| Alert {
-            sinks: group.spec.notify.clone(),
+            sinks: of.ctx.choose_sinks(&group.metadata, &group.spec.notify),
             notice: Notice { title: after(&who, &notice.title), ..notice.clone() },
         };
         of.ctx.notifier.sync(

@@ -22,6 +22,8 @@ const BEGINS_WITHIN: u64 = 60_000;
 
 /// From the end of a verification to the decision about the next step (milliseconds).
 const NEXT_STEP_WITHIN: u64 = 15_000;
+/// A verification is longer by the time in which the old pod ends. No page waits for more than the usual one (milliseconds).
+const USUAL_GRACE: u64 = 30_000;
 
 /// A state sync that has no block after this time (milliseconds) may have found no snapshot.
 const STATE_WITHIN: u64 = 3_600_000;
@@ -71,7 +73,7 @@ pub(super) fn list_handling<'a>(
         {
             // A shorter verification ends by itself now, and the next step may follow.
             let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
-            let patience = LONGEST_PATIENCE + if is_long { 0 } else { NEXT_STEP_WITHIN };
+            let patience = LONGEST_PATIENCE + if is_long { 0 } else { USUAL_GRACE + NEXT_STEP_WITHIN };
             let restarted_at = entry
                 .status
                 .as_ref()

@@ -1,7 +1,9 @@
 //! The condition `Limited`: what a policy could not do if a pod failed now.
 
+use std::sync::Arc;
+
 use mainstay_core::{
-    limitations::{Cluster, limitations},
+    limitations::{Cluster, limitations, list_protection},
     plan::{DecisionContext, Hours, steps::Right},
     pod::{Place, Services},
     policy::Key,
@@ -9,7 +11,8 @@ use mainstay_core::{
     snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
-    NetworkLedgerSpec,
+    FailoverGroup, NetworkLedgerSpec,
+    policy::Protection,
     reported::{ConditionReason, ConditionType},
 };
 
@@ -21,8 +24,14 @@ use crate::{
 
 /// Services are not cached, and are read again after this long (milliseconds).
 const SERVICES_READ_EVERY: u64 = 600_000;
+/// A user who has just added one looks at the status.
+const MISSING_SERVICE_READ_EVERY: u64 = 25_000;
 
-pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now) -> NewCondition {
+pub(super) async fn condition(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    now: Now,
+) -> (NewCondition, Vec<Protection>) {
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
     let lacks_service = lacks_service(ctx, snapshot, &key, now).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
@@ -49,12 +58,18 @@ pub(super) async fn condition(ctx: &Context, snapshot: &PolicySnapshot, now: Now
         now: now.mono,
     };
     let found = limitations(policy, Some(&snapshot.network), Some(&cluster));
-    NewCondition {
+    let is_named = |group: &Arc<FailoverGroup>| {
+        group.metadata.namespace.as_ref() == Some(&key.namespace)
+            && group.metadata.name.as_ref() == policy.escalation.failover.as_ref().map(|step| &step.group)
+    };
+    let has_group = super::incidents::list_groups(ctx).iter().any(is_named);
+    let condition = NewCondition {
         kind: ConditionType::Limited,
         holds: Some(!found.is_empty()),
         reason: found.first().map_or(ConditionReason::None, |first| first.reason),
         message: listed(found.iter().map(|of| format!("{}: {}", of.field, of.message))).unwrap_or_default(),
-    }
+    };
+    (condition, list_protection(policy, &found, Some(&cluster), has_group))
 }
 
 /// Whether no Service follows the rotation of the first pod that takes part in it.
@@ -63,7 +78,9 @@ async fn lacks_service(ctx: &Context, snapshot: &PolicySnapshot, key: &Key, now:
     let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere);
     let Some(target) = first else { return false };
     let known = ctx.known.lacks_service().get(key).copied();
-    if let Some((_, lacks)) = known.filter(|(read_at, _)| now.mono.since(*read_at) < SERVICES_READ_EVERY) {
+    if let Some((_, lacks)) = known.filter(|(read_at, lacks)| {
+        now.mono.since(*read_at) < if *lacks { MISSING_SERVICE_READ_EVERY } else { SERVICES_READ_EVERY }
+    }) {
         return lacks;
     }
     let lacks =

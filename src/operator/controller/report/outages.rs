@@ -108,8 +108,9 @@ fn list_incidents_of_others(ctx: &Context, snapshot: &PolicySnapshot) -> BTreeMa
     {
         let Some(other) = ctx.stores.policies.get(&key.namespace, &key.name) else { continue };
         // The page about a node may say that it can wait, which that about a validator in its pod cannot.
-        let is_enough = own.sinks.iter().all(|sink| other.spec.notify.contains(sink))
-            && (own.serves_clients() || !matches!(other.spec.role, Role::FullNode | Role::Sentry));
+        let is_enough =
+            own.sinks.iter().all(|sink| ctx.choose_sinks(&other.metadata, &other.spec.notify).contains(sink))
+                && (own.serves_clients() || !matches!(other.spec.role, Role::FullNode | Role::Sentry));
         for (_, outage) in outages.all().filter(|(_, outage)| outage.fails()) {
             let known = found
                 .entry(outage.pod.clone())

@@ -137,7 +137,7 @@ fn holds(guard: Guard, held: &Blocked, now: Now) -> HeldGuard {
 }
 
 impl Subject {
-    fn of_policy(object: &NodeHealthPolicy) -> Self {
+    fn of_policy(ctx: &Context, object: &NodeHealthPolicy) -> Self {
         let (meta, spec) = (&object.metadata, &object.spec);
         let (namespace, name) =
             (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
@@ -149,7 +149,7 @@ impl Subject {
                 (AlertLabel::Network, spec.network.clone()),
                 (AlertLabel::Policy, name),
             ]),
-            sinks: spec.notify.clone(),
+            sinks: ctx.choose_sinks(&object.metadata, &spec.notify),
         }
     }
 }
@@ -170,9 +170,9 @@ pub async fn policy(
         let before = known.targets.iter().find(|of| of.pod == target.pod && of.verdict == target.verdict);
         target.since = before.map_or(&target.since, |before| &before.since).clone();
     }
-    let subject = Subject::of_policy(object);
+    let subject = Subject::of_policy(ctx, object);
     let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), now);
-    let limited = limitations::condition(ctx, snapshot, now).await;
+    let (limited, protection) = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
     let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
     let repairs = repairs::conditions(ctx, snapshot, journal, now.mono);
@@ -193,6 +193,7 @@ pub async fn policy(
     next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
     if ctx.own_facts().schema_current {
         (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
+        next.protection = protection;
         next.learned_ports = ports::list_learned(ctx, object, policy);
         let mut fleet = ctx.fleet();
         // The first report of a process may come before its sync has seen the status.
@@ -358,9 +359,11 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
     let unknown = ctx.notifier.unknown(namespace, &policy.sinks);
     let configured = ctx.notifier.names(namespace).collect::<Vec<_>>().join(", ");
     let (reason, message) = match (policy.sinks.is_empty(), unknown.is_empty()) {
-        (true, _) => {
-            (ConditionReason::NoSink, "notify names no sink: alerts of this policy are not sent".to_owned())
-        }
+        (true, _) => (
+            ConditionReason::NoSink,
+            "notify names no sink, and the installation has no defaultSinks: alerts of this policy are not sent"
+                .to_owned(),
+        ),
         (false, true) => (ConditionReason::Configured, String::new()),
         (false, false) => {
             let unknown = unknown.join(", ");
@@ -441,7 +444,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
             super::timestamp(now.wall),
         );
     } else if excluded.is_some() || is_allowed {
-        let alerts = Subject::of_policy(object).alerts(
+        let alerts = Subject::of_policy(ctx, object).alerts(
             &alert_texts::POLICY,
             &conditions,
             &list_alerted_conditions(object),

@@ -101,7 +101,7 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
 fn sinks(ctx: &Context, object: &NodeRemediation) -> Vec<String> {
     let namespace = object.metadata.namespace.as_deref().unwrap_or_default();
     let policy = ctx.stores.policies.get(namespace, &object.spec.policy.name);
-    policy.map(|policy| policy.spec.notify.clone()).unwrap_or_default()
+    policy.map(|policy| ctx.choose_sinks(&policy.metadata, &policy.spec.notify)).unwrap_or_default()
 }
 
 pub(super) fn uid(object: &NodeRemediation) -> String {

@@ -124,6 +124,11 @@ impl Matter {
         Some(Self { condition: ConditionType::parse(&condition.type_), ..matter })
     }
 
+    /// Whether its pod works, and no step is due.
+    pub fn is_warning(&self) -> bool {
+        self.is_healthy && self.look == Look::Suspect && self.account.activity == Activity::None
+    }
+
     pub fn name(&self) -> &str {
         match &self.subject {
             Subject::Target { pod, .. } => pod,

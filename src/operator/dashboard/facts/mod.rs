@@ -6,6 +6,7 @@ mod filter;
 mod matters;
 mod networks;
 mod overview;
+mod protection;
 mod state;
 
 pub use details::{
@@ -17,4 +18,5 @@ pub use mainstay_analysis::format;
 pub use matters::{Look, Matter, Subject, infer_health, list_of_policy};
 pub use networks::{NetworkRow, count_looks, row as describe_network};
 pub use overview::Overview;
+pub use protection::{ProtectedPolicies, describe_steps};
 pub use state::{LiveNetwork, RelayerValues, Source, State, names};

@@ -93,6 +93,20 @@ impl Overview {
         self.matters.truncate(most);
     }
 
+    /// One line for the pods that only have a warning, if there are several.
+    pub fn group_warnings(&self) -> Option<String> {
+        let warned: Vec<_> = self.matters.iter().filter(|matter| matter.is_warning()).collect();
+        let distinct =
+            Vec::from_iter(warned.iter().map(|matter| matter.account.evidence.as_str()).collect::<BTreeSet<_>>());
+        let more = if distinct.len() > MOST_CONSEQUENCES { "; and others" } else { "" };
+        let first = warned.first().filter(|_| warned.len() > 2)?.name();
+        Some(format!(
+            "{first} and {} more work, with a warning: {}{more}",
+            warned.len() - 1,
+            distinct[..distinct.len().min(MOST_CONSEQUENCES)].join("; ")
+        ))
+    }
+
     /// The page in one sentence.
     pub fn headline(&self) -> String {
         let matters = self.matters.len() + self.more;
@@ -103,15 +117,14 @@ impl Overview {
             return "Nothing that matches needs attention".to_owned();
         }
         if matters > 0 {
-            let needs = if matters == 1 { "needs" } else { "need" };
-            let person = match self.urgent {
-                0 if self.more > 0 => String::new(),
-                0 if matters == 1 => ", but not from you now".to_owned(),
-                0 => ", none from you now".to_owned(),
-                urgent if urgent == matters => " from you now".to_owned(),
-                urgent => format!(", {urgent} from you now"),
+            let problems = format::count(matters, "problem", "problems");
+            return match self.urgent {
+                0 if self.more > 0 => problems,
+                0 => format!("{problems}, nothing for you to do now"),
+                1 if matters == 1 => format!("{problems} needs you now"),
+                urgent if urgent == matters => format!("{problems} need you now"),
+                urgent => format!("{problems}, {urgent} for you now"),
             };
-            return format!("{matters} {needs} attention{person}");
         }
         match self.targets {
             0 => "Nothing is watched yet".to_owned(),

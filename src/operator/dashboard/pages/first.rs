@@ -33,9 +33,17 @@ pub(super) fn draw(view: &First, state: &State, filter: &Filter, links: &Links) 
         @if let Some(note) = &found.note { p.note { (prose(note)) } }
         (target_table::draw(&found.targets, true, links))
     } };
+    let (folded, open): (Vec<_>, Vec<_>) =
+        view.attention.iter().cloned().partition(|matter| view.warnings.is_some() && matter.is_warning());
+    let attention = html! {
+        (account::draw_matters(&open, view.attention_not_listed, now, links))
+        @if let Some(warnings) = &view.warnings {
+            details id="warnings" { summary { (warnings) } (account::draw_matters(&folded, 0, now, links)) }
+        }
+    };
     let parts = vec![
         ("headline", headline),
-        ("attention", account::draw_matters(&view.attention, view.attention_not_listed, now, links)),
+        ("attention", attention),
         ("search", draw_search(filter, state)),
         ("found", found),
         ("networks", draw_networks(&view.networks, now, links)),
@@ -84,7 +92,7 @@ fn draw_networks(rows: &[NetworkRow], now: Timestamp, links: &Links) -> Markup {
                     @if let Some(upgrade) = &row.upgrade {
                         (name(&upgrade.name)) @if let Some(at) = upgrade.due_at.filter(|at| *at > now) { " " (countdown(at, now)) }
                         span.soft.line { "at height " (format::number(upgrade.height)) }
-                    } @else { span.soft { "none planned" } }
+                    } @else { span.soft { "none known" } }
                 } }
             } } }
         } }

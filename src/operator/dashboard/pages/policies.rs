@@ -36,7 +36,11 @@ pub(super) fn draw(view: &List, links: &Links) -> Page {
 pub(super) fn draw_escalation(policy: &PolicySummary) -> Markup {
     html! {
         @if policy.steps.is_empty() { span.soft { "It has no step." } }
-        @else { ol.escalation.idle[!policy.mode.acts()] { @for step in &policy.steps { li { span.pill.none { (step.spec().words.to_do) } } } } }
+        @else { ol.escalation.idle[!policy.mode.acts()] { @for step in &policy.steps {
+            @let is_blocked = policy.protection.iter().any(|known| known.step == step.name() && !known.happens);
+            li { span.pill.none { @if is_blocked { s { (step.spec().words.to_do) } } @else { (step.spec().words.to_do) } } }
+        } } }
+        @for sentence in crate::dashboard::describe_steps(&policy.protection) { p.soft { (prose(&sentence)) } }
     }
 }
 

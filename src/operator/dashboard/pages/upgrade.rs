@@ -59,7 +59,7 @@ const fn describe(outlook: &UpgradeOutlook) -> (Look, &'static str) {
     match outlook {
         UpgradeOutlook { is_at_risk: true, .. } => (Look::Unhealthy, "Will stop"),
         UpgradeOutlook { problem: Some(_), .. } => (Look::Suspect, "May stop"),
-        UpgradeOutlook { has_release: true, .. } => (Look::Healthy, "Upgraded"),
+        UpgradeOutlook { has_release: true, .. } => (Look::Repairing, "Has the new release"),
         UpgradeOutlook { .. } => (Look::Repairing, "Ready to switch"),
     }
 }

@@ -24,6 +24,8 @@ pub struct First {
     pub paused: Vec<String>,
     pub attention: Vec<Matter>,
     pub attention_not_listed: usize,
+    /// One line for the matters that are only warnings, if there are several.
+    pub warnings: Option<String>,
     /// The result of a search.
     pub found: Option<FoundTargets>,
     pub networks: Vec<NetworkRow>,
@@ -53,11 +55,12 @@ pub struct Bar {
 impl First {
     pub async fn of(source: &dyn Source, state: &State, filter: &Filter) -> Self {
         let mut overview = Overview::of(state, filter);
-        let summary = overview.headline();
+        let (summary, warnings) = (overview.headline(), overview.group_warnings());
         overview.truncate(MOST_MATTERS);
         let is_search = !filter.q.trim().is_empty() || filter.health.eq_ignore_ascii_case("Healthy");
         Self {
             summary,
+            warnings,
             targets: overview.targets,
             paused: overview.paused,
             attention: overview.matters,

@@ -33,6 +33,8 @@ pub struct PolicySummary {
     pub counts: mainstay_resources::policy::Counts,
     /// What it does about a target that fails, the gentlest step first.
     pub steps: Vec<Step>,
+    /// Which of them would happen.
+    pub protection: Vec<mainstay_resources::policy::Protection>,
     /// What it could not do, and what its manifests lack.
     pub limitations: Vec<String>,
 }
@@ -78,6 +80,7 @@ impl PolicySummary {
             looks: count_looks([policy]),
             counts: policy.status.as_ref().map(|status| status.counts).unwrap_or_default(),
             steps,
+            protection: policy.status.iter().flat_map(|status| status.protection.clone()).collect(),
             limitations: limitations.collect(),
         }
     }

@@ -128,7 +128,9 @@ impl RunningRemediation<'_> {
 
     async fn remove_target(&self, method: RestartMethod, resource_version: &str) -> Outcome {
         let target = &self.object.spec.target;
+        let grace = self.ctx.fleet().find_shorter_grace(&self.policy_key(), &target.uid, self.ctx.clock.mono());
         let order = cluster::RestartOrder {
+            grace: grace.filter(|_| self.order.step == Step::Restart),
             namespace: self.key.namespace.clone(),
             pod: target.pod.clone(),
             uid: target.uid.clone(),

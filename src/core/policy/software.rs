@@ -1,32 +1,12 @@
-//! The kinds of software that Mainstay can watch, and the source for each.
+//! The family, the role and the source of each kind of software.
 
-use mainstay_core::policy::SourceKind;
 use mainstay_resources::{
     Family,
     policy::{Exporter, PortName, Role},
 };
 use serde_json::{Value, json};
 
-/// In one pod, each needs those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Software {
-    CometBft,
-    Substrate,
-    Solana,
-    Execution,
-    OpNode,
-    Beacon,
-    ValidatorClient,
-    Web3Signer,
-    /// Horcrux and tmkms.
-    CometBftSigner,
-    Hermes,
-    Rly,
-    HyperlaneRelayer,
-    HyperlaneValidator,
-    Chainlink,
-    Pyth,
-}
+use crate::{client::Software, policy::SourceKind};
 
 impl Software {
     pub const fn family(self) -> Family {

@@ -1,0 +1,45 @@
+//! `mainstay discover --services`: prints each Service only when the change would take no working pod out of it.
+
+use std::{process::ExitCode, time::Duration};
+
+use mainstay_discovery::{ServiceChanges, examine_without_ports};
+use serde_json::json;
+
+use super::{Args, CliError, Progress, api_server, objects, print, select, warn};
+
+/// Mainstay labels pods within seconds of a change of the mode, or of its start.
+const LOOKS: u32 = 20;
+const PAUSE: Duration = Duration::from_secs(3);
+
+pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
+    let progress = Progress::show("reading the Services".into());
+    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
+    let cluster = api_server::connect(None).await.map_err(failed)?;
+    let mut changes = ServiceChanges::default();
+    for _ in 0..LOOKS {
+        let inventory =
+            objects::read_inventory(&cluster, &args.namespace, args.all_namespaces).await.map_err(failed)?;
+        changes = ServiceChanges::find(
+            &inventory,
+            select(&inventory, args).into_iter().map(examine_without_ports).collect(),
+        );
+        if !changes.awaits_labels {
+            break;
+        }
+        progress.update("waiting until Mainstay has labelled the pods".into());
+        tokio::time::sleep(PAUSE).await;
+    }
+    drop(progress);
+    for note in &changes.notes {
+        warn(&mainstay_core::signal::text::line(note));
+    }
+    if changes.services.is_empty() {
+        warn("no Service is to be changed");
+    } else {
+        warn(
+            "add the label mainstay.dev/in-rotation to these selectors in your charts too: an upgrade may take it out again",
+        );
+    }
+    print(&args.output.format(&json!({"apiVersion": "v1", "kind": "List", "items": changes.services}))?)?;
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,11 @@
+name: Erigon
+readFrom: erigontech/erigon 0030f75
+kind: Execution
+programs: [erigon]
+port: 8545
+metricsPath: /debug/metrics/prometheus
+chain: "1"
+apiAddress: http-addr
+beaconApiPort: 5555
+signs: OnlyByFlag
+archiveValues: {prune-mode: [archive]}

@@ -1,0 +1,18 @@
+name: Lighthouse
+readFrom: sigp/lighthouse 0201119
+kind: Beacon
+programs: [lighthouse]
+namesakes: Programs
+port: 5052
+chain: mainnet
+apiAddress: http-address
+metricsAddress: metrics-address
+portSettings: [http-port]
+signs: OnlyByFlag
+signingSettings: [validators-dir]
+archiveValues: {prune-blobs: ["false"]}
+archiveSwitches: [reconstruct-historic-states]
+partSettings: [freezer-dir, validators-dir]
+fetchSettings: [checkpoint-sync-url]
+identityFiles: [enr.dat, api-token.txt]
+signingFiles: [voting-keystore.json]

@@ -1,0 +1,13 @@
+name: Lodestar
+readFrom: ChainSafe/lodestar 017565e
+kind: Beacon
+programs: [lodestar]
+port: 9596
+chain: mainnet
+portSettings: [rest-port]
+signs: OnlyByFlag
+signingSettings: [keystoresdir, importkeystores, externalsigner-url]
+partSettings: [validatorsdbdir]
+fetchSettings: [checkpointsyncurl]
+identityFiles: [peer-id.json, enr, jwt]
+signingFolders: [validator-db, keystores, remoteKeys]

@@ -1,0 +1,11 @@
+name: Nethermind
+readFrom: NethermindEth/nethermind 0089bd3
+kind: Execution
+programs: [nethermind, nethermind.runner]
+port: 8545
+chain: "1"
+portSettings: [jsonrpc-port]
+signingSettings: [init-ismining, initconfig-ismining, mining-enabled, miningconfig-enabled, keystore-blockauthoraccount, keystoreconfig-blockauthoraccount]
+archiveValues: {pruning-mode: [none], pruningconfig-mode: [none], config: [archive]}
+partSettings: [init-basedbpath]
+identityFiles: [node.key.plain, jwt-secret, protection_keys]

@@ -1,0 +1,5 @@
+name: Pyth's price pusher
+readFrom: pyth-network/pyth-crosschain 0169fd7
+kind: Pyth
+programs: [price-pusher, xc-price-pusher]
+port: 9090

@@ -1,0 +1,15 @@
+name: Teku
+readFrom: Consensys/teku 04dbf2c
+kind: Beacon
+programs: [teku]
+port: 5051
+chain: mainnet
+portSettings: [rest-api-port]
+signs: BySetting
+signingSettings: [validator-keys, validators-external-signer-url, validator-api-enabled]
+archiveValues: {data-storage-mode: [archive]}
+homeSettings: [data-base-path]
+partSettings: [data-beacon-path, data-validator-path]
+fetchSettings: [initial-state]
+identityFiles: [generated-node-key.dat, local-enr-seqno.dat]
+signingFolders: [slashprotection]

@@ -1,0 +1,5 @@
+name: tmkms
+readFrom: iqlusioninc/tmkms 0.15.0
+kind: CometBftSigner
+programs: [tmkms]
+signs: Always

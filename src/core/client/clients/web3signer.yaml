@@ -1,0 +1,9 @@
+name: Web3Signer
+readFrom: Consensys/web3signer 00b1acd
+kind: Web3Signer
+programs: [web3signer]
+port: 9000
+chain: mainnet
+portSettings: [http-listen-port]
+signs: Always
+hasNoData: true

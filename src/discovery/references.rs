@@ -1,0 +1,79 @@
+//! The references that a user names on the command line.
+
+use mainstay_core::client::slug;
+use serde_json::{Value, json};
+
+/// The limits of a Network.
+const MOST: usize = 16;
+const LONGEST_URL: usize = 256;
+const SHORTEST_KEY: usize = 20;
+
+#[derive(Clone, Debug)]
+pub struct Reference {
+    /// The name or the chain id of its Network; `None` for the only one.
+    network: Option<String>,
+    host: String,
+    url: String,
+}
+
+impl Reference {
+    /// Reads `NETWORK=URL` or `URL`. No error quotes it, because it may have a key.
+    pub fn parse(text: &str) -> Result<Self, &'static str> {
+        let named = text.split_once('=').filter(|(network, _)| !network.contains("://"));
+        let url = named.map_or(text, |(_, url)| url).trim().trim_end_matches('/');
+        let uri = url.parse::<http::Uri>().ok().filter(|_| {
+            url.len() <= LONGEST_URL && ["http://", "https://"].iter().any(|scheme| url.starts_with(scheme))
+        });
+        let uri = uri.ok_or("write NETWORK=https://HOST, with an address of at most 256 characters")?;
+        // Avalanche has the ids of its chains in the path.
+        let mut segments = uri.path().split("/ext/bc/").take(1).flat_map(|path| path.split('/'));
+        if url.contains(['@', '?', '#'])
+            || segments.any(|segment| {
+                segment.len() >= SHORTEST_KEY
+                    && slug(segment).len() >= SHORTEST_KEY
+                    && segment.bytes().filter(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase()).count()
+                        > 3
+            })
+        {
+            return Err(
+                "the address seems to have a key, which all who may read Networks would see: write it without, and put the key into config.credentials of the chart (docs/credentials.md)",
+            );
+        }
+        Ok(Self {
+            network: named.map(|(network, _)| network.trim().into()),
+            host: slug(uri.host().unwrap_or_default()),
+            url: url.into(),
+        })
+    }
+}
+
+/// The field `references` for each of the Networks that are printed, which are given by name and chain id.
+pub(crate) fn assign_references(
+    references: &[Reference],
+    networks: &[(&str, &str)],
+) -> Result<Vec<Vec<Value>>, String> {
+    let mut assigned = vec![Vec::<Value>::new(); networks.len()];
+    for Reference { network, host, url } in references {
+        let place = network.as_deref().map_or((networks.len() == 1).then_some(0), |wanted| {
+            networks
+                .iter()
+                .position(|(name, _)| *name == wanted)
+                .or_else(|| networks.iter().position(|(_, id)| *id == wanted))
+        });
+        let Some(own) = place.map(|place| &mut assigned[place]) else {
+            let names: Vec<_> = networks.iter().map(|(name, _)| *name).collect();
+            return Err(format!(
+                "--reference: write NETWORK=URL with one of the Networks that are printed, [{}]; edit one that exists with kubectl",
+                names.join(", ")
+            ));
+        };
+        // Twice the same node would have two votes.
+        if own.iter().all(|known| known["url"] != *url) {
+            own.push(json!({"name": format!("{host:.56}-{}", own.len() + 1), "url": url}));
+        }
+        if own.len() > MOST {
+            return Err(format!("--reference: a Network may have {MOST} references"));
+        }
+    }
+    Ok(assigned)
+}

@@ -1,0 +1,82 @@
+//! Lets the operator's own code say what a policy would do in mode `Enforce`, on pods like those of its workload.
+
+use std::sync::Arc;
+
+use mainstay_core::{
+    fleet::Fleet,
+    limitations::{Cluster, limitations, list_protection},
+    plan::{DecisionContext, Hours, OwnFacts},
+    policy::{Key, validate, validate_network},
+    signal::{Mono, Now, Server, Wall},
+};
+use mainstay_resources::{
+    Network, NetworkLedgerSpec, NodeHealthPolicy,
+    policy::{Mode, Protection},
+};
+use serde_json::{Value, json};
+
+use super::Workload;
+
+const NOW: Now = Now { mono: Mono(0), wall: Wall(0), server: Server(0) };
+
+/// With the chart's default rights and a sink. `nodes`: the pods that report the network's head. `None` if either object is invalid.
+pub(crate) fn predict_protection(
+    workload: &Workload,
+    policy: &Value,
+    network: &Value,
+    nodes: u64,
+) -> Option<Vec<Protection>> {
+    let mut network: Network = serde_json::from_value(network.clone()).ok()?;
+    let mut object: NodeHealthPolicy = serde_json::from_value(policy.clone()).ok()?;
+    (object.spec.mode, object.spec.joins) = (Mode::Enforce, Vec::new());
+    network.spec.allowed_namespaces = vec![workload.namespace.clone()];
+    let (policy, plan) = (validate(&object, &network.spec).ok()?, validate_network(&network).ok()?);
+    let pods = (0..workload.replicas.clamp(1, 2))
+        .map(|ordinal| serde_json::from_value(describe_pod(workload, ordinal)).ok().map(Arc::new));
+    let mut fleet = Fleet::default();
+    fleet.sync(vec![plan.clone()], vec![policy.clone()], &pods.collect::<Option<Vec<_>>>()?, NOW.mono, NOW.mono);
+    let snapshot = fleet.snapshot(&Key::of(&policy), NOW.mono, NOW.server)?;
+    let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
+    let decisions = &DecisionContext::new(&snapshot, "", NetworkLedgerSpec::default(), Hours::default(), own, NOW);
+    let cluster = Cluster {
+        decisions,
+        has_sink: true,
+        any_answered: true,
+        nodes: nodes.try_into().ok()?,
+        lacks_service: false,
+        growth_obstacle: None,
+        needs: &[],
+        granted: &[],
+        now: NOW.mono,
+    };
+    Some(list_protection(&policy, &limitations(&policy, Some(&plan), Some(&cluster)), Some(&cluster), false))
+}
+
+fn describe_pod(workload: &Workload, ordinal: u64) -> Value {
+    let name = format!("{}-{ordinal}", workload.name);
+    let owner = json!({"apiVersion": "apps/v1", "kind": workload.kind, "name": workload.name, "uid": "owner", "controller": true});
+    let owners = Vec::from_iter((workload.kind != "Pod").then_some(owner));
+    let mut pod = json!({"spec": workload.pod_spec, "status": {"phase": "Running"}, "metadata": {"name": name, "uid": name,
+        "namespace": workload.namespace, "labels": workload.labels, "ownerReferences": owners}});
+    normalise(&mut pod);
+    pod
+}
+
+/// As the API server would store what a chart has rendered. Resources may be numbers there, and decide nothing here.
+fn normalise(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(normalise),
+        Value::Object(fields) => {
+            fields.retain(|name, field| !field.is_null() && name != "resources");
+            for (name, field) in fields {
+                match field.as_str().and_then(|text| text.parse::<u32>().ok()) {
+                    Some(number) if name == "containerPort" || name == "terminationGracePeriodSeconds" => {
+                        *field = number.into();
+                    }
+                    _ => normalise(field),
+                }
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,200 @@
+//! The Services that follow the rotation of pods: a new one beside each policy, and later those that clients already use.
+//!
+//! A Service that selected by the label before its pods have it would be empty.
+
+use std::collections::BTreeSet;
+
+use mainstay_core::client::{items, text};
+use mainstay_resources::{
+    IN_ROTATION,
+    policy::{Matching, PortName, Role},
+};
+use serde_json::{Value, json};
+
+use super::{
+    Examined, Inventory, Workload,
+    examine::Component,
+    inventory::POD_NAME,
+    pairs::{drives, find_pairs},
+    yaml::Resource,
+};
+
+/// What `discover --services` prints.
+#[derive(Debug, Default)]
+pub struct ServiceChanges {
+    /// Whole objects, with the label in their selectors.
+    pub services: Vec<Value>,
+    /// Why each other Service of such a workload stays as it is.
+    pub notes: Vec<String>,
+    /// Whether Mainstay is about to label the pods of one of those.
+    pub awaits_labels: bool,
+}
+
+impl Component<'_> {
+    /// Whether it has clients, and another pod for them.
+    pub fn can_be_rerouted(&self) -> bool {
+        matches!(self.role.value, Role::FullNode | Role::Sentry) && self.workload.replicas > 1
+    }
+}
+
+impl Workload {
+    /// With one, every Service follows the rotation.
+    pub(crate) fn has_readiness_gate(&self) -> bool {
+        items(&self.pod_spec["readinessGates"])
+            .iter()
+            .any(|gate| text(&gate["conditionType"]).starts_with("mainstay.dev/"))
+    }
+}
+
+fn follows_rotation(service: &Value) -> bool {
+    !service["spec"]["selector"][IN_ROTATION].is_null()
+}
+
+/// `None` if its Services follow already, or if no Service could select only its pods.
+pub(crate) fn write_service(
+    inventory: &Inventory,
+    component: &Component<'_>,
+    name: &str,
+    selector: &Value,
+) -> Option<Resource> {
+    let (workload, endpoint) =
+        (component.workload, component.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?);
+    if !component.can_be_rerouted()
+        || workload.has_readiness_gate()
+        || !selector["matchExpressions"].is_null()
+        || inventory.list_selecting("Service", workload).any(follows_rotation)
+    {
+        return None;
+    }
+    let number = match &endpoint.port.value {
+        PortName::Number(number) => *number,
+        name @ PortName::Name(_) => component.container.ports.iter().find(|port| name.means(port))?.1,
+    };
+    let mut labels = selector["matchLabels"].clone();
+    labels[IN_ROTATION] = "true".into();
+    let mut service = Resource::new("Service", json!({"name": name, "namespace": workload.namespace}));
+    service.about = "Its pods that work, once the policy acts. `mainstay discover --services` does the same for the Services that you have.".into();
+    service.set("selector", labels, None);
+    service.set("ports", json!([{"name": "rpc", "port": number, "targetPort": endpoint.port.value}]), None);
+    Some(service)
+}
+
+/// Whether the policy of these full nodes acts, and whether it adds the label.
+fn read_policy(inventory: &Inventory, workload: &Workload) -> Option<(bool, bool)> {
+    let specs = inventory.list_selecting("NodeHealthPolicy", workload).map(|policy| &policy["spec"]);
+    let of_nodes = specs.filter(|spec| spec["role"] == "FullNode" || spec["role"] == "Sentry");
+    of_nodes
+        .map(|spec| {
+            (
+                spec["mode"] == "Enforce" || spec["mode"] == "Approve",
+                spec["remediation"]["reroute"]["addLabel"] == true,
+            )
+        })
+        .max()
+}
+
+impl ServiceChanges {
+    pub fn find(inventory: &Inventory, examined: Vec<Examined<'_>>) -> Self {
+        let workloads: Vec<_> = examined.iter().map(|examined| examined.workload).collect();
+        let components: Vec<_> = examined.into_iter().flat_map(|examined| examined.components).collect();
+        // Without its Engine API or its signer, a pod could not recover and return.
+        let pairs = find_pairs(inventory, &components)
+            .into_iter()
+            .filter(|pair| pair.shares_chain && pair.matching.value == Matching::Any);
+        let dialled: BTreeSet<_> = pairs
+            .filter_map(|pair| {
+                let (user, needed) = (&components[pair.user], &components[pair.needed]);
+                let node = if needed.role.value == Role::Signer {
+                    user
+                } else {
+                    drives(user.guess.software, needed.guess.software).then_some(needed)?
+                };
+                Some((&node.workload.namespace, &node.workload.name))
+            })
+            .collect();
+        let (mut changes, mut seen) = (Self::default(), BTreeSet::new());
+        for workload in workloads
+            .into_iter()
+            .filter(|workload| read_policy(inventory, workload).is_some() && !workload.has_readiness_gate())
+        {
+            for service in
+                inventory.list_selecting("Service", workload).filter(|service| !follows_rotation(service))
+            {
+                let (name, spec) =
+                    (format!("{}/{}", workload.namespace, text(&service["metadata"]["name"])), &service["spec"]);
+                // These give each pod its name.
+                if spec["clusterIP"] == "None"
+                    || !spec["selector"][POD_NAME].is_null()
+                    || !seen.insert(name.clone())
+                {
+                    continue;
+                }
+                let served: Vec<_> = inventory
+                    .list_served(&workload.namespace, &spec["selector"])
+                    .into_iter()
+                    .map(|place| &inventory.workloads[place])
+                    .collect();
+                let is_dialled =
+                    served.iter().any(|workload| dialled.contains(&(&workload.namespace, &workload.name)));
+                match changes.find_obstacle(inventory, service, &served, is_dialled) {
+                    Some(why) => changes.notes.push(format!("Service {name} stays as it is: {why}")),
+                    None => changes.services.push(add_label(service.clone())),
+                }
+            }
+        }
+        changes
+    }
+
+    fn find_obstacle(
+        &mut self,
+        inventory: &Inventory,
+        service: &Value,
+        served: &[&Workload],
+        is_dialled: bool,
+    ) -> Option<String> {
+        let ports = || {
+            items(&service["spec"]["ports"]).iter().map(|port| {
+                (text(&port["name"]), port["port"].as_u64().and_then(|number| number.try_into().ok()).unwrap_or(0))
+            })
+        };
+        let is_private = |(name, number): (&str, u16)| mainstay_core::policy::is_private_port(Some(name), number);
+        if served.iter().map(|workload| workload.replicas).sum::<u64>() < 2 {
+            return Some("it has only one pod".into());
+        }
+        if ports().all(|port| {
+            (is_private(port) && !port.0.contains("grpc") && !port.0.contains("ws"))
+                || mainstay_core::policy::is_metrics_name(port.0)
+        }) {
+            return Some("it serves only peers or metrics".into());
+        }
+        if is_dialled && ports().any(is_private) {
+            return Some("a consensus client or a signer may reach its pods through it".into());
+        }
+        if service["metadata"]["ownerReferences"].is_array() {
+            return Some("its operator would undo the change".into());
+        }
+        served.iter().find_map(|workload| {
+            let (name, is_labelled) =
+                (&workload.name, workload.labelled_pods == workload.pods.len() && !workload.pods.is_empty());
+            match read_policy(inventory, workload) {
+                _ if is_labelled && workload.has_label_in_template => None,
+                None => Some(format!("it also selects {name}, which has no policy for full nodes")),
+                Some((false, _)) => Some(format!("write mode: Enforce into the policy of {name} first")),
+                Some((_, false)) => {
+                    Some(format!("write reroute: {{addLabel: true}} into the policy of {name} first"))
+                }
+                Some(_) if is_labelled => None,
+                Some(_) => {
+                    self.awaits_labels = true;
+                    Some(format!("Mainstay has not labelled all pods of {name}: see `mainstay status`"))
+                }
+            }
+        })
+    }
+}
+
+/// It keeps its version, so that the API server refuses it if the Service has changed since.
+fn add_label(mut service: Value) -> Value {
+    (service["apiVersion"], service["spec"]["selector"][IN_ROTATION]) = ("v1".into(), "true".into());
+    service
+}

@@ -1,0 +1,149 @@
+//! Fleets that get nothing but the commands of README. `install.sh` has run its first block, with the address of the sink.
+
+use std::{
+    fs,
+    io::{self, Read, Write},
+    net::{SocketAddr, TcpStream},
+    path::Path,
+    process::Command,
+    thread,
+    time::Duration,
+};
+
+use mainstay_test_support::{
+    cluster::{
+        control::{get, kubectl, now, pid, run, signal, state, wait_at_most, wait_for},
+        scenario::{PRESET_PATIENCE, Scenario},
+        traffic::add_service,
+    },
+    repository,
+};
+use serde_json::{Value, json};
+
+use super::{
+    chains::start_nodes,
+    geth::Geth,
+    scenario::{finish, start_empty},
+};
+use crate::cluster::sink::Sink;
+
+pub const PODS: usize = 3;
+
+/// A Service that clients use already, and a method of JSON-RPC that they call.
+#[derive(Clone, Copy)]
+struct Clients {
+    service: SocketAddr,
+    method: &'static str,
+}
+
+impl Clients {
+    fn send_request(self) -> io::Result<()> {
+        let (within, body) =
+            (Duration::from_secs(10), json!({"jsonrpc": "2.0", "id": 1, "method": self.method}).to_string());
+        let (mut stream, mut answer) = (TcpStream::connect_timeout(&self.service, within)?, String::new());
+        stream.set_read_timeout(Some(within))?;
+        write!(
+            stream,
+            "POST / HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        )?;
+        stream.read_to_string(&mut answer)?;
+        if answer.contains("\"result\"") { Ok(()) } else { Err(io::Error::other(answer)) }
+    }
+
+    fn wait_until_none_fails(self) {
+        wait_for("no request to fail", || (0..30).try_for_each(|_| self.send_request()).ok());
+    }
+
+    fn assert_none_fails_during(self, work: impl FnOnce() + Send) {
+        thread::scope(|scope| {
+            let work = scope.spawn(work);
+            while !work.is_finished() {
+                self.send_request().expect("an answer");
+                thread::sleep(Duration::from_millis(50));
+            }
+        });
+    }
+}
+
+/// Other scenarios run beside this one, so `mainstay` sees only its namespace.
+fn follow_readme(scenario: &Scenario) {
+    let readme = fs::read_to_string(repository("README.md")).expect("README");
+    let commands = readme
+        .split("```sh\n")
+        .find(|block| block.starts_with("mainstay discover"))
+        .and_then(|block| block.split("```").next())
+        .expect("commands");
+    let scoped =
+        format!(r#"mainstay() {{ "$0" "$@" -n {} || [[ $1 == status ]]; }}; {commands}"#, scenario.namespace);
+    let (folder, mut shell) = (tempfile::tempdir().expect("a folder"), Command::new("bash"));
+    shell
+        .args(["-eo", "pipefail", "-c", &scoped, env!("CARGO_BIN_EXE_mainstay")])
+        .current_dir(&folder)
+        .env("KUBECONFIG", state().join("kubeconfig"));
+    run(&mut shell, None).expect("the commands of README");
+}
+
+/// `file`: one without which the last pod cannot start.
+fn protect_and_break(scenario: &Scenario, sink: &Sink, set: &str, clients: Clients, file: &Path) {
+    let list_processes =
+        || scenario.kubectl(&["get", "pods", "-o", "jsonpath={..containerStatuses[*].containerID}"]);
+    let read_policy = || get(&["-n", &scenario.namespace, "nhp", set]);
+    clients.wait_until_none_fails();
+    let before = list_processes();
+    clients.assert_none_fails_during(|| {
+        follow_readme(scenario);
+        scenario.wait_until_healthy(set, PODS as u64);
+        let all: Value =
+            ["restart", "reroute", "page"].iter().map(|step| json!({"step": step, "happens": true})).collect();
+        wait_for("the promise of every step", || (read_policy()["status"]["protection"] == all).then_some(()));
+        // Until kube-proxy has followed.
+        thread::sleep(Duration::from_secs(5));
+    });
+    assert_eq!(list_processes(), before, "no pod was restarted");
+
+    let (hung, broken) = (format!("{set}-1"), format!("{set}-2"));
+    scenario.hang(&hung);
+    clients.wait_until_none_fails();
+    assert_eq!(scenario.removals(), [], "it has left before its restart");
+    scenario.wait_for_success(&hung, "restart");
+    assert!(now() - scenario.removals()[0].1 < 300_000, "it was not given the grace period of the chart");
+
+    fs::write(file, "damaged\n").expect("a file");
+    signal(pid(&scenario.namespace, &broken).expect("a process"), "KILL").expect("a signal");
+    let page = wait_at_most("a page", PRESET_PATIENCE, || sink.received("page").pop()).expect("a page");
+    assert_eq!(page["labels"]["pod"], broken, "{page:#}");
+    finish(scenario, sink, &[&hung], 1);
+}
+
+#[test]
+#[ignore = "needs `make acceptance`"]
+fn cometbft_nodes_are_rerouted_restarted_and_paged() {
+    let (scenario, sink) = start_empty("readme-cometbft");
+    start_nodes(&scenario.namespace, "cometbft", 1, PODS, &[]);
+    let clients = Clients { service: add_service(&scenario, "rpc", &json!({"set": "full"})), method: "status" };
+    protect_and_break(
+        &scenario,
+        &sink,
+        "full",
+        clients,
+        &state().join("chains").join(&scenario.namespace).join("full-2/config/config.toml"),
+    );
+}
+
+#[test]
+#[ignore = "needs `make acceptance`"]
+fn geth_nodes_are_rerouted_restarted_and_paged() {
+    let (scenario, sink) = start_empty("readme-geth");
+    kubectl(&["delete", "network,networkledger", "evm-80080", "--ignore-not-found"])
+        .expect("no Network of an earlier run");
+    let geth = Geth::start(&scenario);
+    let service = format!("{}:8545", scenario.address("geth")).parse().expect("an address");
+    protect_and_break(
+        &scenario,
+        &sink,
+        "geth",
+        Clients { service, method: "eth_blockNumber" },
+        &geth.find_folder(2).join("geth/jwtsecret"),
+    );
+}

@@ -1,0 +1,127 @@
+//! What `discover` prints beside the policies, and what it says about all that it leaves out.
+
+use mainstay_discovery::{Inventory, Options, Reference, ServiceChanges, examine_without_ports, propose};
+use serde_json::{Value, json};
+
+use super::{
+    guess,
+    guesses::{container, join, stateful_set},
+    summarise,
+};
+
+const LABEL: &str = "mainstay.dev/in-rotation";
+
+fn describe_geth() -> Value {
+    let mut set = stateful_set(
+        "geth",
+        &json!([container(
+            "ethereum/client-go",
+            "geth --hoodi --http.addr=0.0.0.0",
+            &[("rpc", 8545), ("engine", 8551)]
+        )]),
+    );
+    (set["spec"]["replicas"], set["spec"]["template"]["spec"]["terminationGracePeriodSeconds"]) =
+        (json!(2), json!(300));
+    set
+}
+
+fn describe_beacon_node(engine: &str) -> Value {
+    let mut set = stateful_set(
+        "beacon",
+        &json!([container(
+            "sigp/lighthouse",
+            &format!("lighthouse bn --execution-endpoint={engine}"),
+            &[("http", 5052)]
+        )]),
+    );
+    set["spec"]["replicas"] = json!(2);
+    set
+}
+
+#[test]
+fn full_nodes_get_the_label_a_service_and_a_shorter_grace() {
+    let proposal = guess(&join(&[describe_geth()]));
+    let items = &proposal.to_list()["items"];
+    assert_eq!(
+        items[1]["spec"]["remediation"],
+        json!({"reroute": {"addLabel": true}, "restart": {"graceIfHung": "30s"}, "page": {}})
+    );
+    assert_eq!(items[2]["spec"]["selector"], json!({"app": "geth", LABEL: "true"}));
+    assert!(proposal.format_table().contains("restart, re-route"));
+}
+
+#[test]
+fn partner_is_found_through_an_init_container_or_named_as_missing() {
+    let mut beacon = describe_beacon_node("$CHOSEN");
+    assert!(
+        guess(&join(&[describe_geth(), beacon.clone()]))
+            .format_yaml()
+            .contains("# its execution client was not found")
+    );
+    beacon["spec"]["template"]["spec"]["initContainers"] =
+        json!([container("busybox", "choose http://geth-0.geth:8551 http://geth-1.geth:8551", &[])]);
+    assert!(summarise(&guess(&join(&[describe_geth(), beacon])))[0].ends_with("needs geth:SameOrdinal"));
+}
+
+#[test]
+fn every_workload_without_a_policy_is_named_and_those_with_keys_first() {
+    let mut objects: Vec<_> = (0..30)
+        .map(|number| stateful_set(&format!("db-{number}x"), &json!([container("postgres", "postgres", &[])])))
+        .collect();
+    objects
+        .extend(["nginx", "remote-signer"].map(|name| stateful_set(name, &json!([container(name, name, &[])]))));
+    objects.push(json!({"apiVersion": "chains.example.org/v1", "kind": "Chain", "metadata": {"name": "operated"}, "spec": {"replicas": 1}}));
+    let table = guess(&join(&objects)).format_table();
+    assert!(objects.iter().all(|object| table.contains(object["metadata"]["name"].as_str().unwrap())), "{table}");
+    assert!(table.contains("Left out:\n  chain/remote-signer"), "{table}");
+}
+
+#[test]
+fn references_go_to_their_network_and_have_no_key() {
+    let inventory = Inventory::of(vec![describe_geth()], "chain");
+    let list = |texts: &[&str]| {
+        let references = texts.iter().map(|text| Reference::parse(text)).collect::<Result<_, _>>()?;
+        let proposal = propose(
+            &inventory,
+            inventory.workloads.iter().map(examine_without_ports).collect(),
+            &Options { references, ..Options::default() },
+        )?;
+        Ok::<_, String>(proposal.to_list()["items"][0]["spec"]["references"].as_array().unwrap().len())
+    };
+    assert_eq!(
+        list(&["https://a.test", "hoodi=https://a.test/", "560048=https://a.test/ethereum-hoodi-archive-node"]),
+        Ok(2)
+    );
+    assert!(list(&["sepolia=https://a.test"]).unwrap_err().contains("[hoodi]"));
+    for url in ["https://a.test/v2/Xq7vT2mK9pLw4RzB8nYc", "https://a.test/?key=Xq7", "https://me:Xq7@a.test"] {
+        let error = list(&[url]).unwrap_err();
+        assert!(error.contains("config.credentials") && !error.contains("Xq7"), "{error}");
+    }
+}
+
+#[test]
+fn existing_service_is_changed_only_when_it_keeps_its_pods() {
+    let find = |mode: &str, labelled: usize, others: &[Value]| {
+        let mut policy = guess(&join(&[describe_geth()])).to_list()["items"][1].take();
+        policy["spec"]["mode"] = json!(mode);
+        let service = json!({"kind": "Service", "metadata": {"name": "geth"},
+            "spec": {"selector": {"app": "geth"}, "ports": [{"name": "rpc", "port": 8545}, {"name": "engine", "port": 8551}]}});
+        let pods = (0..2).map(|ordinal| {
+   let labels = if ordinal < labelled { json!({"app": "geth", LABEL: "true"}) } else { json!({"app": "geth"}) };
+   json!({"kind": "Pod", "spec": describe_geth()["spec"]["template"]["spec"], "metadata": {"name": format!("geth-{ordinal}"),
+                "labels": labels, "ownerReferences": [{"kind": "StatefulSet", "name": "geth", "controller": true}]}})
+  });
+        let inventory = Inventory::of(
+            pods.chain([describe_geth(), policy, service]).chain(others.iter().cloned()).collect(),
+            "chain",
+        );
+        let changes =
+            ServiceChanges::find(&inventory, inventory.workloads.iter().map(examine_without_ports).collect());
+        assert_eq!(changes.services.len() + changes.notes.len(), 1);
+        (changes.services.len(), changes.awaits_labels)
+    };
+    assert_eq!(find("Enforce", 2, &[]), (1, false));
+    assert_eq!(find("Enforce", 1, &[]), (0, true));
+    assert_eq!(find("Observe", 2, &[]), (0, false), "its next pods would get no label");
+    assert_eq!(find("Enforce", 2, &[describe_beacon_node("http://geth:8551")]), (0, false));
+}

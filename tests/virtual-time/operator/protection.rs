@@ -1,0 +1,66 @@
+//! What the status says would happen to a failing pod, beside what then happens.
+
+#![allow(clippy::unwrap_used)]
+
+use mainstay_demo::virtual_time::SINK;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::scenario::{FULL_NODES, MINUTE, Scenario, text};
+
+fn list_promised(scenario: &Scenario) -> Vec<String> {
+    let policy = scenario.get("nodehealthpolicies", FULL_NODES);
+    let steps = policy["status"]["protection"].as_array().unwrap();
+    assert!(steps.iter().all(|step| step["happens"] == true || step["change"].is_string()), "{steps:?}");
+    steps.iter().filter(|step| step["happens"] == true).map(|step| text(&step["step"]).to_owned()).collect()
+}
+
+async fn compare(config: &str, fields: &Value, has_service: bool, expected: &[&str]) {
+    let mut scenario = Scenario::empty();
+    scenario.add_full_nodes(3, fields);
+    if has_service {
+        scenario.fleet.create(
+            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": "chain"},
+            "spec": {"selector": {"app": FULL_NODES, "mainstay.dev/in-rotation": "true"}}}),
+        );
+    }
+    scenario.start_configured_operator(config);
+    sleep(2 * MINUTE).await;
+    assert_eq!(list_promised(&scenario), expected);
+    scenario.keep_hanging(&["full-nodes-1"]);
+    sleep(16 * MINUTE).await;
+    let has_left =
+        scenario.remediations("full-nodes-1").iter().any(|step| step["spec"]["action"]["reroute"].is_object());
+    let happened = [
+        ("restart", !scenario.removals().is_empty()),
+        ("reroute", has_left),
+        ("page", !scenario.pages().is_empty()),
+    ];
+    assert_eq!(happened.iter().filter(|(_, has)| *has).map(|(step, _)| *step).collect::<Vec<_>>(), expected);
+}
+
+fn as_discovered() -> Value {
+    json!({"notify": [], "remediation": {"reroute": {"addLabel": true}, "restart": {}, "page": {}}})
+}
+
+#[tokio::test(start_paused = true)]
+async fn default_sinks_serve_a_policy_without_its_own() {
+    compare(&format!("defaultSinks: [{SINK}]"), &as_discovered(), true, &["restart", "reroute", "page"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_a_service_and_default_sinks_only_the_restart_is_promised() {
+    compare("", &as_discovered(), false, &["restart"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn paused_policy_promises_only_the_page() {
+    compare("", &json!({"guard": {"pause": ["maintenance"]}}), true, &["page"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn port_in_quotes_is_a_number() {
+    let scenario =
+        Scenario::of_full_nodes(2, &json!({"telemetry": [{"name": "rpc", "cometbft": {"port": "26657"}}]})).await;
+    assert_eq!(scenario.fleet.count_healthy(), 2);
+}
