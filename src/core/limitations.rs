@@ -1,16 +1,18 @@
 //! PURE. What a policy could not do if a pod failed now, and why. Its condition `Limited`, `check`, `explain` and
 //! `simulate` show this.
 
+mod disruption_budgets;
 mod protection;
 mod repairs;
 mod sizes;
 
+pub use disruption_budgets::{EvictionObstacle, find_eviction_obstacle};
 pub use protection::{describe_protection, list_protection, name_outcome};
 
 use std::collections::BTreeMap;
 
 use mainstay_resources::{
-    Family,
+    Family, RestartMethod,
     policy::{Mode, Role, Severity},
     reported::ConditionReason::{
         self, Asked, Guarded, NeverAnswered, NoBudget, NoPods, NoRerouting, NoSink, NoStep,
@@ -47,6 +49,7 @@ pub struct Cluster<'a> {
     pub nodes: usize,
     /// Whether it is known that no Service follows the rotation of the pods.
     pub lacks_service: bool,
+    pub eviction_obstacle: Option<&'a EvictionObstacle>,
     /// Why one of its claims could not grow.
     pub growth_obstacle: Option<&'a str>,
     /// As `Fleet::explain_needs` explains them.
@@ -118,6 +121,11 @@ pub fn limitations(
         }
     }
     found
+}
+
+/// Other pods are deleted, whatever their disruption budgets say.
+pub fn restarts_by_eviction(policy: &Policy) -> bool {
+    policy.escalation.restart.is_some_and(|restart| restart.method == RestartMethod::Eviction)
 }
 
 type Add<'a> = &'a mut dyn FnMut(ConditionReason, &'static str, &str);
@@ -218,6 +226,9 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
             "spec.guard.minHealthy",
             &format!("it requires more healthy pods than the other {}", count - 1),
         );
+    }
+    if let Some(obstacle) = cluster.eviction_obstacle.filter(|_| restarts_by_eviction(policy)) {
+        add(Guarded, "spec.remediation.restart.method", &obstacle.message);
     }
     let removes = |step: &Step| *step != Step::Restart && guards_of(*step).contains(&Guard::EphemeralData);
     if let Some((pod, data)) =
@@ -341,6 +352,7 @@ mod tests {
             any_answered: true,
             nodes,
             lacks_service: false,
+            eviction_obstacle: None,
             growth_obstacle: None,
             now: now.mono,
         };
@@ -411,7 +423,10 @@ mod tests {
     #[test]
     fn pods_that_a_guard_always_blocks_are_named() {
         let found = in_cluster(2, |pod| pod.ignored = true, |_| ());
-        assert_eq!(found[0].message, "no restart of node-0: the pod opted out with mainstay.dev/ignore");
+        assert_eq!(
+            found[0].message,
+            "no restart of node-0: the pod opted out with mainstay.dev/ignore: remove that to allow steps"
+        );
         assert_eq!(reasons(&in_cluster(2, |pod| pod.host_network = true, |_| ())), ["Guarded"]);
         assert_eq!(reasons(&in_cluster(2, |pod| pod.grace = 600, |_| ())), [""; 0]);
     }

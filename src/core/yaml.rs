@@ -6,6 +6,8 @@ use serde_saphyr::{DuplicateKeyPolicy, Options};
 /// Maximum number of values in one document, and how deep they may be nested.
 pub const MOST_NODES: usize = 3_000_000;
 pub const MOST_DEPTH: usize = 64;
+/// The values that aliases may repeat in any text, and for each of its bytes.
+const REPEATED: (usize, usize) = (50_000, 8);
 
 /// The documents of a text that is within the limits. They are read as YAML 1.2, in which `n` and `on` are names; manifests
 /// are read as kubectl does, with [`build_options`].
@@ -35,6 +37,9 @@ pub fn check_size(text: &str, most_nodes: usize) -> Result<(), String> {
 pub fn build_options(text: &str, most_nodes: usize, twice: DuplicateKeyPolicy) -> Options {
     serde_saphyr::options! {
         duplicate_keys: twice,
+        alias_limits: serde_saphyr::alias_limits! {
+            max_total_replayed_events: text.len().saturating_mul(REPEATED.1).saturating_add(REPEATED.0),
+        },
         budget: serde_saphyr::budget! {
             max_nodes: most_nodes,
             max_events: 2 * most_nodes,
@@ -48,11 +53,14 @@ pub fn build_options(text: &str, most_nodes: usize, twice: DuplicateKeyPolicy) -
 
 pub fn is_beyond_limits(error: &serde_saphyr::Error) -> bool {
     let error = error.without_snippet().to_string();
-    error.contains("budget") || error.contains("recursion limit")
+    ["budget", "recursion limit", "replay limit"].iter().any(|limit| error.contains(limit))
 }
 
 pub fn describe_limits(most_nodes: usize) -> String {
-    format!("too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep")
+    let (always, per_byte) = REPEATED;
+    format!(
+        "too large: a document may have {most_nodes} values, nested {MOST_DEPTH} deep; its aliases may repeat {always}, and {per_byte} for each byte"
+    )
 }
 
 #[cfg(test)]

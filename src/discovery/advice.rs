@@ -38,10 +38,9 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
             changes: vec![format!("see `mainstay explain nhp/{name} -n {namespace}`")],
         };
     }
-    let (to_polls, budget, kept) =
-        (situation.find_obstacle_to_polls(), situation.find_closed_budget(), component.list_ephemeral_data().kept);
+    let (to_polls, kept) = (situation.find_obstacle_to_polls(), component.list_ephemeral_data().kept);
     let find = |step: Step| protection.iter().find(|known| known.step == step.name() && known.happens);
-    let can = match (find(Step::Restart).filter(|_| budget.is_none() && kept.is_empty()), find(Step::Reroute)) {
+    let can = match (find(Step::Restart).filter(|_| kept.is_empty()), find(Step::Reroute)) {
         _ if to_polls.is_some() => "nothing yet",
         _ if protection.is_empty() => "see `mainstay status`",
         (None, None) => "alert",
@@ -52,11 +51,8 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     };
     // The operator may not read the `ConfigMap`s that show what a volume holds.
     let losses = kept.iter().map(|volume| format!("its pods are not removed, because {}", volume.explain_loss()));
-    let mut changes: Vec<_> = losses
-        .chain(kept.first().map(|_| CONTAINER_RESTART_ADVICE.into()))
-        .chain(to_polls)
-        .chain(budget)
-        .collect();
+    let mut changes: Vec<_> =
+        losses.chain(kept.first().map(|_| CONTAINER_RESTART_ADVICE.into())).chain(to_polls).collect();
     let is_open =
         |step: &&Protection| !step.change.is_empty() && (kept.is_empty() || step.step != Step::Restart.name());
     changes.extend(
@@ -160,27 +156,5 @@ impl Situation<'_> {
             self.inventory.list_selecting("NetworkPolicy", self.component.workload).filter(restricts).collect();
         let is_admitted = policies.iter().any(|policy| items(&policy["spec"]["ingress"]).iter().any(admits));
         policies.first().filter(|_| !is_admitted).map(|policy| text(&policy["metadata"]["name"]))
-    }
-
-    /// The operator learns of one only when it evicts a pod.
-    fn find_closed_budget(&self) -> Option<String> {
-        let workload = self.component.workload;
-        // These are deleted, and not evicted.
-        if matches!(self.component.role.value, Role::Validator | Role::Signer) {
-            return None;
-        }
-        let allows_none = |budget: &&Value| {
-            let spec = &budget["spec"];
-            spec["selector"].is_object()
-                && (spec["maxUnavailable"] == 0
-                    || spec["maxUnavailable"] == "0%"
-                    || spec["minAvailable"] == "100%"
-                    || (workload.replicas > 0 && spec["minAvailable"].as_u64() >= Some(workload.replicas)))
-        };
-        let budget = self.inventory.list_selecting("PodDisruptionBudget", workload).find(allows_none)?;
-        Some(format!(
-            "PodDisruptionBudget {} allows no eviction: write `maxUnavailable: 1`",
-            text(&budget["metadata"]["name"])
-        ))
     }
 }

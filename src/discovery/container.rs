@@ -37,7 +37,7 @@ pub(crate) struct Container {
 pub(crate) fn list_ports(container: &Value) -> impl Iterator<Item = Port> {
     let tcp = items(&container["ports"]).iter().filter(|port| matches!(text(&port["protocol"]), "" | "TCP"));
     tcp.filter_map(|port| {
-        let number = port["containerPort"].as_u64().or_else(|| text(&port["containerPort"]).parse().ok())?;
+        let number = port["containerPort"].as_u64()?;
         Some((port["name"].as_str().map(str::to_owned), u16::try_from(number).ok().filter(|number| *number > 0)?))
     })
 }

@@ -86,6 +86,7 @@ impl Inventory {
             if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() && !is_controller(&object) {
                 continue;
             }
+            object.get_mut("spec").into_iter().for_each(unquote_numbers);
             match text(&object["kind"]) {
                 "Pod" => pods.push(object),
                 _ if is_controller(&object) => {
@@ -231,6 +232,28 @@ impl Inventory {
             .map(|(_, place)| &all[*place])
             .collect::<Vec<_>>()
             .into_iter()
+    }
+}
+
+/// Templates often put quotes around every value.
+fn unquote_numbers(value: &mut Value) {
+    const NUMBERS: [&str; 7] = [
+        "containerPort",
+        "port",
+        "targetPort",
+        "replicas",
+        "terminationGracePeriodSeconds",
+        "minAvailable",
+        "maxUnavailable",
+    ];
+    const LABELS: [&str; 5] = ["metadata", "selector", "matchLabels", "nodeSelector", "volumeAttributes"];
+    value.as_array_mut().into_iter().flatten().for_each(unquote_numbers);
+    for (name, field) in value.as_object_mut().into_iter().flatten() {
+        match text(field).trim().parse::<u32>() {
+            Ok(number) if NUMBERS.contains(&name.as_str()) => *field = number.into(),
+            _ if LABELS.contains(&name.as_str()) => {}
+            _ => unquote_numbers(field),
+        }
     }
 }
 

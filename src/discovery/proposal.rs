@@ -139,8 +139,9 @@ pub fn propose(
         let own_pairs =
             &pairs[pairs.partition_point(|pair| pair.user < at)..pairs.partition_point(|pair| pair.user <= at)];
         write_needs(&mut policy, own_pairs, at, &components, &chains, &names);
-        let protection = &predict_protection(workload, &policy.object, &objects[&chains[at]], network.nodes)
-            .unwrap_or_default();
+        let protection =
+            &predict_protection(inventory, workload, &policy.object, &objects[&chains[at]], network.nodes)
+                .unwrap_or_default();
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
         advice.changes.iter().for_each(|change| policy.remark(change));

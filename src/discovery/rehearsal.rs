@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_core::{
     fleet::Fleet,
-    limitations::{Cluster, limitations, list_protection},
+    limitations::{Cluster, find_eviction_obstacle, limitations, list_protection},
     plan::{DecisionContext, Hours, OwnFacts},
     policy::{Key, validate, validate_network},
     signal::{Mono, Now, Server, Wall},
@@ -15,12 +15,13 @@ use mainstay_resources::{
 };
 use serde_json::{Value, json};
 
-use super::Workload;
+use super::{Inventory, Workload};
 
 const NOW: Now = Now { mono: Mono(0), wall: Wall(0), server: Server(0) };
 
 /// With the chart's default rights and a sink. `nodes`: the pods that report the network's head. `None` if either object is invalid.
 pub(crate) fn predict_protection(
+    inventory: &Inventory,
     workload: &Workload,
     policy: &Value,
     network: &Value,
@@ -38,12 +39,17 @@ pub(crate) fn predict_protection(
     let snapshot = fleet.snapshot(&Key::of(&policy), NOW.mono, NOW.server)?;
     let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
     let decisions = &DecisionContext::new(&snapshot, "", NetworkLedgerSpec::default(), Hours::default(), own, NOW);
+    let budgets = inventory
+        .list_selecting("PodDisruptionBudget", workload)
+        .filter(|budget| budget["spec"]["selector"].is_object());
+    let eviction_obstacle = find_eviction_obstacle(budgets, workload.replicas);
     let cluster = Cluster {
         decisions,
         has_sink: true,
         any_answered: true,
         nodes: nodes.try_into().ok()?,
         lacks_service: false,
+        eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: None,
         needs: &[],
         granted: &[],
@@ -68,14 +74,7 @@ fn normalise(value: &mut Value) {
         Value::Array(items) => items.iter_mut().for_each(normalise),
         Value::Object(fields) => {
             fields.retain(|name, field| !field.is_null() && name != "resources");
-            for (name, field) in fields {
-                match field.as_str().and_then(|text| text.parse::<u32>().ok()) {
-                    Some(number) if name == "containerPort" || name == "terminationGracePeriodSeconds" => {
-                        *field = number.into();
-                    }
-                    _ => normalise(field),
-                }
-            }
+            fields.values_mut().for_each(normalise);
         }
         _ => {}
     }

@@ -9,6 +9,7 @@ use k8s_openapi::api::{
     batch::v1::Job,
     core::v1::{Node, Pod, Service},
     discovery::v1::EndpointSlice,
+    policy::v1::PodDisruptionBudget,
 };
 use serde::de::DeserializeOwned;
 
@@ -22,6 +23,7 @@ pub fn instantiate(text: &str) {
     decode::<Job>(text);
     decode::<Node>(text);
     decode::<Pod>(text);
+    decode::<PodDisruptionBudget>(text);
     decode::<Service>(text);
     decode::<SigningIdentity>(text);
     decode::<SigningOrder>(text);

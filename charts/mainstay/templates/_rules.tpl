@@ -39,6 +39,10 @@
 - apiGroups: [discovery.k8s.io]
   resources: [endpointslices]
   verbs: [list]
+# To say before a fault that a restart would be refused.
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list]
 {{- if .Values.jobs.enabled }}
 # For remediation.job of policies and handover.job of FailoverGroups. This permission allows to run any pod; the admission
 # policy in bounds-workloads.yaml limits it.

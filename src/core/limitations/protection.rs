@@ -86,6 +86,9 @@ fn allows_some(
                     .any(|target| standing_obstacle(policy, cluster, target, step).is_none()),
             )
         }
+        (Guarded, Step::Restart, "spec.remediation.restart.method") => {
+            Some(cluster?.eviction_obstacle?.exempts_unready)
+        }
         (NoReferences | NoSource, Step::Restart, _) => Some(true),
         _ => None,
     }

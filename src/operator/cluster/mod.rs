@@ -7,6 +7,7 @@ pub mod approvals;
 mod call;
 mod claims;
 pub mod clients;
+mod disruption_budgets;
 pub mod event;
 mod failover;
 #[cfg(test)]
@@ -49,6 +50,7 @@ mod volumes;
 pub mod watch;
 
 pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_claim_template};
+pub use disruption_budgets::read_disruption_budgets;
 pub use failover::{Given, GroupRef, OrderState, order_failover, read_order};
 pub use images::{ContainerRestart, pull_image, restart_container, switch_image};
 pub use job::{JobOrder, JobState, Purpose, read_cron_job, read_job, run_job};

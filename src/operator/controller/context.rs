@@ -178,7 +178,8 @@ pub struct Known {
     evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
     pub(super) commits: super::recent_commits::RecentCommits,
-    lacks_service: Mutex<BTreeMap<Key, (Mono, bool)>>,
+    pub(super) missing_services: super::obstacles::Obstacles<()>,
+    pub(super) eviction_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::EvictionObstacle>,
     pub(super) growth_trials: super::growth_trials::GrowthTrials,
     /// Pods for which the Event `GateNotOpened` was already sent.
     pub left_unready: Mutex<BTreeSet<Key>>,
@@ -189,11 +190,6 @@ pub struct Known {
 }
 
 impl Known {
-    /// By policy: when the Services of its pods were read, and whether none follows their rotation.
-    pub fn lacks_service(&self) -> MutexGuard<'_, BTreeMap<Key, (Mono, bool)>> {
-        self.lacks_service.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// By policy: when the numbers in its status were last made current.
     pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
         self.written_at.lock().unwrap_or_else(PoisonError::into_inner)

@@ -23,6 +23,7 @@ mod labelling;
 mod learning;
 mod network;
 mod observation;
+mod obstacles;
 mod old_volumes;
 mod operator;
 mod options;

@@ -245,7 +245,7 @@ fn pods_that_fail_together_are_one_entry() {
     add_incidents(&mut state, 0, 5, "x", &Value::Null);
     let overview = Overview::of(&state, &Filter::default());
     assert_eq!(overview.matters.iter().map(|matter| matter.pod_count).collect::<Vec<_>>(), [5]);
-    assert_eq!(overview.headline(), "1 needs attention from you now");
+    assert_eq!(overview.headline(), "1 problem needs you now");
 }
 
 #[test]

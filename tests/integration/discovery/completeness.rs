@@ -125,3 +125,13 @@ fn existing_service_is_changed_only_when_it_keeps_its_pods() {
     assert_eq!(find("Observe", 2, &[]), (0, false), "its next pods would get no label");
     assert_eq!(find("Enforce", 2, &[describe_beacon_node("http://geth:8551")]), (0, false));
 }
+
+#[test]
+fn numbers_in_quotes_give_the_same_result() {
+    let plain = join(&[describe_geth()]);
+    let quoted = ["2", "300", "8545"].iter().fold(plain.clone(), |manifest, number| {
+        assert!(manifest.contains(&format!("\":{number}")), "{manifest}");
+        manifest.replace(&format!("\":{number}"), &format!("\":\"{number}\""))
+    });
+    assert_eq!(guess(&quoted).format_yaml(), guess(&plain).format_yaml());
+}

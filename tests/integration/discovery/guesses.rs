@@ -216,7 +216,7 @@ fn proxies_exporters_and_namesakes_are_no_nodes() {
         assert!(!guess(&manifest.to_string()).has_findings(), "{image}");
     }
     let manifest = stateful_set("a", &json!([container("own", "lighthouse https://example.org --quiet", &[])]));
-    assert!(guess(&manifest.to_string()).format_table().contains("Not recognised: chain/a."));
+    assert!(guess(&manifest.to_string()).format_table().contains("chain/a: not recognised"));
 }
 
 #[test]
@@ -248,7 +248,7 @@ fn obstacles_of_the_cluster_are_named() {
             json!({"podSelector": {}, "policyTypes": ["Ingress"]}),
             "NetworkPolicy own keeps Mainstay out",
         ),
-        ("NetworkPolicy", json!({"podSelector": {}, "ingress": [{"ports": [{"port": 8545}]}]}), "add references"),
+        ("NetworkPolicy", json!({"podSelector": {}, "ingress": [{"ports": [{"port": 8545}]}]}), "restart if hung"),
         ("PodDisruptionBudget", json!({"selector": of_geth, "minAvailable": 1}), "allows no eviction"),
     ] {
         let object = json!({"kind": kind, "metadata": {"name": "own"}, "spec": spec});

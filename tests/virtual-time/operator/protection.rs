@@ -15,14 +15,11 @@ fn list_promised(scenario: &Scenario) -> Vec<String> {
     steps.iter().filter(|step| step["happens"] == true).map(|step| text(&step["step"]).to_owned()).collect()
 }
 
-async fn compare(config: &str, fields: &Value, has_service: bool, expected: &[&str]) {
+async fn compare(config: &str, fields: &Value, objects: &[Value], expected: &[&str]) {
     let mut scenario = Scenario::empty();
     scenario.add_full_nodes(3, fields);
-    if has_service {
-        scenario.fleet.create(
-            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": "chain"},
-            "spec": {"selector": {"app": FULL_NODES, "mainstay.dev/in-rotation": "true"}}}),
-        );
+    for object in objects {
+        scenario.fleet.create(object.clone());
     }
     scenario.start_configured_operator(config);
     sleep(2 * MINUTE).await;
@@ -39,23 +36,39 @@ async fn compare(config: &str, fields: &Value, has_service: bool, expected: &[&s
     assert_eq!(happened.iter().filter(|(_, has)| *has).map(|(step, _)| *step).collect::<Vec<_>>(), expected);
 }
 
+fn describe_service() -> Value {
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "rpc", "namespace": "chain"},
+        "spec": {"selector": {"app": FULL_NODES, "mainstay.dev/in-rotation": "true"}}})
+}
+
+fn describe_budget(name: &str, app: &str, min_available: &str) -> Value {
+    json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": name, "namespace": "chain"},
+        "spec": {"selector": {"matchLabels": {"app": app}}, "minAvailable": min_available}})
+}
+
 fn as_discovered() -> Value {
     json!({"notify": [], "remediation": {"reroute": {"addLabel": true}, "restart": {}, "page": {}}})
 }
 
 #[tokio::test(start_paused = true)]
 async fn default_sinks_serve_a_policy_without_its_own() {
-    compare(&format!("defaultSinks: [{SINK}]"), &as_discovered(), true, &["restart", "reroute", "page"]).await;
+    compare(
+        &format!("defaultSinks: [{SINK}]"),
+        &as_discovered(),
+        &[describe_service()],
+        &["restart", "reroute", "page"],
+    )
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn without_a_service_and_default_sinks_only_the_restart_is_promised() {
-    compare("", &as_discovered(), false, &["restart"]).await;
+    compare("", &as_discovered(), &[], &["restart"]).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn paused_policy_promises_only_the_page() {
-    compare("", &json!({"guard": {"pause": ["maintenance"]}}), true, &["page"]).await;
+    compare("", &json!({"guard": {"pause": ["maintenance"]}}), &[describe_service()], &["page"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -63,4 +76,14 @@ async fn port_in_quotes_is_a_number() {
     let scenario =
         Scenario::of_full_nodes(2, &json!({"telemetry": [{"name": "rpc", "cometbft": {"port": "26657"}}]})).await;
     assert_eq!(scenario.fleet.count_healthy(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_restart_is_promised_where_disruption_budgets_allow_no_eviction() {
+    let (open, closed) =
+        (describe_budget("open", FULL_NODES, "60%"), describe_budget("closed", FULL_NODES, "70%"));
+    compare("", &json!({}), &[open.clone(), describe_budget("other", "other", "100%")], &["restart", "page"])
+        .await;
+    compare("", &json!({}), &[closed], &["page"]).await;
+    compare("", &json!({}), &[open, describe_budget("second", FULL_NODES, "10%")], &["page"]).await;
 }

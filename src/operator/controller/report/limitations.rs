@@ -5,7 +5,6 @@ use std::sync::Arc;
 use mainstay_core::{
     limitations::{Cluster, limitations, list_protection},
     plan::{DecisionContext, Hours, steps::Right},
-    pod::{Place, Services},
     policy::Key,
     signal::Now,
     snapshot::PolicySnapshot,
@@ -17,15 +16,7 @@ use mainstay_resources::{
 };
 
 use super::conditions::{NewCondition, listed};
-use crate::{
-    cluster,
-    controller::{context::Context, growth_trials},
-};
-
-/// Services are not cached, and are read again after this long (milliseconds).
-const SERVICES_READ_EVERY: u64 = 600_000;
-/// A user who has just added one looks at the status.
-const MISSING_SERVICE_READ_EVERY: u64 = 25_000;
+use crate::controller::{context::Context, growth_trials, obstacles};
 
 pub(super) async fn condition(
     ctx: &Context,
@@ -33,7 +24,8 @@ pub(super) async fn condition(
     now: Now,
 ) -> (NewCondition, Vec<Protection>) {
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
-    let lacks_service = lacks_service(ctx, snapshot, &key, now).await;
+    let lacks_service = obstacles::lacks_service(ctx, snapshot, now).await;
+    let eviction_obstacle = obstacles::read_eviction_obstacle(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
     let (has_answered, nodes, needs) = {
@@ -52,6 +44,7 @@ pub(super) async fn condition(
         any_answered,
         nodes,
         lacks_service,
+        eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: growth_obstacle.as_deref(),
         needs: &needs,
         granted: &granted,
@@ -70,24 +63,4 @@ pub(super) async fn condition(
         message: listed(found.iter().map(|of| format!("{}: {}", of.field, of.message))).unwrap_or_default(),
     };
     (condition, list_protection(policy, &found, Some(&cluster), has_group))
-}
-
-/// Whether no Service follows the rotation of the first pod that takes part in it.
-async fn lacks_service(ctx: &Context, snapshot: &PolicySnapshot, key: &Key, now: Now) -> bool {
-    let matters = snapshot.policy.escalation.reroute.is_some() && snapshot.targets.len() > 1;
-    let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere);
-    let Some(target) = first else { return false };
-    let known = ctx.known.lacks_service().get(key).copied();
-    if let Some((_, lacks)) = known.filter(|(read_at, lacks)| {
-        now.mono.since(*read_at) < if *lacks { MISSING_SERVICE_READ_EVERY } else { SERVICES_READ_EVERY }
-    }) {
-        return lacks;
-    }
-    let lacks =
-        match cluster::read_rotation(&ctx.clients.actuator, &key.namespace, &target.facts.pod, now.server).await {
-            Ok(Some((_, rotation))) => rotation.services == Services::Read(Vec::new()),
-            Ok(None) | Err(_) => known.is_some_and(|(_, lacks)| lacks),
-        };
-    ctx.known.lacks_service().insert(key.clone(), (now.mono, lacks));
-    lacks
 }

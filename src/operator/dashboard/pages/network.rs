@@ -55,8 +55,8 @@ pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Page {
     ];
     let title = match view.attention.len() + view.attention_not_listed {
         0 => row.name.clone(),
-        1 => format!("1 in {} needs attention", row.name),
-        matters => format!("{matters} in {} need attention", row.name),
+        1 => format!("1 problem in {}", row.name),
+        matters => format!("{matters} problems in {}", row.name),
     };
     Page { title, parts }
 }
