@@ -84,6 +84,10 @@ pub fn reason(error: &kube::Error) -> String {
         kube::Error::InferConfig(error) => {
             format!("no cluster is configured: {error}; set KUBECONFIG or choose a context")
         }
+        // The answer for a kind that the API server does not know.
+        kube::Error::Api(status) if status.code == 404 && status.message.contains("page not found") => {
+            "404 Not Found: check that Mainstay is installed in the cluster of this context".into()
+        }
         kube::Error::Api(status) => {
             let code = StatusCode::from_u16(status.code).map_or(status.code.to_string(), |code| code.to_string());
             let text = status.message.trim();

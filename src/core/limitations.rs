@@ -4,10 +4,12 @@
 mod disruption_budgets;
 mod protection;
 mod repairs;
+mod services;
 mod sizes;
 
 pub use disruption_budgets::{EvictionObstacle, find_eviction_obstacle};
 pub use protection::{describe_protection, list_protection, name_outcome};
+pub use services::{ServiceObstacle, has_client_port, list_service_ports, names_single_pods};
 
 use std::collections::BTreeMap;
 
@@ -47,8 +49,7 @@ pub struct Cluster<'a> {
     pub any_answered: bool,
     /// As `Fleet::count_nodes` counts them.
     pub nodes: usize,
-    /// Whether it is known that no Service follows the rotation of the pods.
-    pub lacks_service: bool,
+    pub service_obstacle: Option<&'a ServiceObstacle>,
     pub eviction_obstacle: Option<&'a EvictionObstacle>,
     /// Why one of its claims could not grow.
     pub growth_obstacle: Option<&'a str>,
@@ -182,7 +183,7 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
     }
     if !has_sink {
         let message = if cluster.is_some() {
-            "no sink receives notices or alerts: set config.defaultSinks of the chart, or name a sink in notify"
+            "no sink receives notices or alerts: name one that serves this namespace in config.defaultSinks of the chart, or in notify"
         } else {
             "unless the installation has defaultSinks, no sink receives notices or alerts: name one, such as [oncall]"
         };
@@ -229,6 +230,12 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
     }
     if let Some(obstacle) = cluster.eviction_obstacle.filter(|_| restarts_by_eviction(policy)) {
         add(Guarded, "spec.remediation.restart.method", &obstacle.message);
+    }
+    if let Some(ServiceObstacle::KeepsThePod(name)) = cluster.service_obstacle {
+        let message = format!(
+            "Service {name} keeps a failing pod: apply `mainstay discover --services`, or give its clients one that follows"
+        );
+        add(NoRerouting, "spec.remediation.reroute", &message);
     }
     let removes = |step: &Step| *step != Step::Restart && guards_of(*step).contains(&Guard::EphemeralData);
     if let Some((pod, data)) =
@@ -293,12 +300,15 @@ fn standing_obstacle(
         if pod.rotation.place == Place::Out || (policy.escalation.reroute?.add_label && !pod.ignored) {
             pod.rotation.place = Place::In;
         }
-        if cluster.lacks_service {
+        if cluster.service_obstacle == Some(&ServiceObstacle::NoneFollows) {
             pod.rotation.services = Services::Read(Vec::new());
         }
         &[Guard::Rotation]
     };
-    let results = all(&cluster.decisions.facts(target, &live), step);
+    let mut facts = cluster.decisions.facts(target, &live);
+    // An overload passes.
+    (facts.fleet.just_left, facts.fleet.relieved, facts.fleet.overloaded) = (0, 0, false);
+    let results = all(&facts, step);
     results.into_iter().filter(|result| standing.contains(&result.guard)).find_map(|result| Some(result.held?.why))
 }
 
@@ -351,7 +361,7 @@ mod tests {
             has_sink: true,
             any_answered: true,
             nodes,
-            lacks_service: false,
+            service_obstacle: None,
             eviction_obstacle: None,
             growth_obstacle: None,
             now: now.mono,
@@ -434,7 +444,8 @@ mod tests {
     #[test]
     fn rerouting_needs_the_label_and_a_service() {
         assert_eq!(reasons(&in_cluster(2, |pod| drop(pod.labels.remove(IN_ROTATION)), |_| ())), ["NoRerouting"]);
-        let found = in_cluster(2, |_| (), |cluster| cluster.lacks_service = true);
+        let found =
+            in_cluster(2, |_| (), |cluster| cluster.service_obstacle = Some(&ServiceObstacle::NoneFollows));
         assert!(found[0].message.starts_with("no reroute of any pod: no Service"), "{found:?}");
     }
 

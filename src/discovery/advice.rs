@@ -76,6 +76,14 @@ impl Situation<'_> {
         if !self.has_selector {
             return Some("give its pods a label that no other pods of the namespace have".into());
         }
+        if self.network.existing.is_some_and(|existing| {
+            items(&existing["spec"]["allowedNamespaces"]).iter().all(|allowed| *allowed != *workload.namespace)
+        }) {
+            return Some(format!(
+                "Network/{network} exists and is not printed: add {} to its allowedNamespaces",
+                workload.namespace
+            ));
+        }
         let allowed = self.network.existing.map_or(&[][..], |of| items(&of["spec"]["hostNetworkNamespaces"]));
         if workload.uses_host_network() && allowed.iter().all(|namespace| *namespace != *workload.namespace) {
             return Some(format!(

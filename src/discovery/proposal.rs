@@ -95,6 +95,14 @@ pub fn propose(
             used.entry(chain).or_default().insert(&component.workload.namespace);
         }
     }
+    // A Network that is printed again must not lock out the namespaces that were not looked at.
+    for (chain, namespaces) in used.iter_mut().filter(|_| options.includes_existing) {
+        let stored = inventory
+            .list("Network", "")
+            .iter()
+            .filter(|stored| stored["metadata"]["name"] == networks[*chain].name);
+        namespaces.extend(stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text));
+    }
     let printed: Vec<_> = used.keys().filter(|chain| networks[*chain].existing.is_none()).collect();
     let printed_names: Vec<_> =
         printed.iter().map(|chain| (networks[**chain].name.as_str(), chain.1.as_str())).collect();
@@ -294,7 +302,10 @@ impl Proposal {
         let name = &network.name;
         if let Some(existing) = network.existing {
             let allowed = items(&existing["spec"]["allowedNamespaces"]);
-            for namespace in namespaces.iter().filter(|namespace| allowed.iter().all(|known| known != *namespace))
+            // The advice for its members says the same; these only join it.
+            let own: BTreeSet<_> = network.members.iter().map(|at| all[*at].workload.namespace.as_str()).collect();
+            for namespace in
+                namespaces.difference(&own).filter(|namespace| allowed.iter().all(|known| known != *namespace))
             {
                 self.notes.push(format!(
                     "Network/{name} exists and is not printed: add {namespace} to its allowedNamespaces."

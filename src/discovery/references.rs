@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 /// The limits of a Network.
 const MOST: usize = 16;
 const LONGEST_URL: usize = 256;
-const SHORTEST_KEY: usize = 20;
+const SHORTEST_KEY: usize = 12;
 
 #[derive(Clone, Debug)]
 pub struct Reference {
@@ -21,20 +21,16 @@ impl Reference {
     pub fn parse(text: &str) -> Result<Self, &'static str> {
         let named = text.split_once('=').filter(|(network, _)| !network.contains("://"));
         let url = named.map_or(text, |(_, url)| url).trim().trim_end_matches('/');
+        if url.contains(',') {
+            return Err("repeat the flag for each address");
+        }
         let uri = url.parse::<http::Uri>().ok().filter(|_| {
             url.len() <= LONGEST_URL && ["http://", "https://"].iter().any(|scheme| url.starts_with(scheme))
         });
         let uri = uri.ok_or("write NETWORK=https://HOST, with an address of at most 256 characters")?;
         // Avalanche has the ids of its chains in the path.
         let mut segments = uri.path().split("/ext/bc/").take(1).flat_map(|path| path.split('/'));
-        if url.contains(['@', '?', '#'])
-            || segments.any(|segment| {
-                segment.len() >= SHORTEST_KEY
-                    && slug(segment).len() >= SHORTEST_KEY
-                    && segment.bytes().filter(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase()).count()
-                        > 3
-            })
-        {
+        if url.contains(['@', '?', '#']) || segments.any(looks_like_a_key) {
             return Err(
                 "the address seems to have a key, which all who may read Networks would see: write it without, and put the key into config.credentials of the chart (docs/credentials.md)",
             );
@@ -47,11 +43,24 @@ impl Reference {
     }
 }
 
+/// Unlike the name of a chain, it mixes letters with digits or capitals all along.
+fn looks_like_a_key(segment: &str) -> bool {
+    let changes = segment.as_bytes().windows(2).filter(|pair| {
+        pair.iter().all(u8::is_ascii_alphanumeric)
+            && (pair[0].is_ascii_lowercase() != pair[1].is_ascii_lowercase()
+                || pair[0].is_ascii_digit() != pair[1].is_ascii_digit())
+    });
+    segment.len() >= SHORTEST_KEY && changes.count() > 3
+}
+
 /// The field `references` for each of the Networks that are printed, which are given by name and chain id.
 pub(crate) fn assign_references(
     references: &[Reference],
     networks: &[(&str, &str)],
 ) -> Result<Vec<Vec<Value>>, String> {
+    if networks.is_empty() && !references.is_empty() {
+        return Err("--reference: no new Network is printed; for one that exists, run `kubectl edit network NAME`, and add {name: a, url: URL} to spec.references".into());
+    }
     let mut assigned = vec![Vec::<Value>::new(); networks.len()];
     for Reference { network, host, url } in references {
         let place = network.as_deref().map_or((networks.len() == 1).then_some(0), |wanted| {

@@ -48,7 +48,7 @@ pub(crate) fn predict_protection(
         has_sink: true,
         any_answered: true,
         nodes: nodes.try_into().ok()?,
-        lacks_service: false,
+        service_obstacle: None,
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: None,
         needs: &[],

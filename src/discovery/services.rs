@@ -4,7 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_core::client::{items, text};
+use mainstay_core::{
+    client::{items, text},
+    limitations::{has_client_port, list_service_ports, names_single_pods},
+    policy::is_private_port,
+};
 use mainstay_resources::{
     IN_ROTATION,
     policy::{Matching, PortName, Role},
@@ -14,7 +18,6 @@ use serde_json::{Value, json};
 use super::{
     Examined, Inventory, Workload,
     examine::Component,
-    inventory::POD_NAME,
     pairs::{drives, find_pairs},
     yaml::Resource,
 };
@@ -113,6 +116,9 @@ impl ServiceChanges {
             })
             .collect();
         let (mut changes, mut seen) = (Self::default(), BTreeSet::new());
+        if workloads.iter().all(|workload| read_policy(inventory, workload).is_none()) {
+            changes.notes.push("no full nodes here have a policy: check the namespace, and apply what `mainstay discover` prints first".into());
+        }
         for workload in workloads
             .into_iter()
             .filter(|workload| read_policy(inventory, workload).is_some() && !workload.has_readiness_gate())
@@ -122,11 +128,7 @@ impl ServiceChanges {
             {
                 let (name, spec) =
                     (format!("{}/{}", workload.namespace, text(&service["metadata"]["name"])), &service["spec"]);
-                // These give each pod its name.
-                if spec["clusterIP"] == "None"
-                    || !spec["selector"][POD_NAME].is_null()
-                    || !seen.insert(name.clone())
-                {
+                if names_single_pods(service) || !seen.insert(name.clone()) {
                     continue;
                 }
                 let served: Vec<_> = inventory
@@ -152,22 +154,13 @@ impl ServiceChanges {
         served: &[&Workload],
         is_dialled: bool,
     ) -> Option<String> {
-        let ports = || {
-            items(&service["spec"]["ports"]).iter().map(|port| {
-                (text(&port["name"]), port["port"].as_u64().and_then(|number| number.try_into().ok()).unwrap_or(0))
-            })
-        };
-        let is_private = |(name, number): (&str, u16)| mainstay_core::policy::is_private_port(Some(name), number);
         if served.iter().map(|workload| workload.replicas).sum::<u64>() < 2 {
             return Some("it has only one pod".into());
         }
-        if ports().all(|port| {
-            (is_private(port) && !port.0.contains("grpc") && !port.0.contains("ws"))
-                || mainstay_core::policy::is_metrics_name(port.0)
-        }) {
-            return Some("it serves only peers or metrics".into());
+        if !has_client_port(service) {
+            return Some("it has no port for clients".into());
         }
-        if is_dialled && ports().any(is_private) {
+        if is_dialled && list_service_ports(service).any(|(name, number)| is_private_port(Some(name), number)) {
             return Some("a consensus client or a signer may reach its pods through it".into());
         }
         if service["metadata"]["ownerReferences"].is_array() {

@@ -362,8 +362,13 @@ spec:
         assert_eq!(nested(MOST_DEPTH), None);
         for depth in [MOST_DEPTH + 1, 5_000] {
             let error = nested(depth).unwrap();
-            assert_eq!(error.message, "too large: a document may have 3000000 values, nested 64 deep");
+            assert_eq!(
+                error.message,
+                "too large: a document may have 3000000 values, nested 64 deep; its aliases may repeat 50000, and 8 for each byte"
+            );
         }
+        let repeating = format!("a: &a [{}]\nb: [{}]", "x,".repeat(1_000), "*a,".repeat(90));
+        assert!(documents(&repeating).1.unwrap().message.contains("its aliases may repeat"));
         // A lower limit, because millions of values take too long in a debug build. The list itself is a value.
         assert_eq!(documents_within(&"- 1\n".repeat(99), 100, DuplicateKeyPolicy::Error).1, None);
         let error = documents_within(&"- 1\n".repeat(100), 100, DuplicateKeyPolicy::Error).1.unwrap();

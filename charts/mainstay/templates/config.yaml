@@ -1,3 +1,8 @@
+{{- range (.Values.config).defaultSinks }}
+{{- if not (hasKey ($.Values.config.sinks | default dict) .) }}
+{{- fail (printf "config.defaultSinks names %q: add that sink to config.sinks" .) }}
+{{- end }}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -7,6 +7,7 @@ use mainstay_core::{
     cause::{Effect, EffectKind},
     health::HealthState,
     incident::{Extent, Handling, Outage, Outages, Urgency, patience},
+    limitations::ServiceObstacle,
     plan::{Decision, Outlook},
     policy::Policy,
     signal::{Mono, Now, text::abbreviate},
@@ -39,6 +40,7 @@ pub struct PolicyOutages<'a> {
     pub groups: &'a [Arc<FailoverGroup>],
     /// Whether a configured sink gets its alerts.
     pub has_sink: bool,
+    pub service_obstacle: Option<&'a ServiceObstacle>,
     pub now: Now,
 }
 
@@ -270,7 +272,12 @@ impl<'a> PolicyOutages<'a> {
                     Role::FullNode if any(|of| of.fails() && of.gets_requests) => {
                         format!("Requests still go to {it}, and suffer. ")
                     }
-                    Role::FullNode => format!("{gets} no requests. "),
+                    Role::FullNode => match self.service_obstacle {
+                        Some(ServiceObstacle::KeepsThePod(service)) => format!(
+                            "Service {service} does not follow re-routing, and sends requests to every ready pod. "
+                        ),
+                        _ => format!("{gets} no requests. "),
+                    },
                     _ => String::new(),
                 };
                 format!(

@@ -130,6 +130,8 @@ pub struct Fleet {
     /// By namespace and pod.
     standbys: BTreeSet<Key>,
     group_members: BTreeSet<Key>,
+    /// By policy with `addLabel`: the workloads of which a pod has had the label.
+    labelled_workloads: BTreeMap<Key, BTreeSet<String>>,
     memory: Memory,
     granted: Vec<Right>,
 }

@@ -396,8 +396,9 @@ impl<'a> Partners<'a> {
         };
         let validator = link.partners_of(signer).into_iter().find(|validator| {
             let health = validator.target.state.health();
-            health.firing().any(|of| matches!(of.signal, Some(Signal::Head | Signal::LastSignedAge)))
-                && !health.quarantined()
+            health.firing().any(|finding| {
+                !finding.clearing && matches!(finding.signal, Some(Signal::Head | Signal::LastSignedAge))
+            }) && !health.quarantined()
                 && self.failed_restart_of(*validator).is_some_and(is_next)
         });
         let validator = validator.filter(|_| link.matching != Matching::SamePod)?;

@@ -240,6 +240,7 @@ impl Fleet {
             network.chain.retain(&voters.collect());
         }
         self.note_pairs();
+        self.note_labelled_workloads();
         self.note_followers();
     }
 }

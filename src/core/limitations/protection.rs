@@ -75,6 +75,9 @@ fn allows_some(
         | (_, Step::Standby, "spec.remediation.standby")
         | (Asked | NoBudget, Step::Restart | Step::Failover | Step::Standby, _)
         | (Asked, Step::Reroute, _) => Some(false),
+        (NoReferences | NoSource, Step::Restart, _) | (NoRerouting, Step::Reroute, "spec.remediation.reroute") => {
+            Some(true)
+        }
         (Guarded, Step::Restart, "spec.selector") | (NoRerouting, Step::Reroute, _) => {
             let cluster = cluster?;
             Some(
@@ -89,7 +92,7 @@ fn allows_some(
         (Guarded, Step::Restart, "spec.remediation.restart.method") => {
             Some(cluster?.eviction_obstacle?.exempts_unready)
         }
-        (NoReferences | NoSource, Step::Restart, _) => Some(true),
+
         _ => None,
     }
 }

@@ -15,6 +15,9 @@ pub struct Rotation {
     pub since: u64,
     /// The Services that select the pod while it is in rotation.
     pub services: Services,
+    /// Whether its own readiness probe has taken it out of its Services.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fails_its_probe: bool,
 }
 
 /// What decides whether a pod serves.

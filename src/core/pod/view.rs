@@ -159,7 +159,14 @@ impl PodView {
         // A time in the future comes from a wrong clock; the pod's start is used instead.
         let rotated_at = self.rotated_at.filter(|at| !at.is_of_the_future(now));
         let since = rotated_at.or(self.started).map_or(0, |at| now.since(at));
-        Rotation { place, by: self.rotated_by.clone(), since, services: Services::Unread, switch }
+        Rotation {
+            place,
+            by: self.rotated_by.clone(),
+            since,
+            services: Services::Unread,
+            switch,
+            fails_its_probe: self.was_ready,
+        }
     }
 
     /// Whether Mainstay has to open its readiness gate: the gate has no status yet, or the label decides and the gate is in

@@ -20,6 +20,8 @@ use super::{
 };
 use crate::chain::{Software, ValidatorClient};
 
+const ASSUMPTIONS: &str = "drills assume a sink, a second node and Services that follow re-routing: `mainstay status` checks your cluster";
+
 #[derive(Clone, Debug)]
 pub struct OwnPolicies {
     network: Network,
@@ -65,11 +67,14 @@ impl OwnPolicies {
 
     /// What each policy would do in mode `Enforce`, and what the drills assume for that.
     pub fn describe_protection(&self) -> impl Iterator<Item = String> {
-        self.protection.iter().flat_map(|(name, steps)| {
-            mainstay_operator::dashboard::describe_steps(steps)
-                .into_iter()
-                .map(move |sentence| format!("in mode Enforce, a pod of {name} is {sentence}"))
-        })
+        self.protection
+            .iter()
+            .flat_map(|(name, steps)| {
+                mainstay_operator::dashboard::describe_steps(steps)
+                    .into_iter()
+                    .map(move |sentence| format!("in mode Enforce, a pod of {name} is {sentence}"))
+            })
+            .chain([ASSUMPTIONS.to_owned()])
     }
 
     /// The fields of a policy that a drill can run.
@@ -174,13 +179,13 @@ fn find_protection(object: &NodeHealthPolicy, network: &NetworkSpec) -> Option<(
     };
     let network =
         policy::validate_network(&mainstay_resources::Network::new(&policy.network, network.clone())).ok();
-    let mut steps = list_protection(&policy, &limitations(&policy, network.as_ref(), None), None, true);
+    let mut found = limitations(&policy, network.as_ref(), None);
+    found.retain(|limitation| limitation.reason != mainstay_resources::reported::ConditionReason::NoReferences);
+    let mut steps = list_protection(&policy, &found, None, true);
     for step in steps.iter_mut().filter(|step| step.happens) {
         if step.step == Step::Reroute.name() && policy.escalation.reroute.is_some_and(|reroute| !reroute.add_label)
         {
             step.change = "the drills assume the label mainstay.dev/in-rotation on pods and Service; write reroute: {addLabel: true}".into();
-        } else if step.step == Step::Page.name() && object.spec.notify.is_empty() {
-            step.change = "the drills assume a sink; set config.defaultSinks of the chart".into();
         }
     }
     Some((policy.id.name, steps))

@@ -2,6 +2,7 @@
 //! other code ever has one.
 
 mod allowed;
+mod spellings;
 
 use std::{
     collections::BTreeMap,
@@ -17,8 +18,6 @@ use mainstay_core::decode;
 use reqwest::Url;
 
 const LONGEST_FILE: u64 = 16 * 1024;
-/// Beside a longer part of a secret address, a shorter one is a word such as the name of a chain, which answers need.
-const SHORTEST_KEY: usize = 16;
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct Credential {
@@ -105,7 +104,7 @@ impl Credential {
             });
             // The error about an address that cannot be sent would quote it.
             secrets.url.as_str().parse::<http::Uri>().map_err(|_| wrong())?;
-            secrets.keys = list_keys(&secret, self.url.as_ref().map_or("", Url::path));
+            secrets.keys = spellings::list_of_address(&secret, self.url.as_ref().map_or("", Url::path));
         }
         for SecretHeader { name, scheme, file } in &self.headers {
             let text = read_file(file)?;
@@ -113,7 +112,7 @@ impl Credential {
                 .map_err(|_| format!("write only one line into {}", file.display()))?;
             value.set_sensitive(true);
             secrets.headers.insert(name, value);
-            secrets.keys.extend(text.rsplit(' ').next().map(str::to_owned));
+            secrets.keys.extend(spellings::list_of_header(&[scheme, text.as_str()].concat()));
         }
         Ok(secrets)
     }
@@ -125,25 +124,6 @@ impl Secrets {
         let spellings = self.keys.iter().flat_map(|key| [key.clone(), key.replace('/', "\\/")]);
         spellings.fold(String::from_utf8_lossy(answer).into_owned(), |answer, key| answer.replace(&key, "***"))
     }
-}
-
-/// The parts of a secret address that may be its key.
-fn list_keys(secret: &Url, public_path: &str) -> Vec<String> {
-    let segments =
-        secret.path().split('/').filter(|segment| public_path.split('/').all(|public| public != *segment));
-    let values = secret
-        .query()
-        .unwrap_or_default()
-        .split('&')
-        .map(|pair| pair.split_once('=').map_or(pair, |(_, value)| value));
-    let mut parts: Vec<_> = segments
-        .chain(values)
-        .map(str::to_owned)
-        .chain(secret.query_pairs().map(|(_, value)| value.into_owned()))
-        .collect();
-    let least = parts.iter().map(String::len).max().unwrap_or(0).clamp(1, SHORTEST_KEY);
-    parts.retain(|part| part.len() >= least);
-    parts
 }
 
 fn read_file(file: &Path) -> Result<String, String> {

@@ -7,7 +7,10 @@ use k8s_openapi::api::{
     discovery::v1::{Endpoint, EndpointSlice},
 };
 use kube::{Api, Client, api::ListParams};
-use mainstay_core::pod::{PodView, ServiceFacts, Switch};
+use mainstay_core::{
+    limitations::{ServiceObstacle, has_client_port, names_single_pods},
+    pod::{PodView, ServiceFacts, Switch},
+};
 use mainstay_resources::{IN_ROTATION, SERVING};
 
 use super::{Failed, call::list};
@@ -27,15 +30,43 @@ pub async fn read_upstream_services(actuator: &Client, pod: &PodView) -> Result<
     read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING)).await
 }
 
+pub async fn read_service_obstacle(actuator: &Client, pod: &PodView) -> Result<Option<ServiceObstacle>, Failed> {
+    let services = list_services(actuator, &pod.namespace).await?;
+    if !services.iter().any(|service| chooses(service, pod)) {
+        return Ok(Some(ServiceObstacle::NoneFollows));
+    }
+    let keeps_pod = |service: &Service| {
+        let selector = service
+            .spec
+            .as_ref()?
+            .selector
+            .as_ref()
+            .filter(|selector| !selector.is_empty() && !selector.contains_key(SERVING))?;
+        let stays =
+            selector.iter().all(|(key, value)| pod.labels.get(key) == Some(value)) && !chooses(service, pod);
+        let object = stays.then(|| serde_json::to_value(service).ok())??;
+        service.metadata.name.clone().filter(|_| has_client_port(&object) && !names_single_pods(&object))
+    };
+    Ok(services.iter().find_map(keeps_pod).map(ServiceObstacle::KeepsThePod))
+}
+
+async fn list_services(actuator: &Client, namespace: &str) -> Result<Vec<Service>, Failed> {
+    list(
+        "read the Services",
+        MOST,
+        Api::namespaced(actuator.clone(), namespace).list(&ListParams::default().limit(MOST)),
+    )
+    .await
+}
+
 async fn read_chosen(
     actuator: &Client,
     pod: &PodView,
     chooses: fn(&Service, &PodView) -> bool,
 ) -> Result<Vec<ServiceFacts>, Failed> {
-    let services: Api<Service> = Api::namespaced(actuator.clone(), &pod.namespace);
     let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
     let all = ListParams::default().limit(MOST);
-    let services = list("read the Services", MOST, services.list(&all)).await?;
+    let services = list_services(actuator, &pod.namespace).await?;
     let mut found = Vec::new();
     for service in services.iter().filter(|service| chooses(service, pod)) {
         let name = service.metadata.name.clone().unwrap_or_default();

@@ -178,7 +178,7 @@ pub struct Known {
     evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
     pub(super) commits: super::recent_commits::RecentCommits,
-    pub(super) missing_services: super::obstacles::Obstacles<()>,
+    pub(super) service_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::ServiceObstacle>,
     pub(super) eviction_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::EvictionObstacle>,
     pub(super) growth_trials: super::growth_trials::GrowthTrials,
     /// Pods for which the Event `GateNotOpened` was already sent.

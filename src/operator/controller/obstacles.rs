@@ -6,11 +6,11 @@ use std::{
 };
 
 use mainstay_core::{
-    limitations::{EvictionObstacle, find_eviction_obstacle, restarts_by_eviction},
-    pod::{Place, Services},
+    limitations::{EvictionObstacle, ServiceObstacle, find_eviction_obstacle, restarts_by_eviction},
+    pod::Place,
     policy::Key,
-    signal::{Mono, Now},
-    snapshot::PolicySnapshot,
+    signal::Mono,
+    snapshot::{PolicySnapshot, TargetSnapshot},
 };
 
 use super::context::Context;
@@ -18,6 +18,7 @@ use crate::cluster;
 
 /// Milliseconds.
 const READ_EVERY: u64 = 600_000;
+const IN_AN_INCIDENT_READ_EVERY: u64 = 120_000;
 /// A user who has just removed one looks at the status.
 const OBSTACLE_READ_EVERY: u64 = 25_000;
 
@@ -40,37 +41,43 @@ impl<T: Clone> Obstacles<T> {
         self.lock().remove(key);
     }
 
-    /// If `read` fails or finds no pod, what was known stays.
-    async fn find<R>(
+    pub fn get(&self, key: &Key) -> Option<T> {
+        self.lock().get(key)?.1.clone()
+    }
+
+    /// If `read` fails, what was known stays.
+    async fn refresh(
         &self,
-        key: Key,
+        snapshot: &PolicySnapshot,
         now: Mono,
-        read: impl Future<Output = Result<Option<R>, cluster::Failed>>,
-        judge: impl FnOnce(R) -> Option<T>,
+        read: impl Future<Output = Result<Option<T>, cluster::Failed>>,
     ) -> Option<T> {
-        let (read_at, known) = self.lock().get(&key).cloned().unzip();
-        let known = known.flatten();
-        if read_at.is_some_and(|at| now.since(at) < if known.is_some() { OBSTACLE_READ_EVERY } else { READ_EVERY })
-        {
-            return known;
+        let key = Key::of(&snapshot.policy);
+        let every = if self.get(&key).is_some() {
+            OBSTACLE_READ_EVERY
+        } else if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
+            IN_AN_INCIDENT_READ_EVERY
+        } else {
+            READ_EVERY
+        };
+        if self.lock().get(&key).is_none_or(|(read_at, _)| now.since(*read_at) >= every) {
+            let found = read.await.unwrap_or_else(|_| self.get(&key));
+            self.lock().insert(key.clone(), (now, found));
         }
-        let found = read.await.ok().flatten().map_or(known, judge);
-        self.lock().insert(key, (now, found.clone()));
-        found
+        self.get(&key)
     }
 }
 
-/// Whether no Service follows the rotation of the first pod that takes part in it.
-pub async fn lacks_service(ctx: &Context, snapshot: &PolicySnapshot, now: Now) -> bool {
+/// That of the first pod that takes part in the rotation.
+pub async fn read_service_obstacle(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    now: Mono,
+) -> Option<ServiceObstacle> {
     let matters = snapshot.policy.escalation.reroute.is_some() && snapshot.targets.len() > 1;
-    let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere);
-    let (Some(target), key) = (first, Key::of(&snapshot.policy)) else { return false };
-    let read =
-        Box::pin(cluster::read_rotation(&ctx.clients.actuator, &key.namespace, &target.facts.pod, now.server));
-    let missing = ctx.known.missing_services.find(key.clone(), now.mono, read, |(_, rotation)| {
-        (rotation.services == Services::Read(Vec::new())).then_some(())
-    });
-    missing.await.is_some()
+    let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere)?;
+    let read = cluster::read_service_obstacle(&ctx.clients.actuator, &first.pod);
+    ctx.known.service_obstacles.refresh(snapshot, now, Box::pin(read)).await
 }
 
 /// That of the first pod.
@@ -79,12 +86,13 @@ pub async fn read_eviction_obstacle(
     snapshot: &PolicySnapshot,
     now: Mono,
 ) -> Option<EvictionObstacle> {
-    let (policy, key, pods) =
-        (&snapshot.policy, Key::of(&snapshot.policy), u64::try_from(snapshot.targets.len()).ok()?);
+    let (policy, pods) = (&snapshot.policy, u64::try_from(snapshot.targets.len()).ok()?);
     let first = snapshot.targets.first().filter(|_| policy.mode.acts() && restarts_by_eviction(policy))?;
-    let read = Box::pin(cluster::read_disruption_budgets(&ctx.clients.actuator, &key.namespace, &first.facts.pod));
-    ctx.known
-        .eviction_obstacles
-        .find(key.clone(), now, read, |budgets| find_eviction_obstacle(budgets.iter(), pods))
-        .await
+    let read = async {
+        Ok(find_eviction_obstacle(
+            cluster::read_disruption_budgets(&ctx.clients.actuator, &first.pod).await?.iter(),
+            pods,
+        ))
+    };
+    ctx.known.eviction_obstacles.refresh(snapshot, now, Box::pin(read)).await
 }

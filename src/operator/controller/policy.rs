@@ -38,7 +38,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let now = ctx.now();
     let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
         ctx.known.outages().remove(&key);
-        ctx.known.missing_services.forget_policy(&key);
+        ctx.known.service_obstacles.forget_policy(&key);
         ctx.known.eviction_obstacles.forget_policy(&key);
         ctx.known.written_at().remove(&key);
         ctx.known.growth_trials.forget(&key);

@@ -76,6 +76,26 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     if overview.networks.iter().any(|row| row.height.is_some() && row.risen_at.is_none() && !row.stalled) {
         say(None, "Heights in this table are up to a minute old.");
     }
+    for network in &state.networks {
+        let (name, references) =
+            (names(&network.metadata).1, network.status.as_ref().map_or(&[][..], |status| &status.references));
+        let failing: Vec<_> = references
+            .iter()
+            .filter_map(|reference| Some((&reference.name, reference.problem.as_ref()?)))
+            .collect();
+        if let Some((first, problem)) =
+            failing.first().filter(|_| overview.networks.iter().any(|row| row.name == name))
+        {
+            say(
+                Some(Look::Suspect),
+                &format!(
+                    "References of {name} without a vote: {} of {}. {first}: {problem}",
+                    failing.len(),
+                    references.len()
+                ),
+            );
+        }
+    }
     for ProtectedPolicies { policies, steps } in ProtectedPolicies::list(state, filter) {
         say(None, "");
         for (row, names) in policies.chunks(4).enumerate() {

@@ -75,7 +75,7 @@ pub struct Reroute {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub quarantine_the_last: bool,
     /// Put the label `mainstay.dev/in-rotation` on targets that lack it, for pod templates that cannot be changed. A Service
-    /// that selects by it then gets no new pods while Mainstay is down or the policy does not act.
+    /// that selects by it then gets no new pods while Mainstay is down. Only a policy that acts begins to label a workload.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub add_label: bool,
 }

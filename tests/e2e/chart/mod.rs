@@ -371,3 +371,10 @@ fn unknown_or_invalid_values_are_refused() {
         assert!(error.contains(word), "{values}: {error}");
     }
 }
+
+#[test]
+#[ignore = "needs helm"]
+fn default_sink_that_does_not_exist_is_refused() {
+    let refusal = render("mainstay", NAMESPACE, &json!({"config": {"defaultSinks": ["typo"]}}), &[]).unwrap_err();
+    assert!(refusal.contains("add that sink"), "{refusal}");
+}

@@ -93,7 +93,12 @@ fn references_go_to_their_network_and_have_no_key() {
         Ok(2)
     );
     assert!(list(&["sepolia=https://a.test"]).unwrap_err().contains("[hoodi]"));
-    for url in ["https://a.test/v2/Xq7vT2mK9pLw4RzB8nYc", "https://a.test/?key=Xq7", "https://me:Xq7@a.test"] {
+    for url in [
+        "https://a.test/v2/Xq7vT2mK9pLw4RzB8nYc",
+        "https://a.test/Xq7dE5gH7jK9m",
+        "https://a.test/?key=Xq7",
+        "https://me:Xq7@a.test",
+    ] {
         let error = list(&[url]).unwrap_err();
         assert!(error.contains("config.credentials") && !error.contains("Xq7"), "{error}");
     }
@@ -134,4 +139,28 @@ fn numbers_in_quotes_give_the_same_result() {
         manifest.replace(&format!("\":{number}"), &format!("\":\"{number}\""))
     });
     assert_eq!(guess(&quoted).format_yaml(), guess(&plain).format_yaml());
+}
+
+#[test]
+fn pods_that_have_the_label_in_their_template_would_be_rerouted() {
+    let mut geth = describe_geth();
+    geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
+    let table = guess(&join(&[geth])).format_table();
+    assert!(table.contains("restart, re-route") && !table.contains("overloaded"), "{table}");
+}
+
+#[test]
+fn network_of_another_namespace_is_an_obstacle_and_keeps_that_namespace() {
+    let mut network = guess(&join(&[describe_geth()])).to_list()["items"][0].take();
+    network["spec"]["allowedNamespaces"] = json!(["other"]);
+    let objects = vec![describe_geth(), network];
+    let proposal = guess(&join(&objects));
+    assert!(proposal.format_table().contains("nothing yet"));
+    assert!(proposal.format_yaml().contains("add chain to its allowedNamespaces"));
+
+    let (inventory, options) =
+        (Inventory::of(objects, "chain"), Options { includes_existing: true, ..Options::default() });
+    let again =
+        propose(&inventory, inventory.workloads.iter().map(examine_without_ports).collect(), &options).unwrap();
+    assert_eq!(again.to_list()["items"][0]["spec"]["allowedNamespaces"], json!(["chain", "other"]));
 }

@@ -85,6 +85,14 @@ async fn label_that_mainstay_adds_reroutes_pods_whose_template_lacks_it() {
     scenario.wait_until_restarted(POD).await;
     assert_eq!(serving(&scenario), ALL);
 
+    scenario.edit_policy(FULL_NODES, &json!({"mode": "Observe"})).await;
+    sleep(2 * SECOND).await;
+    for pod in ALL {
+        scenario.delete(&format!("{PODS}/{pod}")).await;
+    }
+    sleep(90 * SECOND).await;
+    assert_eq!(serving(&scenario), ALL, "a rollout after a return to Observe leaves the Service its pods");
+
     uninstall(&scenario).await;
     sleep(SECOND).await;
     assert_eq!(serving(&scenario), ALL);

@@ -87,3 +87,31 @@ async fn no_restart_is_promised_where_disruption_budgets_allow_no_eviction() {
     compare("", &json!({}), &[closed], &["page"]).await;
     compare("", &json!({}), &[open, describe_budget("second", FULL_NODES, "10%")], &["page"]).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn service_for_clients_that_keeps_a_failing_pod_is_named() {
+    let scenario = Scenario::of_full_nodes(3, &as_discovered()).await;
+    scenario.fleet.create(describe_service());
+    sleep(3 * MINUTE).await;
+    for (name, port) in [("peers", 26656), ("public", 26657)] {
+        scenario.fleet.create(
+            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "chain"},
+            "spec": {"selector": {"app": FULL_NODES}, "ports": [{"port": port}]}}),
+        );
+    }
+    scenario.hang("full-nodes-1");
+    sleep(2 * MINUTE).await;
+    let status = &scenario.get("nodehealthpolicies", FULL_NODES)["status"];
+    assert!(text(&status["protection"][1]["change"]).starts_with("Service public keeps"), "{status:#}");
+    assert!(status["incidents"].to_string().contains("Service public does not follow"), "{status:#}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn policy_that_its_network_does_not_allow_is_on_the_first_page() {
+    let scenario = Scenario::of_full_nodes(1, &json!({})).await;
+    scenario
+        .patch("/apis/mainstay.dev/v1alpha1/networks/cosmos", &json!({"spec": {"allowedNamespaces": ["other"]}}))
+        .await;
+    sleep(MINUTE).await;
+    assert!(scenario.read_page("/").await.to_string().contains("does not allow namespace chain"));
+}

@@ -690,7 +690,7 @@ spec:
                       addLabel:
                         description: |-
                           Put the label `mainstay.dev/in-rotation` on targets that lack it, for pod templates that cannot be changed. A Service
-                          that selects by it then gets no new pods while Mainstay is down or the policy does not act.
+                          that selects by it then gets no new pods while Mainstay is down. Only a policy that acts begins to label a workload.
                         type: boolean
                       after:
                         description: |-

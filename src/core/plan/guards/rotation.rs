@@ -133,7 +133,12 @@ pub(crate) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
 pub(crate) fn settling(facts: &Facts<'_>) -> Option<Blocked> {
     let (step, rotation) = (facts.policy.escalation.reroute?, rotation_of(facts)?);
     let ours = rotation.place == Place::Out && rotation.by == facts.policy.id.uid;
-    if !ours || rotation.since >= step.within || facts.target.health.quarantined() {
+    let health = &facts.target.health;
+    let had_no_load = rotation.fails_its_probe
+        && health.is_a_silence()
+        && !health.is_intermittent()
+        && health.critical().all(|finding| facts.now.mono.since(finding.breach_since) >= step.within);
+    if !ours || rotation.since >= step.within || had_no_load || health.quarantined() {
         return None;
     }
     let end: Mono = facts.now.mono.plus(step.within - rotation.since);

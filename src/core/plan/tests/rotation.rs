@@ -35,6 +35,7 @@ fn service(name: &str, others: u32) -> ServiceFacts {
 pub(super) fn serving() -> Given {
     facts().with(|given| given.policy.escalation.reroute = Some(STEP)).pod(|pod| {
         pod.rotation = Rotation {
+            fails_its_probe: false,
             switch: Switch::Label,
             place: Place::In,
             by: String::new(),
@@ -93,6 +94,22 @@ fn a_re_routed_target_has_time_to_recover_before_a_restart() {
     // A label that another policy set is no reason to wait.
     let theirs = soon.pod(|pod| pod.rotation.by = "another".into());
     assert_eq!(step_of(&theirs), Some(Step::Restart));
+}
+
+#[test]
+fn silent_pod_that_its_own_probe_took_out_is_restarted_without_a_further_wait() {
+    let silent = || {
+        out(SECOND).with(|given| {
+            for finding in &mut given.target.health.findings {
+                (finding.signal, finding.breach_since) =
+                    (Some(crate::signal::Signal::Reachable), crate::signal::Mono(0));
+            }
+        })
+    };
+    assert!(held(&silent(), Step::Restart).contains(&Guard::Rerouted));
+    assert!(
+        !held(&silent().pod(|pod| pod.rotation.fails_its_probe = true), Step::Restart).contains(&Guard::Rerouted)
+    );
 }
 
 #[test]

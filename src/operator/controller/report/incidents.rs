@@ -90,7 +90,15 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
     };
     let (groups, known, journal) = (list_groups(ctx), ctx.known.outages(), ctx.stores.remediations.list());
     let (_, outages) = known.get(&Key::of(&policy))?;
-    let outages = PolicyOutages { policy: &policy, outages, groups: &groups, has_sink: true, now: ctx.now() };
+    let service_obstacle = ctx.known.service_obstacles.get(&Key::of(&policy));
+    let outages = PolicyOutages {
+        policy: &policy,
+        outages,
+        groups: &groups,
+        has_sink: true,
+        service_obstacle: service_obstacle.as_ref(),
+        now: ctx.now(),
+    };
     let own = journal.iter().filter(|of| of.serves(&policy.id) && of.metadata.name != object.metadata.name);
     Some(Account::with_steps(&outages.describe_replica(&spec.target.slot, progress)?, own.map(AsRef::as_ref), &[]))
 }

@@ -24,7 +24,7 @@ pub(super) async fn condition(
     now: Now,
 ) -> (NewCondition, Vec<Protection>) {
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
-    let lacks_service = obstacles::lacks_service(ctx, snapshot, now).await;
+    let service_obstacle = obstacles::read_service_obstacle(ctx, snapshot, now.mono).await;
     let eviction_obstacle = obstacles::read_eviction_obstacle(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
@@ -43,7 +43,7 @@ pub(super) async fn condition(
         has_sink,
         any_answered,
         nodes,
-        lacks_service,
+        service_obstacle: service_obstacle.as_ref(),
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: growth_obstacle.as_deref(),
         needs: &needs,

@@ -196,8 +196,16 @@ pub(super) fn review(
 
     let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
     let has_sink = !ctx.sinks_of(policy).is_empty();
+    let service_obstacle = ctx.known.service_obstacles.get(&Key::of(policy));
     let described = Incidents::new(
-        PolicyOutages { policy, outages, groups: &groups, has_sink, now },
+        PolicyOutages {
+            policy,
+            outages,
+            groups: &groups,
+            has_sink,
+            service_obstacle: service_obstacle.as_ref(),
+            now,
+        },
         &handling,
         decided,
         journal,

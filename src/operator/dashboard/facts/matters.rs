@@ -203,6 +203,19 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
             _ => false,
         };
     let label = format!("policy {namespace}/{name}");
+    let refused = ConditionType::Ready
+        .find(&status.conditions)
+        .filter(|ready| ready.reason == ConditionReason::NotAllowed.name());
+    matters.extend(refused.map(|ready| {
+        let account = Account {
+            since: Some(ready.last_transition_time.0),
+            evidence: ready.message.clone(),
+            attention: Attention::Later,
+            advice: format!("run `kubectl edit network {network}`"),
+            ..Account::new(format!("{label} watches nothing: its pods are not restarted, re-routed or paged"))
+        };
+        Matter::new((look_of(&account), &split_words(&ready.reason)), of_policy(), network, account)
+    }));
     let conditions = status.conditions.iter().filter(is_reported);
     matters.extend(
         conditions.filter_map(|condition| Matter::of_condition(of_policy(), (&label, network), condition)),
