@@ -396,9 +396,14 @@ impl<'a> Partners<'a> {
         };
         let validator = link.partners_of(signer).into_iter().find(|validator| {
             let health = validator.target.state.health();
-            health.firing().any(|finding| {
-                !finding.clearing && matches!(finding.signal, Some(Signal::Head | Signal::LastSignedAge))
-            }) && !health.quarantined()
+            // Its rule goes on firing for a while after the restart of another signer has helped.
+            let signs_again =
+                validator.target.state.work.record.episode().is_some_and(|episode| episode.paused_at.is_some());
+            !signs_again
+                && health.firing().any(|finding| {
+                    !finding.clearing && matches!(finding.signal, Some(Signal::Head | Signal::LastSignedAge))
+                })
+                && !health.quarantined()
                 && self.failed_restart_of(*validator).is_some_and(is_next)
         });
         let validator = validator.filter(|_| link.matching != Matching::SamePod)?;

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use super::readme::PODS;
 
-const START: &str = "exec geth --datadir=/data --nodiscover --cache=16 --syncmode=full --port=30303 --http --http.addr=0.0.0.0 \
+const START: &str = "exec geth --datadir=/data --nodiscover --nat=none --cache=16 --syncmode=full --port=30303 --http --http.addr=0.0.0.0 \
                      --http.port=8545 --http.vhosts=* --authrpc.addr=0.0.0.0 --authrpc.port=8551 --metrics \
                      --metrics.addr=0.0.0.0 --metrics.port=6060";
 
@@ -87,8 +87,9 @@ fn describe_release(folder: &Path) -> Vec<Value> {
     node["readinessProbe"] =
         json!({"tcpSocket": {"port": "http-rpc"}, "initialDelaySeconds": 10, "periodSeconds": 10});
     let init = container("genesis", "[ -d /data/geth ] || geth init --datadir=/data /data/genesis.json");
+    // A Service named geth would set GETH_PORT to an address, which geth takes for its flag --port.
     let pod = json!({"terminationGracePeriodSeconds": 300, "initContainers": [init], "containers": [node],
-        "volumes": [{"name": "storage", "hostPath": {"path": folder}}]});
+        "enableServiceLinks": false, "volumes": [{"name": "storage", "hostPath": {"path": folder}}]});
     let ports = ports.map(|(name, number)| json!({"name": name, "port": number, "targetPort": name}));
     vec![
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "geth"}, "spec": {"replicas": PODS,
