@@ -19,6 +19,10 @@ fn claim(name: &str, size: &str) -> Value {
         "spec": {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": {"requests": {"storage": size}}}})
 }
 
+async fn read_minor_version(client: &kube::Client) -> u32 {
+    client.apiserver_version().await.unwrap().git_version.split('.').nth(1).unwrap().parse().unwrap()
+}
+
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn claim_only_grows_and_only_up_to_the_declared_size() {
@@ -31,10 +35,12 @@ async fn claim_only_grows_and_only_up_to_the_declared_size() {
     patch(&server.client, &format!("{path}/status"), &bound).await;
     let to = |size: &str, metadata: Value| json!({"metadata": metadata, "spec": {"resources": {"requests": {"storage": size}}}});
     let owner = json!([{"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "1"}]);
+    // An older API server refuses a smaller size before it asks the admission policy.
+    let smaller = if read_minor_version(&own).await < 32 { "less than previous value" } else { "only enlarge" };
     let cases = [
         (path.as_str(), to("1025Gi", json!({})), "up to 1Ti"),
         (path, to("1Ti", json!({"annotations": {"mainstay.dev/grown-at": "1"}})), ""),
-        (path, to("400Gi", json!({})), "only enlarge"),
+        (path, to("400Gi", json!({})), smaller),
         (path, to("600Gi", json!({"ownerReferences": owner})), "only its own annotations"),
         (path, to("600Gi", json!({"annotations": {"other": "1"}})), "only its own annotations"),
     ];
@@ -58,6 +64,11 @@ async fn memory_limit_only_rises_and_only_up_to_the_declared_size() {
         (path, to(json!({"limits": {"memory": "9Gi"}, "requests": {"memory": "1Gi"}})), refused),
         (path, to(json!({"limits": {"memory": "9Gi", "cpu": "8"}})), refused),
     ];
+    // An older API server cannot resize a pod, and the chart refuses memory.enabled there.
+    let can_resize = read_minor_version(&own).await >= 33;
+    let cases = cases.map(|(path, change, refusal)| {
+        (path, change, if can_resize { refusal } else { "could not find the requested resource" })
+    });
     check(&own, "PATCH", STRATEGIC, &cases).await;
 }
 
