@@ -6,7 +6,7 @@ use super::Fleet;
 use crate::{
     cause::Cause,
     policy::Key,
-    signal::{Now, Server, Wall},
+    signal::{Now, Server, Signal, Wall},
     work::RECOVERY,
 };
 
@@ -31,8 +31,10 @@ impl Fleet {
                 target.state.work.record.inherit(lost);
             }
         }
+        // Where signatures are judged, a stall may be one of signing, which says nothing about the chain.
+        let judges_signatures = entry.policy.rules.iter().any(|rule| rule.signal == Signal::LastSignedAge);
         if status.outages.iter().any(|outage| outage.cause == Cause::Stalled.name())
-            && entry.policy.serves_clients()
+            && (entry.policy.serves_clients() || (entry.policy.votes() && !judges_signatures))
             && let Some(network) = self.networks.get_mut(&entry.policy.network)
         {
             network.chain.resume_stall_of_a_node();

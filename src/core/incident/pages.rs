@@ -107,7 +107,10 @@ impl Outage {
             }
             Handling::Nothing => self.current.lasting && self.in_state(now) >= MINUTE,
         };
-        Some(by_handling || self.repetition.is_some() || self.crashes_in_vain)
+        // A restart may run out of time while its pod proves that it works. Its next failure is overdue at once.
+        let may_have_recovered =
+            self.is_unreliable && !self.has_lost_enough && now >= deadline && !self.keeps_crashing();
+        Some(((by_handling || self.repetition.is_some()) && !may_have_recovered) || self.crashes_in_vain)
     }
 }
 

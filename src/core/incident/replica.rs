@@ -52,7 +52,7 @@ pub struct Outage {
     /// Since when `current` has had its cause.
     current_since: Mono,
     /// Whether it loses work now, and has lost enough for a page once its time is up.
-    has_lost_enough: bool,
+    pub(super) has_lost_enough: bool,
     pub(super) is_unreliable: bool,
     /// Whether it crashes again and again, and no step of its policy can end that.
     pub(super) crashes_in_vain: bool,

@@ -380,3 +380,12 @@ fn beacon_node_stays_out_while_its_execution_client_hangs_in_turns() {
     );
     assert!(report.reroutings <= 6 && report.restarts == 1, "{report:#?}");
 }
+
+#[test]
+fn pod_that_works_again_when_its_restart_runs_out_of_time_is_not_paged() {
+    let report = run(
+        "network: {family: Substrate, blockTime: 12s, references: 0}, workloads: [{name: nodes, owner: Deployment, pods: 6,
+         role: Sentry}], events: [{fault: hung, lasts: 77s, every: 134s, endedBy: [patch]}], expect: alert, causes: [Hung], for: 24m",
+    );
+    assert_eq!((report.restarts, report.pages.len()), (1, 0), "{report:#?}");
+}
