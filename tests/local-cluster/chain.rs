@@ -104,11 +104,7 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
     }
     provide(folder, state, spec.kind)?;
     let members = spec.members();
-    if output(kubectl(state)?.args(["get", "namespace", &spec.namespace])).is_err() {
-        let namespace = json!({"apiVersion": "v1", "kind": "Namespace",
-            "metadata": {"name": spec.namespace, "labels": {OURS: "true"}}});
-        apply(state, &spec.namespace, &[namespace])?;
-    }
+    create_namespace(state, &spec.namespace)?;
     // Services first: their addresses go into the nodes' configuration.
     let mut services: Vec<Value> = members.iter().map(|member| service(spec.kind, member)).collect();
     services.extend(["val", "full"].map(governing));
@@ -167,7 +163,7 @@ pub fn down(folder: &StateDir, state: &State, namespace: &str) -> Result<()> {
     let kinds = "statefulset,service,pod";
     output(
         kubectl(state)?
-            .args(["delete", kinds, "-n", namespace, "-l", "app=cometbft"])
+            .args(["delete", kinds, "-n", namespace, "-l", "app in (cometbft, rollup)"])
             .args(["--request-timeout=0", "--timeout=90s"]),
     )?;
     let found = get(state, &["namespace", "--field-selector", &format!("metadata.name={namespace}"), "-l", OURS])?;
@@ -182,7 +178,18 @@ pub fn down(folder: &StateDir, state: &State, namespace: &str) -> Result<()> {
     Ok(())
 }
 
-fn apply(state: &State, namespace: &str, items: &[Value]) -> Result<()> {
+/// Creates a namespace that is deleted with its chain, unless it exists.
+pub fn create_namespace(state: &State, name: &str) -> Result<()> {
+    if output(kubectl(state)?.args(["get", "namespace", name])).is_err() {
+        let namespace = json!({"apiVersion": "v1", "kind": "Namespace",
+            "metadata": {"name": name, "labels": {OURS: "true"}}});
+        apply(state, name, &[namespace])?;
+    }
+    Ok(())
+}
+
+/// Applies objects in a namespace.
+pub fn apply(state: &State, namespace: &str, items: &[Value]) -> Result<()> {
     let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
     let args = ["apply", "-n", namespace, "--server-side", "-f", "-"];
     feed(kubectl(state)?.args(args), list.to_string().as_bytes()).map(drop)
@@ -191,9 +198,13 @@ fn apply(state: &State, namespace: &str, items: &[Value]) -> Result<()> {
 /// Asks a node's RPC.
 pub fn call_rpc(address: IpAddr, path: &str) -> Result<Value> {
     let target = SocketAddr::new(address, RPC);
+    request(target, &format!("GET {path} HTTP/1.0\r\nHost: {target}\r\nConnection: close\r\n\r\n"))
+}
+
+/// Sends an HTTP request, and reads the JSON of its answer.
+pub fn request(target: SocketAddr, request: &str) -> Result<Value> {
     let mut stream = TcpStream::connect_timeout(&target, LIMIT).context("cannot connect")?;
     stream.set_read_timeout(Some(LIMIT)).context("setting a time limit")?;
-    let request = format!("GET {path} HTTP/1.0\r\nHost: {target}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).context("cannot ask")?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).map_err(|error| match error.kind() {

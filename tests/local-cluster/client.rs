@@ -92,11 +92,20 @@ fn add_digests(folder: &StateDir, n: u32) -> Result<()> {
 
 /// Loads the image of a chain's nodes if it is missing. That of the default kind is loaded with the cluster.
 pub fn provide(folder: &StateDir, state: &State, kind: Kind) -> Result<()> {
-    let name = image::chain_name(kind)?;
+    provide_image(folder, state, &image::chain_name(kind)?, || image::chain(kind))
+}
+
+/// Loads the archive that `pack` writes, if a node lacks the image of this name.
+pub fn provide_image(
+    folder: &StateDir,
+    state: &State,
+    name: &str,
+    pack: impl FnOnce() -> Result<PathBuf>,
+) -> Result<()> {
     for n in 1..=state.nodes {
         let known = output(ctr(folder, n)?.args(["images", "list", "--quiet"]))?;
         if !known.lines().any(|known| known == name) {
-            return load(folder, state, &image::chain(kind)?);
+            return load(folder, state, &pack()?);
         }
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! Images without a registry or a container engine: docker-archive files with one layer, identical for equal content.
 use crate::run::{Context, Failure, Result, command, make_dir, output};
 use crate::state_dir;
-use crate::tools::{GoModule, NEXT_WASMD, PAUSE};
+use crate::tools::{GoModule, NEXT_WASMD, OPTIMISM, PAUSE, rollup_programs};
 use mainstay_local_cluster::kind::Kind;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -13,6 +13,9 @@ use std::str::FromStr;
 
 /// The user that images run as.
 pub const USER: u32 = 65532;
+
+/// The name of the image with op-geth and op-node.
+pub const ROLLUP: &str = "mainstay.test/optimism:dev";
 
 /// The other libraries of glibc.
 const LIBC: [&str; 4] = ["libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1"];
@@ -77,6 +80,21 @@ pub fn chain_beside(kind: Kind, other: &Path) -> Result<PathBuf> {
     image.add_linked(format!("/usr/bin/{program}"), other)?;
     let tar = archive(&folder, &format!("-{program}"))?;
     image.write(&format!("{}-{program}", chain_name(kind)?), &tar)?;
+    Ok(tar)
+}
+
+/// Writes the image of a rollup's nodes into the cache, if it is not there.
+pub fn rollup() -> Result<PathBuf> {
+    let tar = archive(&OPTIMISM.ensure()?, "-shell")?;
+    if !tar.is_file() {
+        let mut image = Image { entrypoint: "/bin/sh".into(), user: format!("{USER}:{USER}"), ..Image::default() };
+        image.add_linked("/bin/sh", Path::new("/bin/sh"))?;
+        for (name, path) in rollup_programs()? {
+            image.add(format!("/bin/{name}"), &path)?;
+        }
+        image.accounts();
+        image.write(ROLLUP, &tar)?;
+    }
     Ok(tar)
 }
 

@@ -13,6 +13,7 @@ mod certs;
 mod chain;
 mod client;
 mod control_plane;
+mod faults;
 mod genesis;
 mod host;
 mod image;
@@ -23,6 +24,7 @@ mod network;
 mod node;
 mod plan;
 mod process;
+mod rollup;
 mod run;
 mod sandbox;
 mod state_dir;
@@ -91,6 +93,14 @@ enum Command {
     /// Runs chains on the cluster.
     #[command(subcommand)]
     Chain(Chain),
+    /// Runs an OP Stack rollup on the cluster. `chain down` removes it.
+    #[command(subcommand)]
+    Rollup(Rollup),
+    /// Damages real programs, and records what they do in tests/faults/recorded. Needs no cluster.
+    RecordFaults {
+        /// All when none is given.
+        programs: Vec<String>,
+    },
     /// Prints the process id of a pod's container, or of a component such as kubelet-2.
     Pid {
         /// Namespace of the pod.
@@ -125,6 +135,8 @@ enum Image {
     },
     /// The image of wasmd with a handler for the upgrade `v2`.
     NextWasmd,
+    /// The image with op-geth and op-node.
+    Rollup,
     /// A dynamically linked program with its libraries.
     Program {
         /// The program.
@@ -150,6 +162,21 @@ enum Chain {
     Status(InNamespace),
     /// Stops the chain and removes its data.
     Down(InNamespace),
+}
+
+#[derive(Debug, Subcommand)]
+enum Rollup {
+    /// Starts an L1, a sequencer and a replica in a namespace, and waits for their first blocks.
+    Up(InNamespace),
+    /// Prints the answer to a JSON-RPC method without parameters.
+    Call {
+        #[command(flatten)]
+        place: InNamespace,
+        /// A workload, such as sequencer-node or replica-geth.
+        workload: String,
+        /// The method.
+        method: String,
+    },
 }
 
 #[derive(Args, Debug)]
@@ -183,7 +210,10 @@ fn execute(cli: Cli) -> Result<ExitCode> {
         (Command::Up { nodes, control_plane_only }, _) => {
             lifecycle::up(&folder, Wanted { nodes, control_plane_only })?;
         }
-        (Command::LoadImage { .. } | Command::Chain(Chain::Up(_)), Some(kubeconfig)) => {
+        (
+            Command::LoadImage { .. } | Command::Chain(Chain::Up(_)) | Command::Rollup(Rollup::Up(_)),
+            Some(kubeconfig),
+        ) => {
             return Err(client::refuse_images(&kubeconfig));
         }
         (Command::LoadImage { tar }, None) => client::load(&folder, &folder.required()?, &tar)?,
@@ -205,6 +235,14 @@ fn execute(cli: Cli) -> Result<ExitCode> {
                 Chain::Down(chain) => chain::down(&folder, &state, &chain.namespace)?,
             }
         }
+        (Command::Rollup(Rollup::Up(place)), None) => {
+            rollup::Rollup { state: &folder.required()?, namespace: &place.namespace }.up(&folder)?;
+        }
+        (Command::Rollup(Rollup::Call { place, workload, method }), _) => {
+            let rollup = rollup::Rollup { state: &folder.required()?, namespace: &place.namespace };
+            say!("{}", rollup.call(&workload, &method)?);
+        }
+        (Command::RecordFaults { programs }, _) => faults::record(&programs)?,
         (Command::Pid { namespace, container, component, pod }, _) => {
             let state = folder.required()?;
             let pid = if let Some(component) = component {
@@ -245,6 +283,7 @@ fn image(wanted: &Image) -> Result<()> {
         Image::Chain { kind, beside: None } => say!("{}", image::chain(*kind)?.display()),
         Image::Chain { kind, beside: Some(other) } => say!("{}", image::chain_beside(*kind, other)?.display()),
         Image::NextWasmd => say!("{}", image::next_wasmd()?.display()),
+        Image::Rollup => say!("{}", image::rollup()?.display()),
         Image::Program { bin, with, name, out } => {
             make_dir(out.parent().unwrap_or(out))?;
             image::program(bin, with, name, out)?;

@@ -78,6 +78,14 @@ pub const WASMD: GoModule = GoModule {
 /// The same chain with a handler for the upgrade `v2`.
 pub const NEXT_WASMD: GoModule =
     GoModule { package: "./next", extends: Some("github.com/CosmWasm/wasmd/cmd/wasmd"), ..WASMD };
+/// op-geth and op-node, which share most of their packages.
+pub const OPTIMISM: GoModule = GoModule {
+    name: "optimism",
+    module: Some("github.com/ethereum-optimism/optimism"),
+    package: "tool",
+    extends: None,
+    cold: "4 minutes",
+};
 /// Programs for tests and other kinds of chains, built at their first use.
 pub const OTHERS: [GoModule; 3] = [PROMPARSE, GETH, WASMD];
 
@@ -87,6 +95,12 @@ pub fn path(program: &str) -> Result<PathBuf> {
         Some(module) => Ok(module.ensure()?.join(program)),
         None => prebuilt(program),
     }
+}
+
+/// The usual names and the paths of op-geth and op-node, which Go names after their folders.
+pub fn rollup_programs() -> Result<[(&'static str, PathBuf); 2]> {
+    let folder = OPTIMISM.ensure()?;
+    Ok([("op-geth", folder.join("geth")), ("op-node", folder.join("cmd"))])
 }
 
 /// The path of a program that `scripts/with` installs from conda-forge.
@@ -132,14 +146,21 @@ impl GoModule {
             .ok_or_else(|| format!("{}: no version of {module}", path.display()).into())
     }
 
+    /// The version of the first module that replaces another in `go.mod`.
+    pub fn replacement_version(self) -> Result<String> {
+        let text = fs::read_to_string(self.sources().join("go.mod")).context("reading go.mod")?;
+        let found = text.lines().find_map(|line| line.split_once("=>")?.1.rsplit_once(" v"));
+        Ok(found.ok_or("go.mod replaces no module")?.1.to_owned())
+    }
+
     fn ldflags(self) -> &'static str {
         // A linked program loads the copy of its library beside it, because the module's folder may be removed.
         if self.is_linked() { "-s -w -extldflags -Wl,-rpath,$ORIGIN" } else { "-s -w" }
     }
 
-    /// The compiler's flags for all but the standard library. containerd mostly waits, so it is not worth optimising.
+    /// The compiler's flags for all but the standard library. Programs that mostly wait are not worth optimising.
     fn optimisation(self) -> &'static str {
-        if self.name == CONTAINERD.name { "-N -l" } else { "" }
+        if [CONTAINERD.name, OPTIMISM.name].contains(&self.name) { "-N -l" } else { "" }
     }
 
     /// Where its programs are, or will be once built.
