@@ -49,6 +49,8 @@ pub(super) struct Vote {
     pub elsewhere: bool,
     /// Whether its latest block is old, while another voter has a recent one on the same chain.
     pub outranked: bool,
+    /// The head that has outranked it by several blocks. It stays known when its voter falls silent.
+    pub outranked_by: Option<u64>,
 }
 
 impl Vote {
@@ -70,6 +72,7 @@ impl Vote {
             counted: None,
             elsewhere: false,
             outranked: false,
+            outranked_by: None,
         }
     }
 

@@ -28,6 +28,8 @@ pub(super) struct PolicyAnswers {
     pub last: Option<Mono>,
     /// Whether this or an earlier process got one.
     pub ever: bool,
+    /// When a target that had dropped all connections last took one again, as at the end of a partition.
+    pub reconnected_at: Option<Mono>,
 }
 
 impl PolicyAnswers {
@@ -43,6 +45,8 @@ enum Silence {
     Accepted,
     /// Accepted, and then dropped: the kernel does that once the listen queue of a hung process is full.
     NoLongerAccepted,
+    /// For the first time after dropped ones. At the end of a partition, a connection may come too late for its answer.
+    AcceptedAgain,
     Refused,
     /// Neither, since the last answer.
     Dropped,
@@ -75,21 +79,29 @@ impl Answers {
     ) -> Option<Fault> {
         let reachable = poll.value(Signal::Reachable)?;
         let (before, hung_since) = (self.silence.take(), self.hung_since.take());
+        if before == Some(Silence::Dropped) && poll.timeout != Some(Timeout::Connection) {
+            of_policy.reconnected_at = Some(poll.observed_at);
+        }
         match reachable {
             Ok(value) if value.whole() == Some(1) => {
                 self.last = Some(poll.observed_at);
                 self.first = self.first.or(self.last);
-                *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true };
+                *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true, ..*of_policy };
                 None
             }
             Ok(_) => {
                 let silence = self.silence.insert(match (poll.timeout, before) {
+                    (Some(Timeout::Answer), Some(Silence::NoLongerAccepted | Silence::Dropped)) => {
+                        Silence::AcceptedAgain
+                    }
                     (Some(Timeout::Answer), _) => Silence::Accepted,
-                    (Some(Timeout::Connection), Some(Silence::Accepted)) => Silence::NoLongerAccepted,
+                    (Some(Timeout::Connection), Some(Silence::Accepted | Silence::AcceptedAgain)) => {
+                        Silence::NoLongerAccepted
+                    }
                     (Some(Timeout::Connection), _) => before.unwrap_or(Silence::Dropped),
                     (None, _) => Silence::Refused,
                 });
-                let has_accepted = matches!(silence, Silence::Accepted | Silence::NoLongerAccepted);
+                let has_accepted = !matches!(silence, Silence::Refused | Silence::Dropped);
                 self.timed_out_at = has_accepted.then_some(poll.observed_at).or(self.timed_out_at);
                 self.hung_since = has_accepted.then(|| hung_since.unwrap_or(poll.asked_at));
                 (has_accepted && of_policy.ever).then_some(Fault::Hung)
@@ -107,12 +119,13 @@ impl Answers {
     pub fn may_be_cut_off(&self, pod: &PodView, sibling_may_be: bool) -> bool {
         pod.ready
             && (self.silence == Some(Silence::Dropped)
-                || (sibling_may_be && self.silence == Some(Silence::NoLongerAccepted)))
+                || (sibling_may_be
+                    && matches!(self.silence, Some(Silence::NoLongerAccepted | Silence::AcceptedAgain))))
     }
 
     /// Whether the last poll got a connection and no answer.
     pub fn accepts_connections(&self) -> bool {
-        self.silence == Some(Silence::Accepted)
+        matches!(self.silence, Some(Silence::Accepted | Silence::AcceptedAgain))
     }
 
     /// Whether not even its machine answers.

@@ -72,7 +72,9 @@ impl Fleet {
         // Sorted first, because snapshots are too large to move around.
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);
-        let any_cut_off = sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
+        // After a partition, the last poll of some pods is still one from within it.
+        let any_cut_off = entry.answers.reconnected_at.is_some_and(|at| now.since(at) < crate::work::PAUSE)
+            || sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let partners = self.partners(entry, journal, at);
         let rises = partners.list_rises_without_failing_upstream(&self.networks);
         let targets = sorted

@@ -21,6 +21,10 @@ pub struct LostWork {
     pub role: RoleWork,
     /// Whether its process has not answered yet.
     pub is_starting: bool,
+    /// Since when the time of its newest block has not been recent.
+    late_since: Option<Mono>,
+    /// When it last did not say that it syncs.
+    synced_at: Mono,
     serves_clients: bool,
     written: Written,
 }
@@ -36,13 +40,30 @@ impl LostWork {
         rules: &[RuleState],
         values: &LatestValues,
         otherwise: Option<Loss>,
-        block_time: u64,
+        view: &crate::chain::NetworkView,
         now: Mono,
     ) {
         let silent = self.find_rule(rules, Loss::Answers);
         let failed_poll = silent.and_then(|rule| find_failed_poll(rule, now));
         let judges_head = !self.written.head_rules && !is_syncing(values);
-        let downtime = self.role.find_downtime(&Observed { values, failed_poll, judges_head, block_time, now });
+        let (block_time, block_age) = (view.block_time, values.last_known(Signal::BlockTimeSkew).next());
+        let is_late =
+            block_age.is_some_and(|age| age.micros / 1000 > crate::signal::slow_block(block_time).into());
+        self.late_since = is_late.then(|| self.late_since.unwrap_or(now));
+        self.synced_at = if is_syncing(values) { self.synced_at } else { now };
+        // Agave says that it syncs once it has stood for long enough.
+        let was_synced = values.last_known(Signal::Head).next().is_some_and(|head| head.since <= self.synced_at);
+        let unconfirmed_since =
+            (view.reference.is_none() && was_synced && !self.written.head_rules && !view.has_fresh_head)
+                .then(|| self.late_since.unwrap_or(now));
+        let downtime = self.role.find_downtime(&Observed {
+            values,
+            failed_poll,
+            judges_head,
+            unconfirmed_since,
+            block_time,
+            now,
+        });
         self.record.note(
             downtime
                 .filter(|_| !self.is_starting || self.record.has_inherited())

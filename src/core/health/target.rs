@@ -109,7 +109,7 @@ impl TargetState {
             self.conclude(at);
         }
         self.evaluated_at = self.evaluated_at.max(now);
-        self.work.note(&self.rules, &self.latest_values, self.find_other_loss(), view.block_time, now);
+        self.work.note(&self.rules, &self.latest_values, self.find_other_loss(), view, now);
         self.conclude(now);
         self.report(now);
         before != self.outline()

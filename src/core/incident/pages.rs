@@ -214,7 +214,7 @@ impl Outages {
             alerted: shares_page || outage.is_paged() || will_share(),
             incident: outage.incident.clone(),
             shares_page,
-            relapses: outage.flaps() || outage.repetition.is_some(),
+            lasts: true,
             ..OutageFacts::default()
         }
     }

@@ -250,9 +250,9 @@ pub struct OutageFacts {
     /// Whether a page about more than this replica, or of another policy, covers it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shares_page: bool,
-    /// Whether it has failed again and again, so that some health ends nothing.
+    /// Whether its outage goes on. A moment of health does not end it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub relapses: bool,
+    pub lasts: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
 }

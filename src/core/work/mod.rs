@@ -92,7 +92,10 @@ impl RoleWork {
     /// What the pod loses now.
     pub fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
         match self {
-            Self::Node => observed.failed_poll.or_else(|| observed.find_old_head()),
+            Self::Node => observed
+                .failed_poll
+                .or_else(|| observed.find_old_head())
+                .or_else(|| observed.find_unconfirmed_stall()),
             Self::Signer => signer::find_downtime(observed),
             Self::Sequencer => validator::find_missing_blocks(observed),
             Self::Validator(validator) => validator.find_downtime(observed),

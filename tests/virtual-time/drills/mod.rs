@@ -48,7 +48,12 @@ fn run(fields: &str) -> drill::Report {
 fn run_all(title: &str, drills: &[drill::Drill]) -> Vec<drill::Report> {
     let mut reports = BTreeMap::new();
     let note = |index, report: Result<_, DemoError>| {
-        reports.insert(index, report?);
+        let report = report?;
+        let breaches = known_failures::list_breaches(&report);
+        if !breaches.is_empty() && std::env::var_os("RUNS").is_some() {
+            writeln!(io::stderr(), "{}: {breaches:?}", report.name)?;
+        }
+        reports.insert(index, report);
         if reports.len().is_multiple_of(50) {
             // Unlike `eprintln!`, this is shown while the test runs.
             writeln!(io::stderr(), "{title}: {} of {} drills", reports.len(), drills.len())?;

@@ -210,17 +210,18 @@ pub fn random_drill(seed: u64) -> String {
     let block_time = pick(random, block_times);
     let repair_goals = if expect == "repair" { time_goals(&events, &fleet, block_time) } else { json!({}) };
     let within = page_goal(&events, &fleet).unwrap_or(repair_goals);
-    let drill = json!({
+    let mut drill = json!({
         "name": format!("random-{seed}"),
         "about": "A random fleet with a random fault.",
         "network": {"family": family, "blockTime": block_time, "references": fleet.references},
         "workloads": [{"name": "nodes", "role": role, "pods": pods, "owner": owner, "new": is_new}],
         "events": events,
         "expect": expect,
-        "causes": [if events[0].to_string().contains("no space left") { "DiskFull" } else { "Unknown" }],
+
         "within": within,
         // Long enough for a second restart, and for a repair after the presets' longest wait.
         "for": if expect == "repair" { "70m" } else { "30m" },
     });
+    drill["causes"] = json!(super::random_messy::list_causes(&drill, &events));
     drill.to_string()
 }

@@ -30,10 +30,19 @@ fn promises_hold_on_random_messy_fleets() {
     check_promises(super::random_messy::random_messy, number("RUNS", 300) / 2);
 }
 
+/// The end of a partition, a stall of most nodes beside a hang, lone nodes without references, and validators that flap.
+#[test]
+fn promises_hold_on_messy_fleets_with_rare_coincidences() {
+    check_drills([405, 256, 360, 437, 477, 177, 403].map(super::random_messy::random_messy).into());
+}
+
 /// The outcome is not judged: the generators do not know which symptom a page should name.
 fn check_promises(random_drill: fn(u64) -> String, runs: u64) {
     let first = number("FIRST_SEED", 0);
-    let texts: Vec<_> = (first..first + runs).map(random_drill).collect();
+    check_drills((first..first + runs).map(random_drill).collect());
+}
+
+fn check_drills(texts: Vec<String>) {
     let drills: Vec<_> = texts.iter().flat_map(|text| drill::parse("random", text).unwrap()).collect();
     let reports = run_all("random fleets", &drills);
     let changes = find_changes("presets", &reports, list_breaches);

@@ -48,6 +48,10 @@ pub fn random_messy(seed: u64) -> String {
             || json!({"fault": fault, "targets": [format!("reference-{index}")], "requests": random.u8(10..35)}),
         ));
     }
+    // A workload that has never had a pod loses no work.
+    if events[0]["fault"] == "scaledToZero" {
+        drill["workloads"][0]["new"] = json!(false);
+    }
     drill["causes"] = json!(list_causes(&drill, &events));
     drill["expect"] = json!(if is_plain && variant == 4 { "repair" } else { "alert" });
     (drill["name"], drill["events"]) = (json!(format!("messy-{seed}")), json!(events));
@@ -61,7 +65,7 @@ fn seconds(count: u32) -> Value {
 }
 
 /// Those that the referee does not derive from a fault.
-fn list_causes(drill: &Value, events: &[Value]) -> Vec<&'static str> {
+pub fn list_causes(drill: &Value, events: &[Value]) -> Vec<&'static str> {
     let first = &events[0];
     let mut causes = vec!["Unknown"];
     causes.extend(first.to_string().contains("no space left").then_some("DiskFull"));
@@ -72,7 +76,7 @@ fn list_causes(drill: &Value, events: &[Value]) -> Vec<&'static str> {
     let hits_all = drill["workloads"][0]["pods"]
         == first["targets"].as_array().map_or(1, Vec::len) + second_faults
         || first["targets"][0] == "nodes";
-    causes.extend((hits_all && first["fault"] == "starting").then_some("Configuration"));
+
     causes.extend(
         (hits_all && drill["network"]["references"] == 0 && first["fault"].to_string().contains("stalled"))
             .then_some("ChainHalted"),

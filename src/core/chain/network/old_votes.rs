@@ -32,11 +32,12 @@ impl Chain {
                 }
             }
         }
-        let references = self.references.values_mut().map(|(_, vote)| vote);
-        for vote in references.chain(self.own.values_mut().map(|own| &mut own.vote)) {
+        let references = self.references.values_mut().map(|(_, vote)| (vote, false));
+        for (vote, is_own) in references.chain(self.own.values_mut().map(|own| (&mut own.vote, true))) {
             // The comparison is forgotten when the chain has moved on.
-            let ahead = if vote.outranked { verified.max(unverified) } else { verified };
+            let ahead = if vote.outranked { verified.max(unverified).max(vote.outranked_by) } else { verified };
             vote.outranked = old.is_outranked(vote, ahead, now);
+            vote.outranked_by = ahead.filter(|ahead| is_own && vote.fresh(now) <= ahead.checked_sub(old.lead));
         }
         self.outrank_overtaken_references(now);
         let counted = self.references.values().filter(|(_, vote)| vote.counted.is_some());

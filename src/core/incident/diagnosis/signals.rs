@@ -153,7 +153,9 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
     let age = symptoms.pod.started.map_or(0, |started| case.now.server.since(started));
     let warm_up = case.policy.limits.warm_up;
     Some(if !case.any_answered && age > warm_up {
-        let diagnosis = Diagnosis::new(Cause::Configuration, "no pod of the policy has answered on this port yet");
+        // The kubelet's probe shows whether the start is over.
+        let cause = if symptoms.pod.ready { Cause::Configuration } else { Cause::Starting };
+        let diagnosis = Diagnosis::new(cause, "no pod of the policy has answered on this port yet");
         let advice = "check the port in the policy, that the node listens on the pod's address, and that \
                       NetworkPolicies admit Mainstay; otherwise read the pod's log";
         // A first start may take hours.

@@ -75,6 +75,8 @@ pub(super) struct Referee<'a> {
     histories: Vec<History>,
     shortages: Vec<Shortage>,
     halted_since: Option<u64>,
+    /// The last time at which a page about a halt was firing.
+    halt_paged_at: Option<u64>,
     /// The last time at which the control plane had a fault.
     last_obstructed: u64,
     /// The last time at which a pod did not work, or the chain stood.
@@ -124,6 +126,7 @@ impl<'a> Referee<'a> {
             histories: vec![History::default(); nodes],
             shortages: vec![Shortage::default(); drill.workloads.len()],
             halted_since: None,
+            halt_paged_at: None,
             last_obstructed: 0,
             last_outage: None,
             restarted: BTreeMap::new(),
@@ -206,6 +209,7 @@ impl<'a> Referee<'a> {
         }
         self.watch_incidents(fleet, now);
         if let Some(since) = self.halted_since {
+            self.halt_paged_at = self.pages.is_firing_for(Subject::Chain).then_some(now);
             self.last_outage = Some(now);
             if now - since.max(self.last_obstructed) > SILENT_FOR && !self.pages.is_firing_for(Subject::Chain) {
                 self.break_promise(Promise::NeverSilent, now, "the chain stands, and no page is firing".into());
@@ -245,8 +249,11 @@ impl<'a> Referee<'a> {
         let is_paged = |node: usize| {
             fleet.list_needed_by(node).chain([node]).any(|paged| self.pages.is_firing_for(Subject::Replica(paged)))
         };
+        // The first block ends the page about a halt, and a restart waits for the second.
+        let has_just_resumed = self.halt_paged_at.is_some_and(|at| at < now && now - at <= SLACK);
         let is_overdue = |node: usize| {
             workload.is_watched()
+                && !has_just_resumed
                 && self.down_for(node, now) > limit
                 && !(self.needs_no_help(fleet, index, node) || is_being_repaired(node) || is_paged(node))
         };

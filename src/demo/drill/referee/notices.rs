@@ -35,13 +35,15 @@ impl Referee<'_> {
                 self.pages.end_incident(Subject::Replica(index));
             }
         }
-        let has_faulty_reference =
-            fleet.nodes.iter().any(|node| node.workload.is_none() && !node.faults.is_empty());
+        let of_references =
+            || fleet.nodes.iter().filter(|node| node.workload.is_none()).flat_map(|node| &node.faults);
+        let has_faulty_reference = of_references().next().is_some();
         let is_cut_off = fleet.has_shared_fault(&Fault::OperatorCutOff {});
         let has_upgrade = fleet.upgrade.is_some() || !self.drill.network.upgrades.is_empty();
         if self.halted_since.is_some() || has_upgrade || has_faulty_reference || is_cut_off {
             self.last_shared_fault = now;
-            let causes = fleet.shared_faults.iter().filter_map(|active| active.event.fault.cause());
+            let causes =
+                fleet.shared_faults.iter().chain(of_references()).filter_map(|active| active.event.fault.cause());
             let halt =
                 fleet.upgrade.as_ref().filter(|upgrade| upgrade.halts_the_chain()).map(|_| Cause::ChainHalted);
             self.pages.note_incident(Subject::Chain, causes.chain(halt));

@@ -143,7 +143,7 @@ impl Health {
             Self::Unhealthy
         } else if targets
             .iter()
-            .all(|target| target.facts.health.kind == HealthState::Healthy && !target.facts.outage.relapses)
+            .all(|target| target.facts.health.kind == HealthState::Healthy && !target.facts.outage.lasts)
         {
             let policy = &snapshot.policy;
             Self::Healthy {
