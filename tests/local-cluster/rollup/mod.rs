@@ -4,8 +4,8 @@ pub mod genesis;
 mod manifest;
 
 use crate::chain::{apply, create_namespace, request};
-use crate::client::{get, provide_image};
-use crate::run::{Context, Failure, Result, command, feed, make_dir, wait_for};
+use crate::client::{get, kubectl, provide_image};
+use crate::run::{Context, Failure, Result, command, feed, make_dir, output, wait_for};
 use crate::state_dir::{State, StateDir};
 use crate::{image, tools};
 use commands::{OP_GETH, OP_NODE, PEERING, SEQUENCING};
@@ -52,11 +52,17 @@ impl Rollup<'_> {
             let rpc = self.find_rpc(workload)?;
             wait_for(workload.name, || post(rpc, "rpc_modules"))?;
         }
-        let replica = self.find_rpc(REPLICA_GETH)?;
-        wait_for("a block at the replica", || match post(replica, "eth_blockNumber")?["result"].as_str() {
-            None | Some("0x0") => Err("it has none".into()),
-            Some(_) => Ok(()),
-        })?;
+        self.wait_for_replica()?;
+        // A clean stop writes its state. Without any, a kill would leave it at block 0, where it waits for a snap sync for ever.
+        output(kubectl(self.state)?.args([
+            "delete",
+            "pod",
+            &REPLICA_GETH.pod(),
+            "-n",
+            self.namespace,
+            "--request-timeout=90s",
+        ]))?;
+        self.wait_for_replica()?;
         say!("the rollup in {} makes blocks", self.namespace);
         Ok(())
     }
@@ -65,6 +71,18 @@ impl Rollup<'_> {
     pub fn call(&self, name: &str, method: &str) -> Result<Value> {
         let unknown = || Failure::refused(format!("no {name}: there are {}", ALL.map(|of| of.name).join(", ")));
         post(self.find_rpc(ALL.into_iter().find(|of| of.name == name).ok_or_else(unknown)?)?, method)
+    }
+
+    fn wait_for_replica(&self) -> Result<()> {
+        let (replica, mut first) = (self.find_rpc(REPLICA_GETH)?, None);
+        wait_for("a new block at the replica", || {
+            let head = post(replica, "eth_blockNumber")?["result"].take();
+            if *first.get_or_insert(head.clone()) == head {
+                Err(format!("it stands at {head}").into())
+            } else {
+                Ok(())
+            }
+        })
     }
 
     fn compose_scripts(&self) -> Result<[(Workload, String); 5]> {

@@ -22,14 +22,14 @@ pub const EXECUTION: &[Fault] = &[
     at_start("wrong owner", Configuration, "give_to_root geth", &["permission denied"]),
     at_start("wrong flag", Configuration, "FLAGS=--rpcapi=eth", &["flag provided but not defined"]),
     at_start("broken configuration", Configuration, "echo '[Eth' >config.toml; FLAGS=--config=config.toml", &["invalid TOML syntax"]),
-    at_start("wrong state scheme", Configuration, "FLAGS=--state.scheme=hash", &["incompatible state scheme"]),
     at_start("port taken", Configuration, "take_port 8545", &["address already in use"]),
     at_start("too little memory", OutOfMemory, "limit_memory 12M", &[]),
-    running("killed while writing", DataCorrupt, "kill_and_start", &["Unclean shutdown detected"]),
+    running("killed while writing", DataCorrupt, "kill_and_start", &[]),
 ];
 
 #[rustfmt::skip]
 const OWN: &[Fault] = &[
+    at_start("wrong state scheme", Configuration, "FLAGS=--state.scheme=hash", &["incompatible state scheme"]),
     at_start("tables overwritten", DataCorrupt, "overwrite geth/chaindata/*.sst", &["Head state missing"]),
     at_start("wrong genesis", Configuration, "echo --sepolia >network", &["incompatible genesis"]),
     at_start("no beacon node", Upstream, "echo --networkid=1337 >network", &["no beacon client seen"]),

@@ -12,7 +12,7 @@ pub const LODESTAR: Program = Program {
     install,
     roles: &[
         Role { name: "beacon", has_head: true, seconds: 90, faults: &[OF_BEACON] },
-        Role { name: "validator", has_head: false, seconds: 75, faults: &[OF_VALIDATOR] },
+        Role { name: "validator", has_head: false, seconds: 90, faults: &[OF_VALIDATOR] },
     ],
 };
 

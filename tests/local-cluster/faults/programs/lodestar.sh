@@ -22,7 +22,7 @@ prepare_validator() {
   configure
   env --chdir /mnt node --input-type module --eval "$(</mnt/keystores.mjs)" /mnt/data 3
 }
-run_validator() { launch "${LODESTAR[@]}" validator --rcConfig config.json --dataDir /mnt/data; }
+run_validator() { launch "${LODESTAR[@]}" validator --network dev --rcConfig config.json --dataDir /mnt/data; }
 progress_of_validator() { grep Published /mnt/log | grep -vc count=0; }
 
 prepare_beacon() { configure; }

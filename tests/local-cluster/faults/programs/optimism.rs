@@ -23,6 +23,8 @@ pub const OP_NODE: Program = Program {
 
 #[rustfmt::skip]
 const OF_OP_GETH: &[Fault] = &[
+    // On a chain this young it accepts the flag, and then finds no state.
+    at_start("wrong state scheme", Configuration, "FLAGS=--state.scheme=hash", &["missing trie node"]),
     at_start("engine secret truncated", Configuration, "halve jwt", &["invalid JWT secret"]),
 ];
 
@@ -34,14 +36,14 @@ const OF_OP_NODE: &[Fault] = &[
     at_start("wrong owner", Configuration, "give_to_root .", &["permission denied"]),
     at_start("wrong flag", Configuration, "FLAGS=--l2.engine=geth", &["flag provided but not defined"]),
     at_start("broken configuration", Configuration, "halve rollup.json", &["failed to decode rollup config"]),
-    at_start("wrong genesis", Configuration, "edit_json rollup.json '.genesis.l2.hash = .genesis.l1.hash'", &["incorrect L2 genesis block hash"]),
+    at_start("wrong genesis", Configuration, "edit_json rollup.json '.genesis.l2.hash = .genesis.system_config.scalar'", &["incorrect L2 genesis block hash"]),
     at_start("L1 of another chain", Configuration, "FLAGS=--l1=http://127.0.0.1:8545", &["incorrect L1 RPC chain id"]),
     at_start("wrong engine secret", Configuration, "printf %064d 7 >jwt", &["signature is invalid"]),
     at_start("port taken", Configuration, "take_port 9545", &["address already in use"]),
     at_start("key truncated", Key, "FLAGS=--p2p.sequencer.key=0000", &["invalid length"]),
     at_start("too little memory", OutOfMemory, "limit_memory 8M", &[]),
     at_start("L1 absent at start", Upstream, "refuse 7545", &["failed to dial L1"]),
-    at_start("execution client absent at start", Partner, "refuse 8551", &["8551"]),
+    at_start("execution client absent at start", Partner, "refuse 8551", &["address unavailable", "failed to dial address"]),
     running("execution client lost", Partner, "refuse 8551", &["connection refused"]),
     running("L1 lost", Upstream, "refuse 7545", &["connection refused"]),
 ];

@@ -31,6 +31,6 @@ prepare_sequencer() {
   env --chdir /mnt/partners $OP_GETH --datadir l2 &>/mnt/partners/l2.log &
   retry call 8545 eth_blockNumber
 }
-run_sequencer() { launch $SEQUENCER --safedb.path /mnt/data/safedb --rpc.admin-state /mnt/data/admin.json; }
+run_sequencer() { launch $SEQUENCER --safedb.path /mnt/data/safedb; }
 # It answers 0 until it has asked its execution client.
 progress_of_sequencer() { call 9545 optimism_syncStatus | jq '.result.unsafe_l2.number | select(. > 0)'; }
