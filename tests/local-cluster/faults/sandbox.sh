@@ -69,6 +69,9 @@ print_exit_code() {
   [[ -d /proc/$PID ]] || { wait "$PID" 2>/dev/null && echo 0; } || echo $?
 }
 
+# A panic of Rust names the folder in which this machine has the sources.
+print_log() { tail -n "$1" /mnt/log | sed -E 's|/[[:alnum:]/._-]*/registry/src/[^/]*/|/src/|g'; }
+
 count_oom_kills() { grep -hs '^oom_kill ' "$CGROUP"/memory.{events,oom_control} | cut -d ' ' -f 2; }
 
 retry() {

@@ -137,6 +137,6 @@ impl Bench {
 
     /// With the paths that a container would have.
     fn read_log(&mut self, lines: usize) -> Result<Vec<String>> {
-        Ok(self.0.run(&format!("tail -n {lines} /mnt/log"))?.lines().map(|line| line.replace(ROOT, "/")).collect())
+        Ok(self.0.run(&format!("print_log {lines}"))?.lines().map(|line| line.replace(ROOT, "/")).collect())
     }
 }

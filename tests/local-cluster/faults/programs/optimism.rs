@@ -36,7 +36,7 @@ const OF_OP_NODE: &[Fault] = &[
     at_start("wrong owner", Configuration, "give_to_root .", &["permission denied"]),
     at_start("wrong flag", Configuration, "FLAGS=--l2.engine=geth", &["flag provided but not defined"]),
     at_start("broken configuration", Configuration, "halve rollup.json", &["failed to decode rollup config"]),
-    at_start("wrong genesis", Configuration, "edit_json rollup.json '.genesis.l2.hash = .genesis.system_config.scalar'", &["incorrect L2 genesis block hash"]),
+    at_start("wrong genesis", Configuration, "edit_json rollup.json '.genesis.l2.hash = .genesis.system_config.scalar'", &["expected L2 genesis hash to match"]),
     at_start("L1 of another chain", Configuration, "FLAGS=--l1=http://127.0.0.1:8545", &["incorrect L1 RPC chain id"]),
     at_start("wrong engine secret", Configuration, "printf %064d 7 >jwt", &["signature is invalid"]),
     at_start("port taken", Configuration, "take_port 9545", &["address already in use"]),
