@@ -127,7 +127,7 @@ containerRestart:
 # Mainstay within their bounds.
 logs:
   # Whether Mainstay reads the last lines of unhealthy pods, to find the cause. Grants it the permission to read all logs in
-  # its namespaces.
+  # its namespaces. Only a sink with `logs: true` gets any of them.
   enabled: false
 
 grow:

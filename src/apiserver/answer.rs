@@ -88,8 +88,7 @@ pub(super) fn answer(
             text(200, &status)
         }
         ("GET", _, "log") => {
-            let uid = cluster.get(&place.at())?["metadata"]["uid"].as_str();
-            let log = uid.filter(|_| !request.is("previous")).and_then(|uid| cluster.logs.get(uid));
+            let log = cluster.get(&place.at())?["metadata"]["uid"].as_str().and_then(|uid| cluster.logs.get(uid));
             Ok(Reply::Text { code: 200, body: log.cloned().unwrap_or_default(), warnings: Vec::new() })
         }
         ("POST", _, "eviction") => {

@@ -11,7 +11,7 @@
 //! - A custom resource is served in its first served version only, without conversion.
 //! - `managedFields` contains only applied fields, and none of other updates.
 //! - It keeps the last 10,000 changes; a watch from an earlier version gets 410.
-//! - JSON over HTTP/1.1 without TLS; no protobuf, no `exec`, logs only of running containers, and port forwards only
+//! - JSON over HTTP/1.1 without TLS; no protobuf, no `exec`, one log for all runs of a pod, and port forwards only
 //!   to pods on loopback, without the protocol of `kubectl port-forward`.
 
 // `clippy.toml` refuses to read the clock; only crates with I/O may.

@@ -30,9 +30,12 @@ pub struct Args {
     /// Of the policies in these files, use those of this Network
     #[arg(long, value_name = "NAME", requires = "policies")]
     network: Option<String>,
-    /// Add the steps grow, memory, move, resync, upgrade and rollout to each policy whose role allows them
+    /// Add the steps grow, memory, move, resync, upgrade, rollout and clearPackets to each policy whose role allows them
     #[arg(long)]
     repairs: bool,
+    /// Give full nodes one more replica and a lone relayer a standby, which no fault hits
+    #[arg(long)]
+    spare: bool,
     /// Give Mainstay only the rights that the chart grants by default: it reads no logs
     #[arg(long, conflicts_with = "repairs")]
     default_rights: bool,
@@ -59,6 +62,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if !args.policies.is_empty() {
         drills = with_own_policies(&drills, &args.policies, args.network.as_deref())?;
     }
+    if args.spare {
+        drills = drills.iter().map(Drill::with_spare).collect();
+    }
     if args.repairs {
         drills = drills.iter().map(Drill::with_repairs).collect();
     }
@@ -76,9 +82,23 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         list(&drills, width, args.output)?;
         return Ok(ExitCode::SUCCESS);
     }
+    let drills: Vec<_> = drills.iter().map(Drill::with_comparison).collect();
     let is_text = args.output == Output::Text;
     if is_text {
-        print(&row(width, ["DRILL", "OUTCOME", "REROUTE", "RESTART", "PAGE", "RECOVERY", "BAD REQUESTS"]))?;
+        print(&row(
+            width,
+            [
+                "DRILL",
+                "OUTCOME",
+                "REROUTE",
+                "RESTART",
+                "PAGE",
+                "RECOVERY",
+                "BAD REQUESTS",
+                "NO SERVICE",
+                "PROBES ALONE",
+            ],
+        ))?;
     }
     let (mut reports, mut early) = (Vec::new(), BTreeMap::new());
     let progress = Progress::show(format!("0 of {} drills", drills.len()));
@@ -172,16 +192,26 @@ fn list(drills: &[Drill], width: usize, output: Output) -> Result<(), CliError> 
     })
 }
 
-fn row(width: usize, [name, outcome, reroute, restart, page, recovery, bad]: [&str; 7]) -> String {
-    format!("{name:width$}  {outcome:25}  {reroute:>7}  {restart:>7}  {page:>7}  {recovery:>8}  {bad:>12}\n")
+fn row(
+    width: usize,
+    [name, outcome, reroute, restart, page, recovery, bad, lost, with_probes]: [&str; 9],
+) -> String {
+    format!(
+        "{name:width$}  {outcome:25}  {reroute:>7}  {restart:>7}  {page:>7}  {recovery:>8}  {bad:>12}  {lost:>10}  {with_probes:>12}\n"
+    )
 }
 
 fn describe(report: &Report, width: usize, with_timeline: bool) -> Page {
     let times = [report.times.reroute, report.times.restart, report.times.page, report.times.recovery];
     let [reroute, restart, page, recovery] = times.map(|time| time.map_or("-".into(), |time| format!("{time}s")));
     let bad = if report.requests == 0 { "-".into() } else { report.bad_requests.to_string() };
-    let mut text =
-        row(width, [&report.name, report.describe_outcome(), &reroute, &restart, &page, &recovery, &bad]);
+    let minutes = |seconds: u64| format!("{}.{} min", seconds / 60, seconds % 60 / 6);
+    let (lost, with_probes) =
+        (minutes(report.service.lost), report.service.lost_with_probes_alone.map_or("-".into(), minutes));
+    let mut text = row(
+        width,
+        [&report.name, report.describe_outcome(), &reroute, &restart, &page, &recovery, &bad, &lost, &with_probes],
+    );
     for goal in &report.missed_goals {
         let _ = writeln!(text, "  missed the goal: {goal}");
     }

@@ -3,6 +3,7 @@
 mod experimental;
 mod files;
 pub mod live;
+mod logs;
 mod pod;
 mod step;
 
@@ -110,12 +111,14 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
     } else {
         let policies = find_objects(client, namespace, name.as_deref()).await?;
         for found in live::gather(client, namespace, policies).await? {
-            explanations.push(Explanation {
+            let mut explanation = Explanation {
                 namespace: found.policy.metadata.namespace.clone().unwrap_or_default(),
                 text: live::explain(&found, target.as_deref(), style)?,
                 data: live::to_data(&found, target.as_deref(), style.now),
                 is_unwatched: false,
-            });
+            };
+            logs::add_quotes(&mut explanation, client, &found.policy, target.as_deref()).await;
+            explanations.push(explanation);
         }
     }
     Ok(explanations)

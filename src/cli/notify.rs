@@ -75,6 +75,8 @@ async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), Strin
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         starts_at: now,
     };
     notify::test(config, sink, notice).await

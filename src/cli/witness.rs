@@ -215,6 +215,8 @@ fn notices(
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         starts_at: now,
     };
     let claim =

@@ -33,6 +33,8 @@ pub(super) struct Symptoms {
     pub is_in_first_sync: bool,
     /// It has every block of its chain.
     pub is_archive: bool,
+    /// It is an op-node that makes blocks.
+    pub is_sequencing: bool,
     /// Its own health check fails.
     pub is_unready: bool,
     /// It is a validator that runs without its key.

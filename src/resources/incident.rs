@@ -42,6 +42,9 @@ pub struct IncidentStatus {
     /// Its cause, such as `Hung`, `DiskFull` or `UpgradeNeeded`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
+    /// Whether the cause is a guess.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guess: bool,
     /// The evidence for the cause, in plain words.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause_message: String,

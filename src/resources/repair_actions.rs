@@ -76,6 +76,8 @@ pub struct ResyncAction {
     pub prepare: Option<String>,
     /// The volume that takes the place of the pod's.
     pub snapshot: Option<VolumeSwap>,
+    /// Whether nothing shows that the data are at fault. The init container then puts the old ones back if the new ones fail.
+    pub trial: Option<bool>,
     /// For how long the old data are kept.
     pub keep_old: Duration,
     /// Time from the first change to a healthy target.

@@ -27,14 +27,17 @@ pub struct ResyncOrder {
     /// Only for the init container of 0.2.0, which deletes the old data after this time even if the resync has failed.
     pub keep_old_seconds: i64,
     pub trusted_block: Option<TrustedBlock>,
-    /// The id of the old data that a user wants back. The method does not count then.
+    /// The id of the old data that are wanted back. The method does not count then.
     pub put_back: Option<String>,
+    /// Whether the old data may be sound, so that `--delete-if-full` does not apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub trial: bool,
 }
 
 impl ResyncOrder {
     pub fn new(id: String, method: String, expires: i64) -> Self {
         const CENTURY: i64 = 100 * 365 * 24 * 3_600;
-        Self { id, method, expires, keep_old_seconds: CENTURY, trusted_block: None, put_back: None }
+        Self { id, method, expires, keep_old_seconds: CENTURY, trusted_block: None, put_back: None, trial: false }
     }
 
     /// No policy can name its method, so the init container of 0.2.0 refuses it.

@@ -140,7 +140,12 @@ impl Node for OpNode {
         }
         report.reported.identity =
             chain.map(|chain| Identity { chain, version: self.support.known_version().to_owned() });
+        report.reported.is_sequencing =
+            ask!(self.support, "admin_sequencerActive", session.call("admin_sequencerActive", json!([]))).ok();
         if report.asks(&PEERS) {
+            report.reported.has_conductor =
+                ask!(self.support, "admin_conductorEnabled", session.call("admin_conductorEnabled", json!([])))
+                    .ok();
             let peers =
                 ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
             report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));

@@ -39,6 +39,8 @@ pub struct Account {
     #[serde(skip)]
     pub has_recovered: bool,
     pub cause: Option<Cause>,
+    #[serde(rename = "guess", skip_serializing_if = "std::ops::Not::not")]
+    pub is_guess: bool,
     pub evidence: String,
     pub observed_at: Option<Timestamp>,
     /// Oldest first.
@@ -62,6 +64,7 @@ impl Account {
             until: None,
             has_recovered: false,
             cause: None,
+            is_guess: false,
             evidence: String::new(),
             observed_at: None,
             done: Vec::new(),
@@ -83,6 +86,7 @@ impl Account {
             since: status.since.as_ref().map(|at| at.0),
             has_recovered: status.recovered,
             cause: Cause::parse(&status.cause),
+            is_guess: status.guess,
             evidence: status.cause_message.clone(),
             observed_at: status.observed_at.as_ref().map(|at| at.0),
             activity: Activity::parse(&status.activity).unwrap_or(Activity::None),
@@ -217,8 +221,12 @@ impl Account {
 
     /// The effect, with the cause in a few words.
     pub fn title(&self) -> String {
-        let cause = self.cause.filter(|cause| *cause != Cause::Unknown);
-        cause.map_or_else(|| self.effect.clone(), |cause| format!("{} ({})", self.effect, label(cause)))
+        self.name_cause().map_or_else(|| self.effect.clone(), |cause| format!("{} ({cause})", self.effect))
+    }
+
+    fn name_cause(&self) -> Option<String> {
+        let cause = self.cause.filter(|cause| *cause != Cause::Unknown)?;
+        Some(format!("{}{}", if self.is_guess { "probably " } else { "" }, label(cause)))
     }
 
     /// Its parts with their headings, in the order in which they are read.
@@ -254,9 +262,9 @@ impl Account {
     }
 
     pub fn describe_cause(&self) -> String {
-        match (self.cause.filter(|cause| *cause != Cause::Unknown), self.evidence.as_str()) {
-            (Some(cause), "") => label(cause).to_owned(),
-            (Some(cause), evidence) => format!("{}: {evidence}", label(cause)),
+        match (self.name_cause(), self.evidence.as_str()) {
+            (Some(cause), "") => cause,
+            (Some(cause), evidence) => format!("{cause}: {evidence}"),
             (None, evidence) => evidence.to_owned(),
         }
     }

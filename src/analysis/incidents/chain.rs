@@ -103,9 +103,14 @@ pub fn describe_chain(
 }
 
 fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bool) -> Words {
-    if let Some(OwnHalt { pods, is_sequencer }) = &network.own_halt {
+    if let Some(OwnHalt { pods, is_sequencer, is_stopped }) = &network.own_halt {
         let pods = pods.join(", ");
-        let (evidence, advice) = if *is_sequencer {
+        let (evidence, advice) = if *is_stopped {
+            (
+                format!("its sequencer is stopped: {pods} says that it is not active"),
+                "unless that is intended, and if no other sequencer is active, call admin_startSequencer",
+            )
+        } else if *is_sequencer {
             (
                 format!("its sequencer {pods} makes no blocks"),
                 "read the log of the sequencer, and check whether it was stopped: admin_sequencerActive",
@@ -118,7 +123,11 @@ fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bo
         };
         return Words {
             evidence,
-            next: "that pod gets one restart if it hangs or stands and its policy allows it; no other node does",
+            next: if *is_stopped {
+                "that pod gets one restart only under op-conductor, or with onlySequencer in its policy"
+            } else {
+                "that pod gets one restart if it hangs or stands and its policy allows it; no other node does"
+            },
             attention: Attention::Now,
             advice,
         };

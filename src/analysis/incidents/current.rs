@@ -165,6 +165,7 @@ impl<'a> PolicyOutages<'a> {
             recovered,
             condition: String::new(),
             cause: diagnosis.cause.name().into(),
+            guess: diagnosis.is_guess,
             cause_message: of_pod(&evidence),
             caused_by: dependency
                 .filter(|of| of.cause == diagnosis.cause)

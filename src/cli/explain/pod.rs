@@ -34,7 +34,11 @@ pub async fn explain(client: &Client, pod: &Pod, style: live::Style) -> Result<E
         "kind": "Pod", "namespace": namespace, "name": name, "notes": notes,
         "policies": policies.iter().map(|found| live::to_data(found, Some(&name), style.now)).collect::<Vec<_>>(),
     });
-    Ok(Explanation { namespace, text, data, is_unwatched: policies.is_empty() })
+    let mut explanation = Explanation { namespace, text, data, is_unwatched: policies.is_empty() };
+    for found in &policies {
+        super::logs::add_quotes(&mut explanation, client, &found.policy, Some(&name)).await;
+    }
+    Ok(explanation)
 }
 
 /// What no status says while the pod is healthy, or not watched at all.

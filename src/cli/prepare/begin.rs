@@ -49,6 +49,11 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     for folder in args.reset.iter().filter(|folder| !home.join(folder).is_dir()) {
         warn(&format!("--reset {}: there is no such folder", folder.display()));
     }
+    if order.trial && assessment.find_lack(stage)?.is_some() {
+        return refuse(
+            "the old data may be sound, and the disk has no room to keep them: grow the volume".to_owned(),
+        );
+    }
     configure_state_sync(args, order)?;
     let saving = match stage {
         _ if assessment.may_delete_first() && assessment.find_lack(stage)?.is_some() => Saving::Nothing,

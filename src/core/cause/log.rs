@@ -1,11 +1,12 @@
-//! Causes that the log of a pod shows. Nothing of it is kept but the text that was looked for, and the name of an upgrade.
+//! Causes that the log of a pod shows. They have nothing of it but the text that was looked for, and the name of an upgrade.
 
 use super::Cause;
 use crate::{
     policy::OwnLine,
     signal::{
         Mono,
-        kubernetes::{KnownExit, find_known_line},
+        kubernetes::{KnownExit, explain_log, is_own_failure},
+        log::Log,
     },
 };
 
@@ -25,6 +26,8 @@ pub enum LogEnd {
 pub struct LoggedCause {
     pub cause: Cause,
     pub evidence: String,
+    /// Those of a known line, in lower case; `None` if the cause is inferred from the innermost error.
+    pub words: Option<String>,
     /// Whether its container has ended after the line.
     pub has_exited: bool,
     /// Whether the node cannot start without data from elsewhere.
@@ -62,16 +65,23 @@ impl NeededUpgrade {
     }
 }
 
+impl LogEnd {
+    pub fn of_exit(code: Option<i32>) -> Self {
+        if code.is_some_and(is_own_failure) { Self::Failed } else { Self::Stopped }
+    }
+}
+
 impl LoggedCause {
-    /// `log`: the last lines of a container. A policy's own lines come first.
-    pub fn find(log: &str, end: LogEnd, own: &[OwnLine], read_at: Mono) -> Option<Self> {
-        let needed_upgrade = NeededUpgrade::find(log);
-        let (log, has_exited) = (log.to_lowercase(), end != LogEnd::Running);
-        if let Some(OwnLine { contains, cause }) = own.iter().find(|line| log.contains(&line.contains)) {
+    /// `text`: the last lines of a container, and `log` their entries. A policy's own lines come first.
+    pub fn find(text: &str, log: &Log, end: LogEnd, own: &[OwnLine], read_at: Mono) -> Option<Self> {
+        let (needed_upgrade, has_exited, lower) =
+            (NeededUpgrade::find(text), end != LogEnd::Running, text.to_lowercase());
+        if let Some(OwnLine { contains, cause }) = own.iter().find(|line| lower.contains(&line.contains)) {
             let evidence = format!("its log has \"{contains}\", a line that the policy names");
             return Some(Self {
                 cause: *cause,
                 evidence,
+                words: Some(contains.clone()),
                 has_exited,
                 lacks_data: false,
                 is_guess: false,
@@ -79,15 +89,22 @@ impl LoggedCause {
                 read_at,
             });
         }
-        let tail = (log.len().saturating_sub(LAST_WORDS)..log.len()).find(|at| log.is_char_boundary(*at));
-        // The stack trace of a panic is longer than that.
-        let start = tail.into_iter().chain(log.rfind("panic: ")).min().filter(|_| end == LogEnd::Failed);
-        let known = find_known_line(&log, start.map_or("", |start| &log[start..]))?;
-        let KnownExit { line, cause, meaning, is_guess, .. } = *known;
-        let evidence = format!("its log has \"{line}\": {meaning}");
+        let tail = (text.len().saturating_sub(LAST_WORDS)..text.len()).find(|at| text.is_char_boundary(*at));
+        // The stack trace of a panic is longer than that. The level of a line is at its start.
+        let start = tail.into_iter().chain(text.rfind("panic: ")).min().filter(|_| end == LogEnd::Failed);
+        let known =
+            explain_log(text, start.map_or("", |start| &text[text[..start].rfind('\n').unwrap_or(0)..]), log)?;
+        let KnownExit { line, cause, meaning, is_guess, is_inferred, .. } = *known;
+        let evidence = if is_inferred {
+            format!("by its log, {meaning}")
+        } else {
+            format!("its log has \"{line}\": {meaning}")
+        };
+        let words = (!is_inferred).then(|| line.to_owned());
         Some(Self {
             cause,
             evidence,
+            words,
             has_exited,
             lacks_data: known.lacks_data(),
             is_guess,
@@ -96,9 +113,13 @@ impl LoggedCause {
         })
     }
 
+    pub const fn is_inferred(&self) -> bool {
+        self.words.is_none()
+    }
+
     /// Whether a restart of the running process is useless or does harm. After any other line, one is worth a try.
     pub const fn forbids_restart(&self) -> bool {
-        matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
+        !self.is_inferred() && matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
     }
 }
 
@@ -108,15 +129,22 @@ mod tests {
 
     fn cause(log: &str, has_exited: bool) -> Option<Cause> {
         let own = [OwnLine { contains: "ledger is beyond repair".into(), cause: Cause::DataCorrupt }];
-        let found =
-            LoggedCause::find(log, if has_exited { LogEnd::Failed } else { LogEnd::Running }, &own, Mono(0));
+        let entries = Log::read(log, has_exited, &crate::signal::log::UsualLines::default());
+        let found = LoggedCause::find(
+            log,
+            &entries,
+            if has_exited { LogEnd::Failed } else { LogEnd::Running },
+            &own,
+            Mono(0),
+        );
         assert!(found.as_ref().is_none_or(|found| !found.evidence.contains("hunter2")));
         found.map(|found| found.cause)
     }
 
     #[test]
     fn words_that_healthy_nodes_print_count_only_at_the_end_of_a_container() {
-        let line = "password hunter2\nINFO Doppelganger detection service started\n";
+        let line = "password hunter2\nCRIT Doppelganger detected\n";
+        assert_eq!(cause("INFO Doppelganger detection service started\nError: oops", true), None);
         assert_eq!((cause(line, false), cause(line, true)), (None, Some(Cause::Key)));
         assert_eq!(cause(&format!("{line}{}", "goroutine ü\n".repeat(300)), true), None);
         let panic = format!("panic: version does not exist\n{}", "goroutine ü\n".repeat(300));

@@ -25,6 +25,8 @@ pub struct Diagnosis {
     pub advice: String,
     /// Whether it cannot go away by itself, nor by a restart.
     pub lasting: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guess: bool,
 }
 
 impl Diagnosis {
@@ -35,7 +37,18 @@ impl Diagnosis {
             evidence: first_bytes(evidence.as_ref(), LONGEST).to_owned(),
             advice: advice(cause).to_owned(),
             lasting: is_lasting(cause),
+            is_guess: false,
         }
+    }
+
+    /// It may choose the wording of a page, and a step that can be undone.
+    pub fn guess(cause: Cause, evidence: impl AsRef<str>) -> Self {
+        Self { lasting: false, is_guess: true, ..Self::new(cause, evidence) }
+    }
+
+    /// Whether it is at most a symptom or a guess.
+    pub const fn is_vague(&self) -> bool {
+        self.depth() < 3
     }
 
     #[must_use]
@@ -43,19 +56,20 @@ impl Diagnosis {
         Self { advice: advice.to_owned(), ..self }
     }
 
-    /// How much it explains: 0 nothing, 1 a symptom, 2 the reason for a symptom.
+    /// How much it explains: 0 nothing, 1 a symptom, 2 a guess at the reason for a symptom, 3 that reason.
     pub const fn depth(&self) -> u8 {
         match self.cause {
             Cause::Unknown | Cause::Starting => 0,
             Cause::Hung | Cause::Stalled | Cause::Behind | Cause::Failing => 1,
-            _ => 2,
+            _ if self.is_guess => 2,
+            _ => 3,
         }
     }
 }
 
 impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.cause.name(), self.evidence)
+        write!(f, "{}: {}{}", self.cause.name(), if self.is_guess { "a guess: " } else { "" }, self.evidence)
     }
 }
 

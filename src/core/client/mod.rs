@@ -5,6 +5,7 @@ mod archive;
 mod catalogue;
 mod config_file;
 mod container;
+mod sequencer;
 mod settings;
 mod signing;
 #[cfg(test)]
@@ -29,6 +30,9 @@ pub struct PodSetup {
     /// From this height on, the Cosmos SDK refuses every block, in any release (0.53.4, `checkHalt`).
     pub halt_height: Option<u64>,
     pub is_under_cosmovisor: bool,
+    /// Whether it holds a share of a key.
+    pub is_cosigner: bool,
+    pub sequencer: sequencer::SequencerSetup,
 }
 
 /// A place with further settings of a container.
@@ -53,6 +57,11 @@ impl PodSetup {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             unread: unread.collect(),
+            sequencer: sequencer::SequencerSetup::read(&containers),
+            is_cosigner: containers
+                .iter()
+                .flat_map(|setup| setup.settings.programs.iter().chain(&setup.image))
+                .any(|name| has_any_word(name, &["horcrux", "charon", "ssv", "ssvnode", "dirk"])),
             ephemeral_volumes: volumes::list_ephemeral(pod_spec, &containers).into(),
             halt_height: halts.filter_map(|halt| halt.value.parse().ok()).find(|height| *height > 0),
             is_under_cosmovisor: list_containers(pod_spec).any(|container| {

@@ -10,7 +10,7 @@ use crate::{
     policy::Key,
     signal::{Mono, Signal, slow_block},
     snapshot::OwnHalt,
-    work::{RECOVERY, RoleWork},
+    work::RECOVERY,
 };
 
 /// By the address of each validator of a `CometBFT` chain.
@@ -63,11 +63,8 @@ impl Fleet {
 
     /// Whether the chain cannot go on while this target is as it is.
     pub(super) fn halts_the_chain(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
-        let is_sequencer = |node: &&TargetEntry| node.state.work.role == RoleWork::Sequencer;
-        if is_sequencer(&target) {
-            // With a second one, a restart could let both make blocks.
-            let mut all = self.nodes_of(&entry.policy.network).filter(is_sequencer);
-            return all.all(|other| other.pod.uid == target.pod.uid);
+        if target.is_sequencer() {
+            return self.leads_the_rollup(entry, target);
         }
         if entry.voting_powers.is_empty() || !is_absent(target, now) {
             return false;
@@ -84,25 +81,32 @@ impl Fleet {
     /// Since when the chain has stood because of own pods, and which these are. That is known sooner than another halt.
     fn find_own_halt(&self, network: &str, now: Mono) -> Option<(Mono, OwnHalt)> {
         let known = self.networks.get(network)?;
-        let since = match known.chain.motion(slow_block(known.plan.block_time), now) {
+        let has_say = |entry: &&PolicyEntry| {
+            entry.policy.network == network
+                && (entry.policy.role == Role::Validator || crate::policy::reads_op_node(&entry.policy.sources))
+        };
+        let entries = self.policies.values().filter(has_say);
+        let sequencers =
+            entries.clone().flat_map(|entry| entry.targets.values()).filter(|target| target.is_sequencer());
+        let pause =
+            sequencers.map(|target| target.state.work.sequencing.longest_pause(known.plan.block_time)).max();
+        let since = match known.chain.motion(pause.unwrap_or(slow_block(known.plan.block_time)), now) {
             Motion::Stands { since } => since,
             Motion::Moves | Motion::Unknown => known.chain.stalled_since(now)?,
         };
-        let entries = self
-            .policies
-            .values()
-            .filter(|entry| entry.policy.network == network && entry.policy.role == Role::Validator);
+
         let targets = entries.flat_map(|entry| {
             entry.targets.values().filter(move |target| self.halts_the_chain(entry, target, now))
         });
         // One that has failed during a halt is not its cause.
         let was_there =
             |target: &TargetEntry| target.first_seen < since && target.healthy_at.since(since) > RECOVERY;
-        let targets: Vec<_> = targets.filter(|target| !was_there(target)).collect();
-        let is_sequencer = targets.first()?.state.work.role == RoleWork::Sequencer;
+        let targets: Vec<_> = targets.filter(|target| target.is_sequencer() || !was_there(target)).collect();
+        let is_sequencer = targets.first()?.is_sequencer();
+        let is_stopped = targets.iter().any(|target| target.state.work.sequencing.is_stopped());
         let pods: BTreeSet<_> =
             targets.iter().map(|target| format!("{}/{}", target.pod.namespace, target.pod.name)).collect();
-        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer }))
+        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer, is_stopped }))
     }
 }
 

@@ -69,6 +69,7 @@ mod replica_records;
 mod replicas;
 mod rollouts;
 mod seen;
+mod sequencers;
 mod signatures;
 mod signers;
 mod sizes;
@@ -292,6 +293,7 @@ impl Fleet {
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         target.state.file(poll, rank, asked.stale_after());
         entry.polled_sources.note(rank, poll);
+        target.state.work.sequencing.note(poll);
         target.run.note(poll, target.state.health().kind);
         let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
         for derived in target.state.work.role.note_poll(poll, &asked.kind, &entry.policy, &networks) {

@@ -21,6 +21,7 @@ use crate::{
 
 #[cfg(test)]
 mod tests;
+mod trials;
 
 /// A shorter breach (milliseconds) of a partner is a pause, and explains nothing.
 const PAUSE: u64 = 15_000;
@@ -29,8 +30,7 @@ const PAUSE: u64 = 15_000;
 const STARTS_WITHIN: u64 = 120_000;
 /// The time (milliseconds) that a target has to recover by itself after its partner.
 const RECOVERS_WITHIN: u64 = 60_000;
-/// For this long (milliseconds) after the restart of a validator has failed, that of its signer is due.
-const SIGNER_IS_NEXT_FOR: u64 = 900_000;
+
 /// Within this time (milliseconds) a poll shows whether the port of a pod that is no longer ready has closed.
 const POLLED_WITHIN: u64 = 10_000;
 /// In an hour. After so many, restarts for a switch count like any other.
@@ -203,6 +203,9 @@ impl Fleet {
 impl<'a> Partners<'a> {
     /// The partner that is at fault if this target fails.
     pub fn find_dependency(&self, target: &'a TargetEntry) -> Option<Dependency> {
+        if self.find_rewound_partner(target).is_some() {
+            return None;
+        }
         let own = Member { entry: self.entry, target };
         // Of the policies that need this one, only that of its consensus clients can be at fault.
         let may_be_at_fault = |link: &&Link<'_>| !link.is_reverse || link.other.policy.drives(&own.entry.policy);
@@ -231,8 +234,10 @@ impl<'a> Partners<'a> {
     pub fn find_restart_reason(&self, target: &'a TargetEntry) -> Option<String> {
         self.links.iter().find_map(|link| match (link.is_reverse, link.matching) {
             (false, Matching::Serving) => self.find_old_connection(target, link),
-            (true, _) if self.entry.policy.role == Role::Signer => self.find_idle_validator(target, link),
-            _ => None,
+            (true, _) => self.find_trial(target, link),
+            (false, _) => self.find_rewound_partner(target).map(|partner| {
+                format!("{} has come back with fewer blocks, and gets none from it", partner.pod.name)
+            }),
         })
     }
 
@@ -365,7 +370,8 @@ impl<'a> Partners<'a> {
                 |until: Server| started.plus(SECOND) <= until && pod.running_since.is_some_and(|at| at < until);
             // A closed port has ended the connections, and the kubelet may notice it before a poll does.
             let is_open = |until: Server| pod.ready || self.now.server.since(until) >= POLLED_WITHIN;
-            let mixes_nodes = self.entry.policy.role == Role::Relayer && !is_back;
+            let is_idle = self.failed_restart_of(Member { entry: self.entry, target }).is_some();
+            let mixes_nodes = (self.entry.policy.role == Role::Relayer || is_idle) && !is_back;
             !pod.is_serving()
                 && !of.target.answers.is_refused()
                 && pod
@@ -386,31 +392,6 @@ impl<'a> Partners<'a> {
         let times =
             switches.filter_map(|entry| Some((Server(entry.status.as_ref()?.acted_at?), &entry.spec.target.uid)));
         times.filter(|(at, _)| *at < time).max().map(|(_, pod)| pod)
-    }
-
-    /// A signer shows no error when its connection to the validator has died.
-    fn find_idle_validator(&self, signer: &TargetEntry, link: &Link<'a>) -> Option<String> {
-        let is_next = |ended: Server| {
-            self.now.server.since(ended) < SIGNER_IS_NEXT_FOR
-                && signer.pod.running_since.is_some_and(|at| at < ended)
-        };
-        let validator = link.partners_of(signer).into_iter().find(|validator| {
-            let health = validator.target.state.health();
-            // Its rule goes on firing for a while after the restart of another signer has helped.
-            let signs_again =
-                validator.target.state.work.record.episode().is_some_and(|episode| episode.paused_at.is_some());
-            !signs_again
-                && health.firing().any(|finding| {
-                    !finding.clearing && matches!(finding.signal, Some(Signal::Head | Signal::LastSignedAge))
-                })
-                && !health.quarantined()
-                && self.failed_restart_of(*validator).is_some_and(is_next)
-        });
-        let validator = validator.filter(|_| link.matching != Matching::SamePod)?;
-        Some(format!(
-            "{}, which needs it, does not sign, and its own restart has not helped",
-            validator.target.pod.name
-        ))
     }
 }
 
@@ -438,7 +419,7 @@ impl PodView {
 }
 
 /// The only pod of a Deployment counts as the first.
-fn ordinal(pod: &PodView) -> &str {
+pub(super) fn ordinal(pod: &PodView) -> &str {
     pod.name.rsplit_once('-').filter(|_| pod.has_ordinal()).map_or("0", |(_, number)| number)
 }
 

@@ -24,10 +24,23 @@ impl Fleet {
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) {
-        if entry.policy.serves_clients() {
-            return;
-        }
         for target in &mut snapshot.targets {
+            // The restart of its partner cannot succeed without its own, and it has no progress to lose.
+            if let Some(partner) = &target.rewound_partner {
+                let is_of_partner = |step: &&Arc<NodeRemediation>| {
+                    step.spec.target.slot == *partner
+                        && step.metadata.namespace.as_ref() == Some(&entry.policy.id.namespace)
+                };
+                let yielding = journal
+                    .iter()
+                    .filter(is_of_partner)
+                    .filter(|step| self.yields_to(step, &entry.policy, target, now));
+                target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
+                target.facts.pace = Some(Pace::InStep);
+            }
+            if entry.policy.serves_clients() {
+                continue;
+            }
             let facts = &target.facts;
             let is_idle = facts.health.kind == HealthState::Unhealthy
                 && facts.pace != Some(Pace::Signs)

@@ -205,3 +205,29 @@ pub(super) fn find_unproven_rollout(
             .is_some_and(|ended| mono_of(ended, now).plus(soak) < entry.since.max(target.healthy_at));
     (!has_soaked && !is_old).then_some(at)
 }
+
+/// For [`crate::snapshot::UpgradeFacts::better_image`]. An image that works in a sibling is not at fault.
+pub(super) fn find_better_image(
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    journal: &[Arc<NodeRemediation>],
+    now: Mono,
+) -> Option<String> {
+    let (policy, pod) = (&entry.policy, &*target.pod);
+    let image = &policy.node_container(pod)?.image;
+    let former = entry.former_releases.find_good_image(pod, image, now).filter(|_| !pod.terminating)?;
+    let is_worse = (pod.waiting_reason == "CrashLoopBackOff" && pod.restarts >= CRASHES)
+        || (target.state.health().kind == HealthState::Unhealthy
+            && super::snapshot::has_last_restart_failed(policy, pod, journal));
+    let mut working = entry.targets.values().filter(|other| other.state.health().kind == HealthState::Healthy);
+    let was_switched = || {
+        find_last_taken(journal, (entry, target), |step| {
+            step.spec.action.image().is_some_and(|action| action.to == *image)
+        })
+        .is_some()
+    };
+    (is_worse
+        && !was_switched()
+        && !working.any(|other| policy.node_container(&other.pod).is_some_and(|node| node.image == *image)))
+    .then(|| former.clone())
+}

@@ -82,7 +82,7 @@ impl Fleet {
             .map(|(_, target)| (target, self.upgrade_facts((entry, target), network, journal, at)))
             .map(|(target, upgrade)| TargetSnapshot {
                 facts: TargetFacts {
-                    bad_release: upgrade.bad_release.clone(),
+                    bad_release: upgrade.bad_release.clone(), restart_obstacle: self.find_sequencer_obstacle(entry, target, &partners, now).map(Into::into),
                     dependency: partners.find_dependency(target),
 // The budget of a network is never a preset's, and a dry run would be due again at once.
 only_reconnects: network.plan.budget.is_empty() && entry.policy.mode.acts() && partners.only_reconnects(target),
@@ -102,7 +102,9 @@ restart_has_failed: target.state.health().kind != HealthState::Healthy && has_la
                 timed_out_at: target.answers.timed_out_at,
 logged: target.logged_cause().cloned(),
                 inspection: target.inspection.clone(),
-                restart_reason: partners.find_restart_reason(target),
+                switch_reason: partners.find_reason_to_switch(target),
+rewound_partner: partners.find_rewound_partner(target).map(|partner| slot_of(&partner.pod).into_owned()),
+restart_reason: partners.find_restart_reason(target),
                 missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
                 is_unreliable: target.state.work.record.is_unreliable(),
 owes_attestation: matches!(target.state.work.role, RoleWork::Validator(work) if work.owes_attestation),
@@ -218,7 +220,7 @@ fn chain_facts(
             && (!policy.votes() || network.chain.had_recent_block(&target.voter)),
         witnessed_halt: None,
         needs_target: network.own_halt.is_some()
-            && policy.role == Role::Validator
+            && (policy.role == Role::Validator || target.is_sequencer())
             && target.state.health().kind != HealthState::Healthy
             && fleet.halts_the_chain(entry, target, now),
     }
@@ -283,7 +285,7 @@ fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now
     }
 }
 
-fn has_last_restart_failed(policy: &Policy, pod: &PodView, journal: &[Arc<NodeRemediation>]) -> bool {
+pub(super) fn has_last_restart_failed(policy: &Policy, pod: &PodView, journal: &[Arc<NodeRemediation>]) -> bool {
     let replica = slot_of(pod);
     let restarts = journal.iter().filter(|step| {
         step.spec.action.restart.is_some() && step.serves(&policy.id) && step.spec.target.slot == replica
@@ -358,6 +360,7 @@ fn target_facts(
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         bad_release: None,
+        restart_obstacle: None,
         restart_has_failed: false,
         only_reconnects: false,
         outranks: Vec::new(),

@@ -63,6 +63,7 @@ impl Fleet {
             lost_machine: None,
             chain_halted: self.networks.get(&policy.network)?.chain.stalled_since(now.mono).is_some(),
             shared_fault: None,
+            difference: None,
             any_answered: self.any_answered(&key),
             before: None,
             now,
@@ -124,6 +125,11 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
         problem: problem(Signal::Reachable).or_else(|| problem(Signal::Head)),
         fault: values.fault,
         logged: target.logged_cause().cloned(),
+        quote: target
+            .inspection
+            .as_ref()
+            .filter(|inspection| inspection.read_at > target.healthy_at)
+            .and_then(|inspection| inspection.quote.clone()),
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),

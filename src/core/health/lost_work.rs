@@ -19,6 +19,7 @@ use crate::{
 pub struct LostWork {
     pub record: WorkRecord,
     pub role: RoleWork,
+    pub sequencing: crate::work::Sequencing,
     /// Whether its process has not answered yet.
     pub is_starting: bool,
     /// Since when the time of its newest block has not been recent.
@@ -61,6 +62,7 @@ impl LostWork {
             failed_poll,
             judges_head,
             unconfirmed_since,
+            sequencing: self.sequencing,
             block_time,
             now,
         });

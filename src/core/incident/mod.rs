@@ -180,6 +180,7 @@ impl Outages {
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
 
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
+        let difference = diagnosis::Difference::find(snapshot);
         let mut chosen = representatives(policy, &snapshot.targets);
         let replaced: BTreeSet<_> = chosen
             .iter()
@@ -212,6 +213,7 @@ impl Outages {
                 lost_machine: seen.lost_machines.get(&target.node).map(String::as_str),
                 chain_halted: seen.chain_alert == Some(Cause::ChainHalted),
                 shared_fault,
+                difference: difference.as_ref(),
                 any_answered: seen.any_answered || self.has_worked,
                 before: before.as_ref(),
                 now,
@@ -244,10 +246,27 @@ impl Outages {
         for target in &mut snapshot.targets {
             target.facts.outage = self.describe_for_steps(policy, &target.facts, now.mono);
         }
+        self.note_useless_restarts(snapshot);
         for (index, diagnosis, effect) in diagnosed_targets {
             let facts = &mut snapshot.targets[index].facts.outage;
             facts.alerted |= self.chain_covers(&diagnosis);
             (facts.diagnosis, facts.effect) = (Some(diagnosis), effect);
+        }
+    }
+
+    /// What did not help one replica is not repeated on another that failed with it, for the same cause.
+    fn note_useless_restarts(&self, snapshot: &mut PolicySnapshot) {
+        let group = |target: &TargetSnapshot| {
+            self.of(&target.facts.slot).filter(|outage| outage.fails()).map(Outage::group)
+        };
+        let tried =
+            snapshot.targets.iter().filter(|target| target.facts.restart_has_failed && target.facts.never_healthy);
+        let tried: BTreeMap<_, _> =
+            tried.filter_map(|target| Some((group(target)?, target.facts.pod.clone()))).collect();
+        for target in
+            snapshot.targets.iter_mut().filter(|target| !tried.is_empty() && !target.facts.restart_has_failed)
+        {
+            target.facts.outage.restarted_in_vain = group(target).and_then(|group| tried.get(&group).cloned());
         }
     }
 

@@ -37,6 +37,8 @@ pub struct Outage {
     pub diagnosis: Diagnosis,
     pub current: Diagnosis,
     pub effect: Effect,
+    /// From the log of its pod, or of the one before.
+    pub quote: Option<crate::signal::log::Quote>,
     /// Whether it is a full node to which Services still send the requests of clients.
     pub gets_requests: bool,
     /// Its own alert.
@@ -99,6 +101,7 @@ impl Outage {
             current: diagnosis.clone(),
             diagnosis,
             effect: Effect::default(),
+            quote: None,
             gets_requests: false,
             urgency: None,
             state: State::Failing,
@@ -190,7 +193,8 @@ impl Outage {
         if self.diagnosis.cause == Cause::Hung && !self.is_paged() && has_not_recovered_from_exit(case) {
             self.diagnosis = diagnosis.clone();
         }
-        self.note_lost_work(case);
+        self.quote = case.symptoms.quote.clone().or(self.quote.take());
+        self.note_lost_work(case, &diagnosis);
         // What a process shows between its crashes, such as a lack of peers, is their consequence.
         let explains_exit = |found: &Diagnosis| {
             found.lasting
@@ -227,14 +231,17 @@ impl Outage {
         }
     }
 
-    fn note_lost_work(&mut self, case: &Case<'_>) {
+    fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
         let (work, policy, facts, now) = (&case.symptoms.work, case.policy, &case.target.facts, case.now.mono);
         self.is_unreliable = work.is_unreliable() || (self.is_unreliable && self.is_paged());
         self.has_lost_enough = case.symptoms.pod.terminating
             || (work.is_losing(now) && work.lost_since(self.since, now) + PAUSE >= patience(Role::Validator));
         // The minute lets the log be read, which may name the cause.
-        if let Some(first) = find_crash_loop(case).filter(|first| now.since(*first) >= MINUTE) {
-            self.crashes_in_vain = facts.dependency.is_none() && !policy.escalation.may_end_crashes();
+        if let Some(first) = find_crash_loop(case)
+            .filter(|first| now.since(*first) >= MINUTE || (diagnosis.lasting && self.quote.is_some()))
+        {
+            self.crashes_in_vain = facts.dependency.is_none()
+                && !policy.escalation.may_end_crashes(Some(diagnosis.cause).filter(|_| diagnosis.lasting));
             if work.lost_since(first, now) + PAUSE < now.since(first) {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }

@@ -40,10 +40,25 @@ pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
     let in_vain = current_record(facts).restarts > 0
         && (facts.target.never_healthy || facts.target.restart_has_failed)
         && !facts.target.by_hand;
-    exhausted(facts, Step::Restart).or_else(|| failover_was_in_vain(facts)).or_else(|| {
-        Blocked::because("the last restart changed nothing, and another would only discard what the node has done")
+    exhausted(facts, Step::Restart)
+        .or_else(|| failover_was_in_vain(facts))
+        .or_else(|| {
+            let sibling = facts
+                .target
+                .outage
+                .restarted_in_vain
+                .as_ref()
+                .filter(|_| only_if_helped && !facts.target.by_hand)?;
+            Blocked::because(format!(
+                "the restart of {sibling}, which has the same fault, changed nothing: check what both share"
+            ))
+        })
+        .or_else(|| {
+            Blocked::because(
+                "the last restart changed nothing, and another would only discard what the node has done",
+            )
             .filter(|_| only_if_helped && in_vain)
-    })
+        })
 }
 
 /// If the standby of a relayer fails like its primary, neither the way back nor another restart helps.

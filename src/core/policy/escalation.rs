@@ -92,6 +92,8 @@ pub struct RestartStep {
     /// Whether a further attempt is made only if the target was healthy after the last.
     #[serde(default)]
     pub only_if_helped: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub trial_if_all_stand: bool,
     /// Pause after the first restart of an incident.
     pub cooldown: u64,
     /// Factor by which each further pause is longer.
@@ -134,12 +136,11 @@ pub struct FailoverStep {
 
 impl Escalation {
     /// The kubelet restarts a container that crashes, so only the further steps can help.
-    pub const fn may_end_crashes(&self) -> bool {
-        self.grow.is_some()
-            || self.memory.is_some()
-            || self.upgrade.is_some()
+    pub fn may_end_crashes(&self, cause: Option<mainstay_resources::reported::Cause>) -> bool {
+        let repairs =
+            self.grow.is_some() || self.memory.is_some() || self.upgrade.is_some() || self.resync.is_some();
+        (repairs && cause != Some(mainstay_resources::reported::Cause::Configuration))
             || self.rollout.is_some()
-            || self.resync.is_some()
             || self.job.is_some()
             || self.failover.is_some()
             || self.standby.is_some()
@@ -230,6 +231,7 @@ fn restart(written: &Restart, base: Option<RestartStep>) -> Result<RestartStep, 
         grace_if_hung: written.grace_if_hung.map(|grace| grace.as_millis().max(1_000)),
         within: written.within.map_or(base.within, Duration::as_millis),
         attempts: count(written.attempts, base.attempts, 1, "spec.remediation.restart.attempts")?,
+        trial_if_all_stand: written.trial_if_all_stand.unwrap_or_default(),
         only_if_helped: written.only_if_helped.unwrap_or(written.attempts.is_none()),
         cooldown: written.cooldown.map_or(base.cooldown, Duration::as_millis),
         backoff_factor,

@@ -77,6 +77,8 @@ pub struct Policy {
     pub disposable_volumes: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_keys: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_sequencer: bool,
     /// They only lead to the cause, which is recorded.
     #[serde(skip)]
     pub log_lines: Vec<OwnLine>,

@@ -83,6 +83,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         rules,
         volume: spec.volume.clone(),
         disposable_volumes: spec.disposable_volumes.clone(),
+        only_sequencer: spec.only_sequencer.unwrap_or_default(),
         without_keys: spec.without_keys.unwrap_or_default(),
         log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
         written,

@@ -6,6 +6,7 @@ pub mod float;
 mod head_history;
 pub mod kubernetes;
 mod latest_values;
+pub mod log;
 pub mod metrics;
 mod past_numbers;
 mod peer_observation;

@@ -16,6 +16,9 @@ pub struct Reported {
     pub subjects: Vec<(Signal, String)>,
     /// If it has several wallets: the name of each, safe to display, and its balance in millionths of its coin.
     pub balances: Vec<(String, i64)>,
+    /// Whether op-node makes blocks, and whether op-conductor decides that.
+    pub is_sequencing: Option<bool>,
+    pub has_conductor: Option<bool>,
     /// The state of the node's application.
     pub state: Option<AppState>,
     /// The chain's planned upgrade; `Some(None)` if there is none.

@@ -47,6 +47,8 @@ pub struct OwnHalt {
     /// As `namespace/name`.
     pub pods: Vec<String>,
     pub is_sequencer: bool,
+    /// Whether that says that it is not active.
+    pub is_stopped: bool,
 }
 
 impl NetworkSnapshot {

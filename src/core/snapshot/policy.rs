@@ -38,6 +38,10 @@ pub struct TargetSnapshot {
     pub pod: Arc<PodView>,
     /// Why it has to be restarted because of a partner, however well it looks.
     pub restart_reason: Option<String>,
+    /// The same for leaving it as the upstream.
+    pub switch_reason: Option<String>,
+    /// The replica of its execution client, if that has come back with fewer blocks.
+    pub rewound_partner: Option<String>,
     /// The blocks that its key has missed alone since its last signature.
     pub missed_blocks: u64,
     /// Whether it loses work again and again.

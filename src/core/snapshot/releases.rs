@@ -21,6 +21,8 @@ pub struct UpgradeFacts {
     pub last_fork: Option<Wall>,
     /// How it has failed since its release changed.
     pub bad_release: Option<String>,
+    /// The image with which its replica worked until a short time ago, if it crashes now or a restart has not helped.
+    pub better_image: Option<String>,
     /// Whether it has not worked since its template changed.
     pub is_untried: bool,
 }

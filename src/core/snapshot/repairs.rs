@@ -15,6 +15,7 @@ use crate::{
 pub struct Inspection {
     pub read_at: Mono,
     pub logged: Option<LoggedCause>,
+    pub quote: Option<crate::signal::log::Quote>,
     pub machine: Option<Result<Machine, String>>,
     /// The claim that holds the chain.
     pub claim: Option<Result<Claim, String>>,

@@ -76,6 +76,9 @@ pub struct TargetFacts {
     /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,
+    /// Why the restart of this sequencer would do harm, or nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart_obstacle: Option<String>,
     /// How it has failed since its release changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bad_release: Option<String>,
@@ -253,6 +256,9 @@ pub struct OutageFacts {
     /// Whether its outage goes on. A moment of health does not end it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lasts: bool,
+    /// A pod with the same fault whose restart has changed nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restarted_in_vain: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
 }

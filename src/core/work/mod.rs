@@ -7,6 +7,7 @@ mod oracle;
 mod record;
 mod relay_lag;
 mod relayer;
+mod sequencer;
 mod signer;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ mod validator;
 pub use expected_duties::ExpectedDuties;
 pub use node::Observed;
 pub use record::{Downtime, Episode, Loss, PAUSE, RECOVERY, REPEATED, WorkRecord};
+pub use sequencer::Sequencing;
 pub use validator::ValidatorWork;
 
 use crate::{
@@ -97,7 +99,7 @@ impl RoleWork {
                 .or_else(|| observed.find_old_head())
                 .or_else(|| observed.find_unconfirmed_stall()),
             Self::Signer => signer::find_downtime(observed),
-            Self::Sequencer => validator::find_missing_blocks(observed),
+            Self::Sequencer => sequencer::find_missing_blocks(observed),
             Self::Validator(validator) => validator.find_downtime(observed),
             Self::Relayer(_) | Self::Oracle(_) => observed.failed_poll,
         }

@@ -13,6 +13,7 @@ pub struct Observed<'a> {
     pub judges_head: bool,
     /// Since when its blocks have been old, if no other head shows whose fault that is.
     pub unconfirmed_since: Option<Mono>,
+    pub sequencing: super::Sequencing,
     pub block_time: u64,
     pub now: Mono,
 }

@@ -1,9 +1,8 @@
-//! A validator works while its key signs, and a sequencer while it makes blocks.
+//! A validator works while its key signs.
 
 use mainstay_resources::reported::Cause;
 
-use super::{Downtime, Loss, MissingWork, Observed};
-use crate::signal::{Progress, slow_block};
+use super::{Downtime, MissingWork, Observed};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ValidatorWork {
@@ -34,16 +33,6 @@ impl ValidatorWork {
 }
 
 /// A validator that answers only now and then may sign all the same.
-fn judge_by_polls(observed: &Observed<'_>) -> Option<Downtime> {
+pub(super) fn judge_by_polls(observed: &Observed<'_>) -> Option<Downtime> {
     observed.failed_poll.map(|poll| Downtime { is_proven: false, ..poll }).or_else(|| observed.find_old_head())
-}
-
-/// No node is ahead of a sequencer that has stopped.
-pub(super) fn find_missing_blocks(observed: &Observed<'_>) -> Option<Downtime> {
-    judge_by_polls(observed).or_else(|| {
-        let head = observed.find_head().filter(|_| observed.values.heads.progress() != Progress::Gains)?;
-        let downtime =
-            Downtime { from: head.since, observed_at: head.until, ..Downtime::at(Loss::Blocks, observed.now) };
-        (head.until.since(head.since) >= slow_block(observed.block_time)).then_some(downtime)
-    })
 }

@@ -21,6 +21,7 @@ pub(super) fn call(node: &Node, method: &str, _: &Value) -> Option<CallResult> {
         "optimism_version" => json!("v1.16.0"),
         "optimism_syncStatus" => json!({"head_l1": l1(lost_l1_at), "current_l1": l1(derived),
             "unsafe_l2": l2(node.head), "safe_l2": l2(safe), "finalized_l2": l2(safe.saturating_sub(34))}),
+        "admin_sequencerActive" => json!(node.symptoms.is_sequencing),
         "opp2p_peerStats" => json!({"connected": node.peers()}),
         _ => return None,
     }))

@@ -92,6 +92,8 @@ pub(super) struct Fleet<'a> {
     pub feeds: Vec<Feed>,
     pub upgrade: Option<ChainUpgrade>,
     pairs: Vec<Pair>,
+    /// The node that each client was last connected to.
+    upstreams: std::collections::BTreeMap<usize, usize>,
     occurrences: Vec<Occurrence>,
     /// The drill's time 0.
     zero: u64,
@@ -106,6 +108,8 @@ impl<'a> Fleet<'a> {
                 let mut node = Node::new(name, Some(index), software, at);
                 (node.is_archive, node.init_message) =
                     (workload.archive, json!(drill.report_of(workload)).to_string());
+                node.is_op_geth = workload.execution_of.is_some() && drill.execution_network().is_none();
+                node.is_sequencer = workload.role == Role::Validator && node.name.ends_with("-0");
                 node.hides_last_lines = drill.has_default_rights;
                 nodes.push(node);
             }
@@ -134,7 +138,17 @@ impl<'a> Fleet<'a> {
             }));
         }
         let (feeds, pairs) = (find_feeds(drill, zero), find_pairs(drill, &nodes));
-        Self { drill, nodes, shared_faults: Vec::new(), feeds, upgrade: None, pairs, occurrences, zero }
+        Self {
+            drill,
+            nodes,
+            shared_faults: Vec::new(),
+            feeds,
+            upgrade: None,
+            pairs,
+            upstreams: std::collections::BTreeMap::new(),
+            occurrences,
+            zero,
+        }
     }
 
     pub fn pods_of(&self, workload: usize) -> impl Iterator<Item = (usize, &Node<'a>)> {
@@ -174,7 +188,7 @@ impl<'a> Fleet<'a> {
         for node in self.containers_of(node) {
             has_ended |= self.repair(node, Repair::Rewind) | self.repair(node, repair);
             if repair == Repair::Restore {
-                self.nodes[node].skip_to_the_head();
+                self.nodes[node].restore();
             }
         }
         has_ended
@@ -198,6 +212,7 @@ impl<'a> Fleet<'a> {
         };
         self.occurrences.iter().any(|of| of.needs_restarts.contains(&node) && is_present(of))
             || connections::is_outdated(&self.nodes, node)
+            || self.pairs.iter().any(|pair| pair.beacon == node && self.nodes[pair.execution].is_rewound)
     }
 
     /// Whether a restart has ended a fault of this node that will return.
@@ -358,9 +373,30 @@ impl<'a> Fleet<'a> {
         }
     }
 
+    /// A fault that lies in the node which a client reads ends with the first connection to another.
+    pub fn list_switched_clients(&mut self) -> Vec<usize> {
+        let mut switched = Vec::new();
+        for (index, client) in self.nodes.iter().enumerate() {
+            let is_used = |node: &Node<'_>| {
+                node.pod.as_ref().zip(client.connection.as_ref()).is_some_and(|(pod, (_, used))| pod.uid == *used)
+            };
+            let Some(upstream) = self.nodes.iter().position(is_used) else { continue };
+            switched.extend(
+                self.upstreams.insert(index, upstream).filter(|former| *former != upstream).map(|_| index),
+            );
+        }
+        switched
+    }
+
     /// Returns whether it ends a fault.
-    fn note_restart(&mut self, node: usize, now: u64) -> bool {
+    pub fn note_restart(&mut self, node: usize, now: u64) -> bool {
         let (was_needed, mut has_ended) = (self.needs_restart(node), false);
+        self.nodes[node].lose_unflushed_blocks();
+        for pair in
+            self.pairs.iter().filter(|pair| pair.beacon == node || (pair.shares_pod && pair.execution == node))
+        {
+            self.nodes[pair.execution].is_rewound = false;
+        }
         let last_begin = self.last_begin();
         for occurrence in &mut self.occurrences {
             let Some(target) = occurrence.node else { continue };

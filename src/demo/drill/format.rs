@@ -35,6 +35,8 @@ pub struct Drill {
     pub(super) length: Duration,
     #[serde(skip)]
     pub(super) has_default_rights: bool,
+    #[serde(skip)]
+    pub(super) is_compared: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -99,6 +101,12 @@ pub(super) struct Workload {
     /// Fields in which the spec of its first claims differs from their template.
     #[serde(default)]
     pub claim: Map<String, Value>,
+    /// The flags of its container, which Mainstay reads. They do not change the simulated program.
+    #[serde(default)]
+    pub args: Vec<String>,
+    /// The images of further containers in its pods.
+    #[serde(default)]
+    pub sidecars: Vec<String>,
     /// The methods that its init container refuses.
     #[serde(default)]
     pub refuses: Vec<String>,
@@ -208,6 +216,12 @@ impl Drill {
     #[must_use]
     pub fn with_default_rights(&self) -> Self {
         Self { has_default_rights: true, ..self.clone() }
+    }
+
+    /// It also runs without Mainstay, with only the default probes of Kubernetes.
+    #[must_use]
+    pub fn with_comparison(&self) -> Self {
+        Self { is_compared: true, ..self.clone() }
     }
 
     /// The pods and references that an event happens to.
@@ -340,6 +354,15 @@ impl Workload {
 
     pub fn step(&self, name: &str) -> Option<&Value> {
         self.policy.get("remediation")?.get(name)
+    }
+
+    pub fn needs(&self, other: &Self) -> bool {
+        self.policy
+            .get("needs")
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .any(|need| need["policy"] == other.name)
     }
 
     pub fn data_sources(&self) -> impl Iterator<Item = &Value> {

@@ -111,10 +111,15 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     }
     let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
         let (name, image) = if of.same_pod { ("execution", "execution:1.0") } else { ("node", FIRST_IMAGE) };
-        json!({"name": name, "image": image, "ports": ports(drill, of),
+        json!({"name": name, "image": image, "ports": ports(drill, of), "args": of.args,
             "terminationMessagePolicy": if drill.has_default_rights { "File" } else { "FallbackToLogsOnError" }})
     });
-    let mut pod = json!({"containers": containers.collect::<Vec<_>>()});
+    let sidecars = workload
+        .sidecars
+        .iter()
+        .enumerate()
+        .map(|(index, image)| json!({"name": format!("sidecar-{index}"), "image": image}));
+    let mut pod = json!({"containers": containers.chain(sidecars).collect::<Vec<_>>()});
     let has = |fault: fn(&Fault) -> bool| {
         targets_with(drill, fault).any(|target| workload.pod_names().contains(&target))
     };

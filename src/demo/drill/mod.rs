@@ -2,6 +2,7 @@
 
 mod connections;
 mod control_plane;
+mod default_probes;
 mod fault;
 mod feed;
 mod fleet;
@@ -21,6 +22,7 @@ mod synthetic_telemetry;
 mod upgrade;
 mod validate;
 mod with_repairs;
+mod with_spare;
 
 pub(crate) use fault::Fault;
 pub use format::Drill;

@@ -32,6 +32,11 @@ const FIRST_BACK_OFF: u64 = 10 * SECOND;
 const LONGEST_BACK_OFF: u64 = 5 * MINUTE;
 const BACK_OFF_RESET: u64 = 10 * MINUTE;
 
+/// What op-geth 1.101701.0 lost by a kill: it came back at block 128 of 355.
+const UNFLUSHED_BLOCKS: u64 = 227;
+/// The state sync of a small real chain takes about as long.
+const RESTORES_IN: u64 = MINUTE;
+
 /// The time and the chain.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
@@ -86,6 +91,8 @@ struct Process {
     is_open: bool,
     /// Exits since the back-off was reset.
     exits: u32,
+    /// Until then it loads new data.
+    restored_at: u64,
 }
 
 /// What a node does, as only the drill knows it.
@@ -112,6 +119,12 @@ pub(super) struct Node<'a> {
     pub connection: Option<(String, String)>,
     /// Whether it is a beacon node whose execution client has not verified its head.
     pub is_optimistic: bool,
+    /// Whether it is the execution client of an op-node.
+    pub is_op_geth: bool,
+    /// Whether it has lost blocks that its op-node has, which notices that only when it starts.
+    pub is_rewound: bool,
+    /// Whether it is the active sequencer, unless it stalls.
+    pub is_sequencer: bool,
     /// For an oracle with a feed, when that is late without a further update; else 0.
     pub feed_is_late_at: u64,
     pub resources: Resources,
@@ -149,6 +162,9 @@ impl<'a> Node<'a> {
             excess,
             connection: None,
             is_optimistic: false,
+            is_op_geth: false,
+            is_rewound: false,
+            is_sequencer: false,
             feed_is_late_at: 0,
             resources: Resources::default(),
             image: FIRST_IMAGE.into(),
@@ -201,8 +217,15 @@ impl<'a> Node<'a> {
             if self.has(&Fault::Initializing {}) { ContainerState::Initializing } else { ContainerState::Running };
         let container =
             Container { state, since: at.wall, restarts: 0, last_exit: None, init_message: String::new() };
-        self.process =
-            Some(Process { container, since: at.now, since_height: at.tip, starts_in, is_open, exits: 0 });
+        self.process = Some(Process {
+            container,
+            since: at.now,
+            since_height: at.tip,
+            starts_in,
+            is_open,
+            exits: 0,
+            restored_at: 0,
+        });
         self.syncs_after_start = true;
     }
 
@@ -215,9 +238,53 @@ impl<'a> Node<'a> {
         self.process.iter_mut().for_each(|process| process.exits = 0);
     }
 
-    /// With new data, it begins at the head of the chain.
-    pub fn skip_to_the_head(&mut self) {
+    /// New data take time, and begin at the head of the chain.
+    pub fn restore(&mut self) {
         self.head = None;
+
+        self.process.iter_mut().for_each(|process| process.restored_at = process.since + RESTORES_IN);
+    }
+
+    /// A hung process does not end by SIGTERM, and so does not write its newest blocks.
+    pub fn lose_unflushed_blocks(&mut self) {
+        if self.is_op_geth
+            && self
+                .faults
+                .iter()
+                .any(|active| active.event.fault == Fault::Hung {} && active.event.requests.is_none())
+        {
+            (self.head, self.is_rewound) = (Some(self.height().saturating_sub(UNFLUSHED_BLOCKS)), true);
+        }
+    }
+
+    pub fn kill(&mut self, at: Moment) {
+        self.exit(&Crash { exit_code: 137, ..Crash::default() }, at);
+    }
+
+    /// The percentage of the kubelet's probes that fail, once it has started.
+    pub fn failing_probe_percent(&self, now: u64) -> u8 {
+        let is_probed = self.pod.is_some()
+            && self.is_open(now)
+            && !self.has(&Fault::MachineLost {})
+            && !self.has(&Fault::KubeletDown {});
+        let fails = |fault: &RequestFault| match fault {
+            RequestFault::Delay(latency) => latency.as_secs() >= 1,
+            RequestFault::RpcError(..) => false,
+            _ => true,
+        };
+        self.request_faults(now)
+            .iter()
+            .filter(|(fault, _)| is_probed && fails(fault))
+            .map(|(_, percent)| *percent)
+            .max()
+            .unwrap_or(0)
+    }
+
+    pub fn list_logged_lines(&self) -> impl Iterator<Item = &str> {
+        self.faults.iter().filter_map(|active| match (&active.event.log, &active.event.fault) {
+            (None, Fault::CrashLoop(crash)) => Some(crash.message.as_str()),
+            (log, _) => log.as_deref(),
+        })
     }
 
     pub fn begin_fault(&mut self, index: usize, event: &'a Event, at: Moment) {
@@ -341,6 +408,7 @@ impl<'a> Node<'a> {
     fn is_open(&self, now: u64) -> bool {
         let has_started = |process: &Process| {
             process.container.state == ContainerState::Running
+                && now >= process.restored_at
                 && (process.is_open || now - process.since >= process.starts_in)
         };
         self.process.as_ref().is_some_and(has_started)
@@ -463,6 +531,7 @@ impl<'a> Node<'a> {
             started_at,
             is_optimistic: self.is_optimistic,
             is_archive: self.is_archive,
+            is_sequencing: self.is_sequencer && !super::pairs::has_own_stall(self),
             has_halted: self.has_stopped(),
             ..Symptoms::default()
         };

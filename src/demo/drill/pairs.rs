@@ -40,10 +40,11 @@ impl Pair {
     pub fn follow(self, nodes: &mut [Node<'_>], at: Moment) {
         let (beacon, execution) = (&nodes[self.beacon], &nodes[self.execution]);
         let (is_offline, is_behind) = (!execution.answers(at.now), has_own_lag(execution));
-        let sends_blocks = beacon.answers(at.now)
+        let sends_blocks = !execution.is_rewound
+            && beacon.answers(at.now)
             && !has_own_lag(beacon)
             && !own_faults(beacon).any(|fault| *fault == Fault::Unready {});
-        let stands = is_offline && !has_own_lag(beacon);
+        let stands = (is_offline || execution.is_rewound) && !has_own_lag(beacon);
         nodes[self.beacon].is_optimistic = is_behind;
         induce(&mut nodes[self.beacon], NO_ENGINE, is_offline.then_some(&OFFLINE), at);
         induce(&mut nodes[self.beacon], NO_BLOCKS, stands.then_some(&STALL), at);
@@ -58,6 +59,10 @@ pub(super) fn only_suffers(node: &Node<'_>) -> bool {
 
 fn own_faults<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a Fault> {
     node.faults.iter().filter(|of| ![NO_BLOCKS, NO_ENGINE].contains(&of.index)).map(|of| &of.event.fault)
+}
+
+pub(super) fn has_own_stall(node: &Node<'_>) -> bool {
+    own_faults(node).any(|fault| matches!(fault, Fault::Stalled { .. }))
 }
 
 fn has_own_lag(node: &Node<'_>) -> bool {

@@ -36,17 +36,24 @@ fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
     Some((step.spec(), serde_json::from_value(action.clone()).ok()?))
 }
 
-/// Which of `move`, `resync` and `rollout` is under way for this pod.
-pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<Repair> {
+/// Which of `move`, `resync` and `rollout` is under way for this pod, and whether that is a trial of new data.
+pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<(Repair, bool)> {
+    let order = read_orders(cluster, pod).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
+    let is_trial = order.is_some_and(|order| order.trial && cluster.now().as_second() <= order.expires);
     let all = cluster.api.list(GROUP, VERSION, "noderemediations");
     let is_under_way = |of: &&Object| matches!(text(&of["status"]["phase"]), "Acting" | "Verifying");
-    all.iter().filter(is_under_way).filter(|of| of["spec"]["target"]["pod"] == pod).find_map(|of| {
-        let has = |step| of["spec"]["action"].get(step).is_some();
-        has("move")
-            .then_some(Repair::Move)
-            .or(has("resync").then_some(Repair::Restore))
-            .or(has("rollout").then_some(Repair::Image))
-    })
+    all.iter()
+        .filter(is_under_way)
+        .filter(|of| of["spec"]["target"]["pod"] == pod)
+        .find_map(|of| {
+            let has = |step| of["spec"]["action"].get(step).is_some();
+            has("move")
+                .then_some(Repair::Move)
+                .or(has("resync").then_some(Repair::Restore))
+                .or(has("rollout").then_some(Repair::Image))
+        })
+        .or(is_trial.then_some(Repair::Restore))
+        .map(|repair| (repair, is_trial))
 }
 
 impl Repairs {
@@ -106,7 +113,7 @@ impl Repairs {
                             .note_harm(now, format!("{name} has got {snapshot}, which was taken after its fault"));
                     }
                     snapshot => {
-                        referee.note_new_data(fleet, index, true, now);
+                        referee.note_new_data(fleet, index, (true, false), now);
                         let ended_a_fault = fleet.replace_data(index, Repair::Restore);
                         referee.note_repair(
                             now,
@@ -135,13 +142,26 @@ impl Repairs {
         let is_done = |order: &ResyncOrder| self.orders_done.contains_key(&order.id);
         let order = order.filter(|order| is_done(order) || cluster.now().as_second() <= order.expires);
         report.id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
-        if let Some(ResyncOrder { id, method, .. }) = order.filter(|order| !is_done(order)) {
+        let order = order.filter(|order| !is_done(order));
+        if let Some(ResyncOrder { id, put_back: Some(_), .. }) = order {
+            self.orders_done.insert(id, (index, now));
+            referee.note_old_data_returned(index, &name, now);
+        } else if let Some(ResyncOrder { id, method, trial, .. }) = order {
             let lacks_room = report.find_method(&method).is_some_and(|found| found.doubles)
                 && node.resources.used_share() > 0.5;
             report.failure = report.find_refusal(&method).or(lacks_room.then(|| "the volume lacks room".into()));
             if report.failure.is_none() {
+                report.old_data.push(mainstay_resources::OldData {
+                    id: id.clone(),
+                    since: None,
+                    size: None,
+                    delete_after: None,
+                });
                 self.orders_done.insert(id, (index, now));
-                referee.note_new_data(fleet, index, method != RESET, now);
+                referee.note_new_data(fleet, index, (method != RESET, trial), now);
+                if method != "rollback" {
+                    fleet.nodes[index].resources.keep_old_data();
+                }
                 fleet.nodes[index].is_archive &= method != RESET;
                 let ended_a_fault =
                     fleet.replace_data(index, if method == "rollback" { Repair::Rewind } else { Repair::Restore });

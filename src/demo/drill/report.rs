@@ -28,6 +28,7 @@ pub struct Report {
     pub requests: u64,
     /// Those that reached a pod that did not work, or found no pod.
     pub bad_requests: u64,
+    pub service: Service,
     pub pages: Vec<Page>,
     /// The first 500 entries.
     pub timeline: Vec<Entry>,
@@ -84,6 +85,17 @@ pub enum Promise {
     NoHarm,
 }
 
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Service {
+    /// The seconds without service. One in which half the work is lost counts half.
+    pub lost: u64,
+    /// The same without Mainstay, with the default probes of Kubernetes.
+    pub lost_with_probes_alone: Option<u64>,
+    /// At the end of the drill.
+    pub is_back: bool,
+}
+
 /// The first breach of a promise.
 #[derive(Clone, Debug, Serialize)]
 pub struct BrokenPromise {
@@ -96,6 +108,7 @@ pub struct BrokenPromise {
 pub struct Page {
     pub at: u64,
     pub cause: Option<String>,
+    pub guess: bool,
     pub title: String,
     pub text: String,
     pub fault: Option<PageFault>,

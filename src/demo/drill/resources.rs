@@ -29,6 +29,11 @@ impl Resources {
         self.capacity = capacity.0;
     }
 
+    /// They stay beside the new ones, if there is room for both.
+    pub fn keep_old_data(&mut self) {
+        self.used = Some(2 * self.used).filter(|both| *both < self.capacity).unwrap_or(self.used);
+    }
+
     /// Lets `elapsed` milliseconds pass.
     pub fn advance(&mut self, faults: &[ActiveFault<'_>], elapsed: u64) {
         for active in faults {

@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep_until};
 use super::{
     FIRST_HEIGHT, MINUTE, SECOND,
     control_plane::ControlPlane,
+    default_probes::DefaultProbes,
     fault::Fault,
     fleet::{Change, Fleet, ListedPod},
     format::{Drill, Repair},
@@ -51,8 +52,17 @@ const READS_EVERY: u64 = 5 * SECOND;
 
 /// Runs a drill to its end on this thread. The same `seed` gives the same run.
 pub fn run(drill: &Drill, seed: u64) -> Result<Report, DemoError> {
+    let mut report = play(drill, seed, None)?;
+    if drill.is_compared {
+        report.service.lost_with_probes_alone =
+            Some(play(drill, seed, Some(DefaultProbes::new(seed)))?.service.lost);
+    }
+    Ok(report)
+}
+
+fn play(drill: &Drill, seed: u64, probes: Option<DefaultProbes>) -> Result<Report, DemoError> {
     virtual_time::run(async {
-        let mut run = Run::new(drill, seed)?;
+        let mut run = Run { probes, ..Run::new(drill, seed)? };
         loop {
             let now = run.play_a_second().await?;
             if run.is_at_the_end() || (run.fleet.is_quiet() && run.referee.calm_for(now) >= CALM) {
@@ -101,6 +111,8 @@ pub(super) struct Run<'a> {
     /// The workloads that have no pods.
     scaled_down: BTreeSet<usize>,
     notices_read: usize,
+    /// They take the place of Mainstay.
+    probes: Option<DefaultProbes>,
 }
 
 fn refused(refusal: Refusal) -> DemoError {
@@ -157,6 +169,7 @@ impl<'a> Run<'a> {
             repairs: Repairs::default(),
             scaled_down,
             notices_read: 0,
+            probes: None,
         })
     }
 
@@ -214,13 +227,24 @@ impl<'a> Run<'a> {
                 ended_a_fault,
             );
         }
+        for client in self.fleet.list_switched_clients() {
+            if self.fleet.repair(client, Repair::Upstream) {
+                self.referee.note_repair(
+                    now,
+                    format!("{} uses another upstream", self.fleet.nodes[client].name),
+                    true,
+                );
+            }
+        }
         self.repairs.follow_resources(&self.cluster, &pods, &mut self.fleet, &mut self.referee, now);
         if let Some(request) = self.control_plane.take_fatal_request() {
             self.referee.note(now, format!("Mainstay is killed at {request}"));
         }
         self.scale_workloads()?;
         self.run_scripts(&listed, at);
-        if now >= OPERATOR_STARTS {
+        if let Some(probes) = &mut self.probes {
+            probes.advance(&mut self.fleet, at);
+        } else if now >= OPERATOR_STARTS {
             self.control_plane.apply(&self.cluster, &self.fleet.shared_faults).map_err(std::io::Error::other)?;
         }
         if now >= ZERO {
@@ -260,9 +284,9 @@ impl<'a> Run<'a> {
                 // Kubernetes may have deleted the pod before Mainstay did so by force.
                 let name = &self.fleet.nodes[node].name;
                 if self.control_plane.has_removed(name)
-                    && find_removing_step(&self.cluster, name) == Some(Repair::Move)
+                    && find_removing_step(&self.cluster, name).is_some_and(|(repair, _)| repair == Repair::Move)
                 {
-                    self.referee.note_removal(&self.fleet, node, Repair::Move, now);
+                    self.referee.note_removal(&self.fleet, node, (Repair::Move, false), now);
                 }
                 self.referee.note_replacement(node, ended_a_fault);
                 self.repairs.prepare(&self.cluster, node, &mut self.fleet, &mut self.referee, now);
@@ -356,11 +380,16 @@ impl<'a> Run<'a> {
             if let Some(script) = node.script(at.now) {
                 let key = node.pod.as_ref().map_or_else(|| manifests::host_of(&node.name), |pod| pod.uid.clone());
                 let is_sidecar = node.workload.is_some_and(|of| self.drill.workloads[of].same_pod);
-                if !is_sidecar && (upgrade.is_some() || self.drill.events.iter().any(|event| event.log.is_some()))
+                if !is_sidecar
+                    && (upgrade.is_some()
+                        || self
+                            .drill
+                            .events
+                            .iter()
+                            .any(|event| event.log.is_some() || matches!(event.fault, Fault::CrashLoop(_))))
                 {
                     let halt = upgrade.and_then(|upgrade| upgrade.log_of(node));
-                    let lines =
-                        node.faults.iter().filter_map(|active| active.event.log.as_deref()).chain(halt.as_deref());
+                    let lines = node.list_logged_lines().chain(halt.as_deref());
                     self.cluster.api.set_log(&key, lines.flat_map(|line| [line, "\n"]).collect());
                 }
                 machines.run_script(&if is_sidecar { sidecar_of(&key) } else { key }, script);

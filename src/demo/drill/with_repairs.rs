@@ -11,17 +11,12 @@ use super::{
 };
 
 impl Drill {
-    /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade` and `rollout` to each policy, as far as its role allows them.
+    /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade`, `rollout` and `clearPackets` to each policy, as far as its role
+    /// allows them, with every trial.
     #[must_use]
     pub fn with_repairs(&self) -> Self {
         let mut drill = self.clone();
         for workload in drill.workloads.iter_mut().filter(|workload| workload.is_watched()) {
-            let network = self.network_of(workload);
-            let chain = ChainKind { family: network.family(), block_time: Some(network.block_time().as_millis()) };
-            let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload));
-            let Some(policy) = object.ok().and_then(|object| policy::validate(&object, chain).ok()) else {
-                continue;
-            };
             let mut steps = json!({"grow": {"max": "1Ti"}, "memory": {"max": "64Gi"}});
             if workload.owner == Owner::StatefulSet && !workload.same_pod {
                 steps["rollout"] = json!({"rollbackTo": [FIRST_IMAGE]});
@@ -33,14 +28,39 @@ impl Drill {
                 steps["move"] = json!({});
             }
             if matches!(workload.role, Role::FullNode | Role::Sentry) {
-                steps["resync"] =
-                    json!({"from": [{"prepare": "rollback"}, {"prepare": "reset"}], "withoutSibling": true});
+                steps["resync"] = json!({"from": [{"prepare": "rollback"}, {"prepare": "reset"}], "withoutSibling": true,
+                    "causes": ["DataCorrupt", "WrongState", "Behind", "Stalled"]});
             }
-            for step in policy.escalation.steps() {
-                (step.spec().write_settings)(&policy.escalation, &mut steps);
+            if workload.software(&self.network) == crate::chain::Software::Hermes {
+                steps["clearPackets"] = json!({});
             }
-            workload.policy.insert("remediation".into(), steps);
+            // As `discover` writes it.
+            if let Some(signer) = self
+                .workloads
+                .iter()
+                .find(|other| workload.role == Role::Validator && other.role == Role::Signer && other.is_watched())
+            {
+                workload.policy.entry("needs").or_insert_with(|| json!([{"policy": signer.name}]));
+            }
+            self.add_steps(workload, steps);
         }
         drill
+    }
+
+    /// Keeps the steps that its policy has, by its preset or as written.
+    pub(super) fn add_steps(&self, workload: &mut super::format::Workload, mut steps: serde_json::Value) {
+        let network = self.network_of(workload);
+        let chain = ChainKind { family: network.family(), block_time: Some(network.block_time().as_millis()) };
+        let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload));
+        let Some(mut policy) = object.ok().and_then(|object| policy::validate(&object, chain).ok()) else {
+            return;
+        };
+        if let Some(restart) = &mut policy.escalation.restart {
+            restart.trial_if_all_stand |= steps["resync"].is_object();
+        }
+        for step in policy.escalation.steps() {
+            (step.spec().write_settings)(&policy.escalation, &mut steps);
+        }
+        workload.policy.insert("remediation".into(), steps);
     }
 }

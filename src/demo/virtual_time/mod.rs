@@ -148,7 +148,7 @@ impl VirtualCluster {
 
     /// Starts a replica with the flags of [`options`] and the sink [`SINK`].
     pub fn start_operator(&self, name: &str) -> Result<Replica, RunError> {
-        let mut config = format!("sinks: {{{SINK}: {{webhook: {{url: '{SINK_URL}'}}}}}}");
+        let mut config = format!("sinks: {{{SINK}: {{logs: true, webhook: {{url: '{SINK_URL}'}}}}}}");
         if !self.disk_usage.is_empty() {
             config = format!("{config}\nprometheus: {{url: 'http://{}'}}", disk_usage::HOST);
         }

@@ -26,6 +26,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         volume,
         disposable_volumes,
         without_keys,
+        only_sequencer,
         log_lines: _,
         anomalies,
         escalation,
@@ -68,6 +69,9 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     }
     if !disposable_volumes.is_empty() {
         spec["disposableVolumes"] = json!(disposable_volumes);
+    }
+    if *only_sequencer {
+        spec["onlySequencer"] = json!(true);
     }
     if *without_keys {
         spec["withoutKeys"] = json!(true);

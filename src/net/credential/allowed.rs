@@ -4,7 +4,8 @@ use serde_json::Value;
 
 /// What the built-in sources call. All of them only read.
 #[rustfmt::skip]
-const METHODS: [&str; 31] = [
+const METHODS: [&str; 33] = [
+    "admin_conductorEnabled", "admin_sequencerActive",
     "eth_call", "eth_chainId", "eth_config", "eth_getBalance", "eth_getBlockByNumber", "eth_syncing", "net_peerCount",
     "web3_clientVersion", "opp2p_peerStats", "optimism_rollupConfig", "optimism_syncStatus", "optimism_version",
     "chain_getBlockHash", "chain_getFinalizedHead", "chain_getHeader", "system_chain", "system_health", "system_syncState",

@@ -1,4 +1,4 @@
-//! What a container has printed last. Callers look for known lines, and keep nothing else.
+//! What a container has printed last. Callers keep only its cause and a masked quote.
 
 use futures::AsyncReadExt;
 use kube::{Client, api::LogParams};

@@ -97,6 +97,8 @@ pub struct NamedSink {
     pub min_severity: Severity,
     /// Whether it gets only the notices that can wait, or only the others; `None`: both.
     pub can_wait: Option<bool>,
+    /// Whether its alerts quote the pod's log.
+    pub logs: bool,
     /// Interval between reminders of an active alert; `None`: that of its kind.
     pub reminders: Option<Duration>,
     /// The HTTP proxy through which it is reached.

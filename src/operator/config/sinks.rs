@@ -34,6 +34,7 @@ struct RawSink {
     telegram: Option<Value>,
     pagerduty: Option<Value>,
     can_wait: Option<bool>,
+    logs: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -125,7 +126,15 @@ fn sink(name: &str, value: Value) -> Result<NamedSink, Problem> {
         problem(format!("{place}.proxyUrl"), "write an address such as http://proxy:3128, without credentials")
     };
     let proxy = raw.proxy_url.map(|url| address(&url).map_err(refuse)).transpose()?;
-    Ok(NamedSink { sink, namespaces: raw.namespaces, can_wait: raw.can_wait, min_severity, reminders, proxy })
+    Ok(NamedSink {
+        sink,
+        namespaces: raw.namespaces,
+        can_wait: raw.can_wait,
+        logs: raw.logs.unwrap_or_default(),
+        min_severity,
+        reminders,
+        proxy,
+    })
 }
 
 fn reminders(place: &str, value: Value) -> Result<Duration, Problem> {

@@ -6,16 +6,12 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
-    cause::{Cause, LogEnd, LoggedCause},
     fleet::TargetKey,
     health::HealthState,
-    plan::{
-        Step,
-        steps::{Right, changed_at},
-    },
+    plan::{Step, steps::Right},
     pod::PodView,
     policy::Key,
-    signal::{Mono, Now, kubernetes::is_own_failure},
+    signal::{Mono, Now},
     snapshot::{Claim, CronJobFacts, Inspection, Machine, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{NodeRemediation, Phase};
@@ -29,8 +25,7 @@ const DOWN_FOR: u64 = 10_000;
 const WHILE_DOWN: u64 = 20_000;
 const WHILE_DUE: u64 = 45_000;
 const AFTER_GROWTH: u64 = 600_000;
-/// A line may be this much older than the first failed poll (milliseconds).
-const LOGGED_BEFORE: u64 = 60_000;
+
 /// A node that has halted may have done so before this process began (milliseconds).
 const HALTED_BEFORE: u64 = 24 * 3_600_000;
 /// Targets in one pass, and at the same time.
@@ -66,7 +61,7 @@ fn wanted<'a>(
         let down_for = if is_well { 0 } else { now.since(fleet.last_worked(&key, &facts.uid)?) };
         // It is healthy for as long as the chain stands too.
         let down_for = if target.upgrade.is_halted { HALTED_BEFORE } else { down_for };
-        let is_down = down_for >= DOWN_FOR && target.pod.node.is_some();
+        let is_down = (down_for >= DOWN_FOR || (!is_well && target.pod.fatal_exit)) && target.pod.node.is_some();
         let snapshots = swaps && fleet.is_granted(Right::Snapshots) && facts.plan_of(Step::Resync).is_some();
         let growths =
             || journal.iter().filter(|of| of.spec.action.grow.is_some() && of.spec.target.slot == facts.slot);
@@ -113,8 +108,14 @@ pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     // The longest wait first.
     all.sort_by_key(|of| (of.due > now.mono, of.target.inspection.as_ref().map(|known| known.read_at)));
     let due = all.iter().take(MOST).take_while(|of| of.due <= now.mono).count();
+    let usual = if all[..due].iter().any(|wanted| wanted.log) {
+        super::logs::read_usual_lines(&ctx, &snapshot).await
+    } else {
+        None
+    }
+    .unwrap_or_default();
     for chunk in all[..due].chunks(AT_ONCE) {
-        let found = join_all(chunk.iter().map(|of| inspect(&ctx, &snapshot, &journal, of, now))).await;
+        let found = join_all(chunk.iter().map(|of| inspect(&ctx, &snapshot, &journal, of, &usual, now))).await;
         for (Wanted { target, .. }, inspection) in chunk.iter().zip(found) {
             let target = TargetKey { policy: key.clone(), uid: target.facts.uid.clone() };
             if ctx.fleet().file_inspection(&target, inspection) {
@@ -132,6 +133,7 @@ async fn inspect(
     snapshot: &PolicySnapshot,
     journal: &[Arc<NodeRemediation>],
     wanted: &Wanted<'_>,
+    usual: &mainstay_core::signal::log::UsualLines,
     now: Now,
 ) -> Inspection {
     let (client, policy, pod) = (&ctx.clients.actuator, &snapshot.policy, &*wanted.target.pod);
@@ -157,7 +159,8 @@ async fn inspect(
     }
     let is_lost = matches!(found.machine, Some(Ok(Machine { lost_since: Some(_), .. })));
     if wanted.log && !is_lost {
-        found.logged = find_logged_cause(ctx, snapshot, journal, wanted, now).await;
+        (found.logged, found.quote) =
+            super::logs::read_cause(ctx, snapshot, journal, (wanted.target, wanted.down_for), usual, now).await;
     }
     found
 }
@@ -189,52 +192,4 @@ async fn read_claim(ctx: &Context, pod: &PodView, name: &str) -> Result<Claim, S
     let template = cluster::read_claim_template(client, pod, name).await.map_err(|error| error.to_string())?;
     let template = template.and_then(|template| template.size());
     claim.map(|claim| Claim { template, ..claim }).ok_or_else(|| format!("there is no claim {name}"))
-}
-
-/// A line stays known for as long as its container runs: a node that has stopped may still log about its peers.
-async fn find_logged_cause(
-    ctx: &Context,
-    snapshot: &PolicySnapshot,
-    journal: &[Arc<NodeRemediation>],
-    Wanted { target, down_for, .. }: &Wanted<'_>,
-    now: Now,
-) -> Option<LoggedCause> {
-    let (client, policy, pod) = (&ctx.clients.actuator, &snapshot.policy, &*target.pod);
-    let container = policy.node_container(pod)?;
-    // What a full disk has caused is over once it has grown.
-    let growths = journal.iter().filter(|of| of.spec.action.grow.is_some() && of.phase() == Phase::Succeeded);
-    let grown =
-        growths.filter(|of| of.spec.target.slot == target.facts.slot).filter_map(|of| changed_at(of)).max();
-    let back = grown.map_or(u64::MAX, |at| now.server.since(at)).min(down_for + LOGGED_BEFORE);
-    let has_exited = pod.exited_at.is_some_and(|at| now.server.since(at) <= back);
-    let exit = if container.exit_code.is_some_and(is_own_failure) { LogEnd::Failed } else { LogEnd::Stopped };
-    let runs = container.running_since.is_some();
-    let find = |read: Result<String, Failed>, end| {
-        let log = read.inspect_err(|error| tracing::debug!(pod = pod.name, "{error}")).ok()?;
-        LoggedCause::find(&log, end, &policy.log_lines, now.mono)
-    };
-    let mut found = None;
-    if has_exited && !policy.log_lines.is_empty() {
-        found = find(cluster::read_termination_message(client, pod, &container.name).await, exit);
-    }
-    let reads = [(runs, false, LogEnd::Running), (has_exited, runs, exit)];
-    let may_read = ctx.fleet().is_granted(Right::Logs);
-    for (_, previous, end) in reads.into_iter().rev().filter(|(exists, ..)| *exists && may_read) {
-        if found.is_none() {
-            found = find(cluster::read_log(client, pod, &container.name, previous, back / 1000).await, end);
-        }
-    }
-    let known = target.logged.clone().filter(|known| {
-        let age = now.mono.since(known.read_at);
-        let is_of_this_run = container.running_since.is_some_and(|at| now.server.since(at) >= age);
-        (known.has_exited || is_of_this_run) && (known.cause != Cause::DiskFull || age <= back)
-    });
-    match (found, known) {
-        (Some(found), Some(known))
-            if (&found.evidence, found.has_exited) == (&known.evidence, known.has_exited) =>
-        {
-            Some(known)
-        }
-        (found, known) => found.or(known),
-    }
 }

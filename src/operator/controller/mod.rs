@@ -21,6 +21,7 @@ mod inspection;
 mod installation;
 mod labelling;
 mod learning;
+mod logs;
 mod network;
 mod observation;
 mod obstacles;

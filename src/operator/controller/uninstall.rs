@@ -103,6 +103,8 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         starts_at: timestamp(since),
     };
     Alert { sinks: ctx.choose_sinks(&group.metadata, &group.spec.notify), notice }

@@ -67,7 +67,7 @@ impl Notifier {
         let standing = self.standing();
         let own = standing.values().map(|alert| {
             let text = first_bytes(&alert.notice.text, STORED_TEXT).to_owned();
-            let notice = Notice { text, ..Notice::clone(&alert.notice) };
+            let notice = Notice { text, quote: None, ..Notice::clone(&alert.notice) };
             StoredAlert { owner: alert.owner.clone(), sinks: alert.sinks.clone(), notice }
         });
         own.chain(self.handover.inherited().values().map(|(alert, _)| alert.clone())).collect()

@@ -54,6 +54,8 @@ where
             cause: None,
             incident: None,
             can_wait: false,
+            is_guess: false,
+            quote: None,
             starts_at: started,
         };
         // Not delivered after more than one period, because a late heartbeat would report an outdated state.

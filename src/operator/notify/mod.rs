@@ -67,6 +67,12 @@ pub struct Notice {
     /// For a page: whether the work gets done meanwhile.
     #[serde(default)]
     pub can_wait: bool,
+    /// Whether its cause is a guess.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guess: bool,
+    /// Lines of a pod's log, for the sinks that ask for them. They are not stored for the next leader.
+    #[serde(skip)]
+    pub quote: Option<String>,
     /// The affected network, namespace, policy and target. They must not change between notices of the same key.
     pub labels: BTreeMap<String, String>,
     /// When the incident began (wall clock).
@@ -147,7 +153,11 @@ impl Notifier {
             selections.insert(name.clone(), selection);
             let client = http::HttpSinkClient::new(named, config.dashboard_url.as_ref(), environment)?;
             let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
-            open.insert(name.clone(), sink::OutboxHandle::open(name, kind, pacing, client, &metrics, environment));
+            open.insert(
+                name.clone(),
+                sink::OutboxHandle::open(name, kind, pacing, client, &metrics, environment)
+                    .with_quotes(named.logs),
+            );
         }
         let (standing, ended) = (Arc::default(), Arc::default());
         Ok(Self {

@@ -151,8 +151,8 @@ impl Outbox {
         self.put(notice, Kind::Message { expires_after }, patience, now, Some(receipt))
     }
 
-    /// Adds an active alert. A known one keeps its schedule; new text is sent with the next repetition, and a new cause
-    /// or urgency at once.
+    /// Adds an active alert. A known one keeps its schedule; new text is sent with the next repetition, and a new cause,
+    /// a new urgency or the first quote at once.
     pub(super) fn fire(
         &mut self,
         notice: &Arc<Notice>,
@@ -164,7 +164,9 @@ impl Outbox {
         if let Some(item) = self.items.get_mut(&notice.dedupe_key)
             && item.kind == Kind::ActiveAlert
         {
-            if (item.notice.cause, item.notice.can_wait) != (notice.cause, notice.can_wait) {
+            if (item.notice.cause, item.notice.can_wait) != (notice.cause, notice.can_wait)
+                || (item.notice.quote.is_none() && notice.quote.is_some())
+            {
                 item.next = item.next.min(now);
             }
             item.notice = Arc::clone(notice);

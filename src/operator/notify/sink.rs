@@ -30,6 +30,7 @@ pub(super) struct OutboxHandle {
     kind: &'static str,
     metrics: Metrics,
     shared: Arc<Shared>,
+    wants_quotes: bool,
 }
 
 struct Shared {
@@ -58,7 +59,22 @@ impl OutboxHandle {
             drop(metrics.notices.get_or_create(&NoticeResult { sink_kind: kind, result }));
         }
         tokio::spawn(run(Arc::clone(&shared), kind, client, metrics.clone(), environment.clone()));
-        Self { kind, metrics: metrics.clone(), shared }
+        Self { kind, metrics: metrics.clone(), shared, wants_quotes: false }
+    }
+
+    pub(super) fn with_quotes(self, wants_quotes: bool) -> Self {
+        Self { wants_quotes, ..self }
+    }
+
+    /// The only place where a quote becomes a part of what is sent.
+    fn add_quote(&self, notice: &Arc<Notice>) -> Arc<Notice> {
+        match &notice.quote {
+            None => Arc::clone(notice),
+            Some(quote) if self.wants_quotes => {
+                Arc::new(Notice { text: format!("{}\n{quote}", notice.text), ..Notice::clone(notice) }.bounded())
+            }
+            Some(_) => Arc::new(Notice { quote: None, ..Notice::clone(notice) }),
+        }
     }
 
     /// Returns whether the outbox had room.
@@ -73,7 +89,7 @@ impl OutboxHandle {
 
     /// Returns whether the outbox had room.
     pub(super) fn fire(&self, notice: &Arc<Notice>, receipt: Option<(&Arc<Receipt>, Duration)>) -> bool {
-        self.put(|outbox, now| outbox.fire(notice, receipt, now))
+        self.put(|outbox, now| outbox.fire(&self.add_quote(notice), receipt, now))
     }
 
     pub(super) fn end(&self, key: &str, at: Timestamp) {

@@ -19,6 +19,8 @@ fn page(key: &str) -> Notice {
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         starts_at: "2026-01-02T03:04:05Z".parse().unwrap(),
     }
 }

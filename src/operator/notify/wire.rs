@@ -3,7 +3,7 @@
 //! A `webhook` gets one JSON object:
 //! ```json
 //! {"version": 1, "sender": "mainstay", "dedupeKey": "…", "severity": "page", "state": "firing",
-//!  "title": "…", "text": "…", "cause": "Hung", "incident": "5f0c19ab", "canWait": false, "labels": {"target": "val-0"},
+//!  "title": "…", "text": "…", "cause": "Hung", "guess": false, "incident": "5f0c19ab", "canWait": false, "labels": {"target": "val-0"},
 //!  "startsAt": "2026-01-02T03:04:05Z", "endsAt": null, "link": null}
 //! ```
 //! `severity` is `page`, `notify` or `heartbeat`; `link` is the page of the dashboard, if the configuration has its address; `state` is `firing` or `resolved`, and `endsAt` is set once it is
@@ -46,6 +46,7 @@ fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
         "title": title,
         "text": text,
         "cause": cause.map(Cause::name),
+        "guess": notice.is_guess,
         "incident": incident,
         "canWait": !notice.is_urgent(),
         "labels": labels,

@@ -121,6 +121,10 @@ pub struct NodeHealthPolicySpec {
     /// `move` and `resync` may act. It does not count against a key that a pod shows. Default: false.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_keys: Option<bool>,
+    /// States that the rollup has no other sequencer, in this cluster or elsewhere, so that a stopped one may be restarted.
+    /// Default: false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_sequencer: Option<bool>,
     /// Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
     /// chart's `logs.enabled`, in the end of its log.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

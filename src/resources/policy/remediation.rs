@@ -96,6 +96,9 @@ pub struct Restart {
     pub attempts: Option<i32>,
     /// Restart again only if the node was healthy after the last restart. Default: true, unless `attempts` is set.
     pub only_if_helped: Option<bool>,
+    /// If all full nodes stand while the references advance, restart one as a trial, and the others only if that has helped.
+    /// Default: false.
+    pub trial_if_all_stand: Option<bool>,
     /// Minimum time between two restarts of one replica. Default: the preset's.
     pub cooldown: Option<Duration>,
     /// How the cooldown grows with every restart of an incident. Default: the preset's.

@@ -39,7 +39,7 @@ follow_readme() {
 # The ports are those of scenario.rs.
 add_rights_and_sink() {
   helm upgrade mainstay "$FILES.tgz" --reset-then-reuse-values -n mainstay-system -f tests/e2e/acceptance/values.yaml \
-    --set-string "podAnnotations.build=$build" \
+    --set-string "podAnnotations.build=$build" --set config.sinks.test.logs=true \
     --set "config.sinks.test.webhook.url=http://$address:19093,config.prometheus.url=http://$address:19090" >/dev/null
   kubectl -n mainstay-system rollout status deployment/mainstay --timeout=300s
 }

@@ -9,6 +9,7 @@ mod readme;
 mod relayers;
 mod repairs;
 mod repeated;
+mod rollup;
 mod scenario;
 mod summary;
 mod upgrades;

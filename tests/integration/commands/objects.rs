@@ -74,10 +74,17 @@ async fn wrong_name_is_refused_with_advice_before_any_request() {
 
 #[tokio::test(start_paused = true)]
 async fn explain_says_why_a_pod_is_acted_on_or_not() {
-    let ObservedFleet { cli, operator, fleet: _fleet } = ObservedFleet::start(1).await;
+    let ObservedFleet { cli, operator, fleet } = ObservedFleet::start(1).await;
     operator.kill();
+    for pod in fleet.cluster.api.list("", "v1", "pods") {
+        fleet
+            .cluster
+            .api
+            .set_log(pod["metadata"]["uid"].as_str().unwrap(), "ERR deadlock password=hunter2".into());
+    }
     let output = run_in_namespace(&cli, &format!("explain pod/{HUNG}")).await;
     output
+        .assert_prints(0, "| ERR deadlock password=***")
         .assert_prints(0, "full-nodes-1 does not answer (hung process)")
         .assert_prints(0, "the restart waits for approval");
     assert!(!output.stdout.contains("AwaitingApproval"), "{output:?}");

@@ -36,7 +36,10 @@ fn every_incident_ends_as_recorded_with_logs() {
 #[test]
 #[ignore = "simulates days"]
 fn every_incident_ends_as_recorded_with_all_repairs() {
-    compare_with_record("repairs", &list_incidents().iter().map(Drill::with_repairs).collect::<Vec<_>>());
+    compare_with_record(
+        "repairs",
+        &list_incidents().iter().map(|drill| drill.with_repairs().with_comparison()).collect::<Vec<_>>(),
+    );
 }
 
 #[test]
@@ -49,17 +52,35 @@ fn every_incident_ends_as_recorded_with_the_default_rights() {
 }
 
 #[test]
+#[ignore = "simulates days"]
+fn every_incident_ends_as_recorded_with_all_repairs_and_a_spare() {
+    let drills: Vec<_> =
+        list_incidents().iter().map(|drill| drill.with_spare().with_repairs().with_comparison()).collect();
+    compare_outcomes("spare", &drills);
+}
+
+#[test]
 fn readme_has_the_recorded_counts() {
     let [readme, failures] = ["README.md", "tests/virtual-time/drills/known-failures.txt"]
         .map(|file| fs::read_to_string(repository(file)).unwrap());
     let incidents = list_incidents();
-    for (setup, title) in [("default-rights", "default rights"), ("logs", "with logs"), ("repairs", "all steps")] {
+    for (setup, title) in [
+        ("default-rights", "default rights"),
+        ("logs", "with logs"),
+        ("repairs", "all steps"),
+        ("spare", "a spare"),
+    ] {
         let recorded = read_record(setup);
         let count = |counts: &dyn Fn(&str) -> bool| {
             incidents.iter().filter(|drill| counts(&drill.name)).count().to_string()
         };
         let outcomes = Report::OUTCOMES.map(|outcome| count(&|name| recorded[name] == outcome)).join(" | ");
-        let row = format!("| {outcomes} | {} |", count(&|name| failures.contains(&format!("{setup} {name}: "))));
+        let failed = if setup == "spare" {
+            "-".into()
+        } else {
+            count(&|name| failures.contains(&format!("{setup} {name}: ")))
+        };
+        let row = format!("| {outcomes} | {failed} |");
         assert!(
             readme.lines().any(|line| line.contains(title) && line.ends_with(&row)),
             "README lacks {title} {row}"
@@ -84,8 +105,15 @@ fn read_record(setup: &str) -> BTreeMap<String, String> {
 }
 
 /// `UPDATE_DRILLS=1` records new drills and better outcomes, and never a worse one.
-fn compare_with_record(setup: &str, drills: &[Drill]) {
+fn compare_outcomes(setup: &str, drills: &[Drill]) -> Vec<Report> {
     let (reports, recorded) = (run_all(setup, drills), read_record(setup));
+    let minutes = |seconds: fn(&Report) -> Option<u64>| reports.iter().filter_map(seconds).sum::<u64>() / 60;
+    eprintln!(
+        "{setup}: {} end with service; {} minutes without it, and {} with probes alone",
+        reports.iter().filter(|report| report.service.is_back).count(),
+        minutes(|report| Some(report.service.lost)),
+        minutes(|report| report.service.lost_with_probes_alone)
+    );
     let today: BTreeMap<_, _> =
         reports.iter().map(|report| (report.name.clone(), report.describe_outcome())).collect();
     let rank = |outcome: &str| Report::OUTCOMES.iter().position(|known| *known == outcome);
@@ -100,5 +128,9 @@ fn compare_with_record(setup: &str, drills: &[Drill]) {
             today.iter().filter(|(name, now)| recorded.get(*name).is_none_or(|before| before != *now)).collect();
         assert!(better.is_empty(), "new or better; record that with UPDATE_DRILLS=1: {better:#?}");
     }
-    find_changes(setup, &reports, list_failures).assert_none();
+    reports
+}
+
+fn compare_with_record(setup: &str, drills: &[Drill]) {
+    find_changes(setup, &compare_outcomes(setup, drills), list_failures).assert_none();
 }

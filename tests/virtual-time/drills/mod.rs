@@ -18,12 +18,14 @@ mod random_fleets;
 mod random_messy;
 mod random_partners;
 mod random_repairs;
+mod real_faults;
 mod relayers;
 mod repairs;
 mod rollups;
 mod scenarios;
 mod slow_nodes;
 mod sound_data;
+mod trials;
 mod upgrades;
 
 use std::{

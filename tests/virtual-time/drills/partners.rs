@@ -261,13 +261,12 @@ fn new_operator_lets_a_node_start_that_was_ready_before_its_crash() {
 }
 
 #[test]
-fn cosigners_are_restarted_until_their_validator_signs_if_the_budget_allows() {
+fn members_of_a_threshold_get_no_trial() {
     let report = run_keeping_the_promises(&format!(
         "{CHAIN}, workloads: [{{name: validator, role: Validator, policy: {{needs: [{{policy: cosigners}}]}}}},
-         {{name: cosigners, role: Signer, pods: 3, policy: {{guard: {{budget: [{{actions: 3, per: 1h}}]}}}}}}], expect: repair,
-         events: [{{fault: missesDuties, endedBy: [restart], restartOf: [cosigners-0, cosigners-1]}}], for: 14m"
-    ));
-    assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, 3), "{report:#?}");
+         {{name: cosigners, role: Signer, pods: 3, policy: {{guard: {{budget: [{{actions: 3, per: 1h}}]}}}}}}], expect: alert,
+         causes: [Stalled], events: [{{fault: missesDuties}}], for: 14m"));
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 1), "{report:#?}");
 }
 
 #[test]

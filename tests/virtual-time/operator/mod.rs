@@ -27,6 +27,7 @@ mod outages;
 mod peer_observations;
 mod protection;
 mod questions;
+mod quotes;
 mod rerouting_times;
 mod restarts;
 mod selectors;

@@ -1,5 +1,6 @@
 //! Finds the cause of an outage, by one ranked list of explanations.
 
+mod comparison;
 mod effect;
 mod pod;
 mod release;
@@ -22,6 +23,7 @@ use crate::{
 #[cfg(test)]
 mod tests;
 
+pub use comparison::Difference;
 pub(super) use pod::{find_crash_loop, has_not_recovered_from_exit};
 pub use shared::SharedFault;
 
@@ -38,6 +40,7 @@ pub struct Symptoms {
     /// What shows that its last failure was its own fault.
     pub fault: Option<Fault>,
     pub logged: Option<LoggedCause>,
+    pub quote: Option<crate::signal::log::Quote>,
     /// Blocks behind the network.
     pub lag: Option<u64>,
     /// The age of its newest block (milliseconds).
@@ -72,6 +75,7 @@ pub struct Case<'a> {
     pub lost_machine: Option<&'a str>,
     pub chain_halted: bool,
     pub shared_fault: Option<SharedFault>,
+    pub difference: Option<&'a Difference>,
     /// Whether any pod of the policy has ever answered.
     pub any_answered: bool,
     /// Its last diagnosis in this outage.
@@ -96,7 +100,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| signals::answers(case))
         .or_else(|| pod::not_ready(case))
         .unwrap_or_else(|| signals::rules(case));
-    let mut found = release::refine(case, found);
+    let mut found = comparison::refine(case, release::refine(case, pod::refine(case, found)));
     // A failover group fences its former signer itself.
     let is_fenced = found.cause == Cause::MachineLost
         && case.policy.escalation.failover.is_some()

@@ -14,9 +14,8 @@ const ENDING_SLACK: u64 = 30_000;
 
 impl Diagnosis {
     pub(crate) fn of_repeated_crashes(pod: &PodView) -> Self {
-        Self::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit)).with_advice(
-            "read why with `kubectl logs --previous`; if the chart lets it read logs, Mainstay names the causes that it knows",
-        )
+        Self::new(Cause::Unknown, format!("a container crashes again and again: {}", pod.last_exit))
+            .with_advice("read why with `mainstay explain pod/NAME` or `kubectl logs --previous`")
     }
 }
 
@@ -27,10 +26,12 @@ pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
 
 pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
     let pod = &case.symptoms.pod;
-    let exit = pod.known_exit.filter(|_| pod.fatal_exit || has_not_recovered_from_exit(case))?;
+    let exit = pod
+        .known_exit
+        .filter(|exit| !exit.is_inferred && (pod.fatal_exit || has_not_recovered_from_exit(case)))?;
     let line = if exit.line.is_empty() { String::new() } else { format!(" with \"{}\"", exit.line) };
     let evidence = format!("its container ended{line}: {}", exit.meaning);
-    Some(Diagnosis { lasting: exit.is_fatal(), ..Diagnosis::new(exit.cause, evidence) })
+    Some(Diagnosis { lasting: exit.is_fatal(), is_guess: exit.is_guess, ..Diagnosis::new(exit.cause, evidence) })
 }
 
 /// Whether the pod has not answered since its last exit. An exit of last week explains no hang of today.
@@ -107,10 +108,35 @@ pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
 
 /// `has_exited`: which of the two kinds of lines counts.
 pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis> {
-    let logged = case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited)?;
+    let logged =
+        case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited && !logged.is_inferred())?;
     if has_exited && !has_not_recovered_from_exit(case) && case.symptoms.pod.running_since.is_some() {
         return None;
     }
     let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
-    Some(Diagnosis { lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()), ..diagnosis })
+    Some(Diagnosis {
+        lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()),
+        is_guess: logged.is_guess,
+        ..diagnosis
+    })
+}
+
+/// The innermost error explains a crash loop or a symptom. What a process logged before it hung, or logs while it starts, does not.
+pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
+    let (pod, is_in_a_loop) = (&case.symptoms.pod, find_crash_loop(case).is_some());
+    let crashes = is_in_a_loop || pod.waiting_reason == "CrashLoopBackOff" || pod.fatal_exit;
+    let logged =
+        case.symptoms.logged.as_ref().filter(|logged| logged.is_inferred() && logged.has_exited == crashes);
+    let by_exit = pod
+        .known_exit
+        .filter(|exit| exit.is_inferred && crashes)
+        .map(|exit| (exit.cause, exit.is_guess, format!("by its last words, {}", exit.meaning)));
+    let inferred = logged.map(|logged| (logged.cause, logged.is_guess, logged.evidence.clone())).or(by_exit);
+    let is_open = matches!(found.cause, Cause::Unknown | Cause::Stalled | Cause::Failing);
+    let Some((inner, is_guess, meaning)) = inferred.filter(|_| is_open) else { return found };
+    let diagnosis = Diagnosis::new(
+        if inner == Cause::Unknown { found.cause } else { inner },
+        format!("{}; {meaning}", found.evidence),
+    );
+    Diagnosis { lasting: found.lasting || (diagnosis.lasting && is_in_a_loop && !is_guess), is_guess, ..diagnosis }
 }

@@ -8,7 +8,7 @@ use crate::{
 /// A known cause, such as a full disk, explains more than the time of a failure. That of the former release does not.
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let (facts, chain) = (&case.target.upgrade, &case.target.chain);
-    let is_vague = found.depth() < 2 || found.cause == Cause::UpgradeNeeded;
+    let is_vague = found.is_vague() || found.cause == Cause::UpgradeNeeded;
     if let Some(failure) = facts.bad_release.as_ref().filter(|_| is_vague || found.cause == Cause::Configuration) {
         return Diagnosis::new(Cause::BadRelease, failure);
     }
@@ -18,9 +18,17 @@ pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     // With the same image, the change may as well be harmless: one restart is worth a try.
     let fails = case.target.facts.health.firing().next().is_some()
         && matches!(found.cause, Cause::Hung | Cause::Stalled | Cause::Failing);
-    if facts.is_untried && fails {
+    let crashes =
+        found.is_vague() && found.cause != Cause::Configuration && super::find_crash_loop(case).is_some();
+    if let Some(former) = facts.better_image.as_ref().filter(|_| found.is_vague()) {
+        return Diagnosis::guess(
+            Cause::BadRelease,
+            format!("it has been worse since it left {former}: {}", found.evidence),
+        );
+    }
+    if facts.is_untried && (fails || crashes) {
         let evidence = format!("it has not worked since its template changed: {}", found.evidence);
-        return Diagnosis { lasting: false, ..Diagnosis::new(Cause::BadRelease, evidence) };
+        return Diagnosis::guess(Cause::BadRelease, evidence);
     }
     if found.cause != Cause::UpgradeNeeded {
         return found;

@@ -44,10 +44,7 @@ pub(super) fn diagnose(case: &Case<'_>) -> Option<Diagnosis> {
             let evidence = "Mainstay can connect to no pod of the policy any more, although all are ready";
             let advice = "check NetworkPolicies and the network between Mainstay and the pods: they may work well";
             // A partition may end by itself.
-            Some(Diagnosis {
-                lasting: false,
-                ..Diagnosis::new(Cause::Configuration, evidence).with_advice(advice)
-            })
+            Some(Diagnosis::guess(Cause::Configuration, evidence).with_advice(advice))
         }
     }
 }

@@ -154,12 +154,12 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
     let warm_up = case.policy.limits.warm_up;
     Some(if !case.any_answered && age > warm_up {
         // The kubelet's probe shows whether the start is over.
-        let cause = if symptoms.pod.ready { Cause::Configuration } else { Cause::Starting };
-        let diagnosis = Diagnosis::new(cause, "no pod of the policy has answered on this port yet");
+        let likely = if symptoms.pod.ready { Cause::Configuration } else { Cause::Starting };
+        let diagnosis = Diagnosis::new(likely, "no pod of the policy has answered on this port yet");
         let advice = "check the port in the policy, that the node listens on the pod's address, and that \
                       NetworkPolicies admit Mainstay; otherwise read the pod's log";
         // A first start may take hours.
-        Diagnosis { lasting: false, ..diagnosis.with_advice(advice) }
+        Diagnosis { lasting: false, is_guess: symptoms.pod.ready, ..diagnosis.with_advice(advice) }
     } else if age.saturating_sub(case.now.mono.since(case.target.facts.first_seen)) > warm_up {
         Diagnosis::new(Cause::Hung, "it does not answer")
     } else {

@@ -83,7 +83,7 @@ guards! {
     /// The replica has shown a signing key, whatever its declared role.
     SigningKey {}
     /// The step lacks what only a person can give: a permission, room below its `max`, a volume that can move, a source of
-    /// data, or a sign that the release works.
+    /// data, a sign that the release works, or that a sequencer may start.
     Precondition {}
     /// The `CronJob` is missing, is not suspended, or may not be run.
     CronJob {}

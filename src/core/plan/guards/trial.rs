@@ -10,7 +10,7 @@ use crate::{
 };
 
 pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts);
+    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts) || stands_behind_references(facts);
     let lost = checks::telemetry_lost(facts).filter(|_| !(serves_nothing && may_try(facts)));
     lost.or_else(|| cut_off(facts))
 }
@@ -30,6 +30,7 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
     let serves_nothing = is_certainly_silent(facts)
+        || stands_behind_references(facts)
         || is_idle_signer(facts)
         || does_not_attest(facts)
         || (facts.fleet.healthy_others > 0 && (stands || misses_signatures(facts) || is_silent(facts)));
@@ -51,6 +52,14 @@ pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
         return checks::joined_network_stalled(facts);
     }
     checks::network_stalled(facts)
+}
+
+/// The guard `NetworkStalled` requires that they advance.
+fn stands_behind_references(facts: &Facts<'_>) -> bool {
+    facts.policy.escalation.restart.is_some_and(|restart| restart.trial_if_all_stand)
+        && facts.policy.serves_clients()
+        && !facts.network.references.is_empty()
+        && facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head))
 }
 
 /// Whether it imports blocks that others have signed, and signs none.

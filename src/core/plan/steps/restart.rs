@@ -32,6 +32,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
             let data = facts.target.ephemeral_data.as_ref()?;
             Blocked::because(format!("{}; {}", data.loss, data.container.as_ref().err()?))
         }),
+        (Guard::Precondition, |facts| {
+            Blocked::because(facts.target.restart_obstacle.as_ref().filter(|_| !facts.target.by_hand)?)
+        }),
         (Guard::TelemetryLost, trial::telemetry_lost),
         (Guard::NetworkStalled, trial::network_stalled),
         (Guard::Exhausted, escalation::restarts_exhausted),
@@ -53,7 +56,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     gives_way: |guard, next| {
         guard == Guard::Exhausted
             || (next.spec().moves_the_work && escalation::is_a_detour(Step::Restart, guard))
-            || (matches!(guard, Guard::Cause | Guard::CrashLoop | Guard::EphemeralData) && next != Step::Page)
+            || (matches!(guard, Guard::Cause | Guard::CrashLoop | Guard::Precondition | Guard::EphemeralData)
+                && next != Step::Page)
     },
     trigger: Some(|situation| {
         let is_due = |target: &&TargetSnapshot| !target.pod.terminating && !target.facts.health.quarantined();
@@ -109,6 +113,7 @@ fn write_settings(escalation: &Escalation, remediation: &mut Value) {
         grace_if_hung,
         attempts,
         only_if_helped,
+        trial_if_all_stand,
         cooldown,
         backoff_factor,
         backoff_max,
@@ -120,6 +125,9 @@ fn write_settings(escalation: &Escalation, remediation: &mut Value) {
         "cooldown": duration(cooldown),
         "backoff": {"factor": backoff_factor, "max": duration(backoff_max)},
     });
+    if trial_if_all_stand {
+        remediation["restart"]["trialIfAllStand"] = json!(true);
+    }
     if let Some(grace) = grace_if_hung {
         remediation["restart"]["graceIfHung"] = json!(duration(grace));
     }

@@ -129,7 +129,8 @@ fn plan_resync(
         return waits("the next start of its container may succeed");
     }
     let clear = Duration::from_millis(situation.snapshot.policy.clear_for());
-    let resync = ResyncAction { prepare, snapshot, keep_old: step.keep_old, within: step.within, clear };
+    let trial = (found.cause == mainstay_resources::policy::ResyncCause::Stalled).then_some(true);
+    let resync = ResyncAction { prepare, snapshot, trial, keep_old: step.keep_old, within: step.within, clear };
     Ok(Action { resync: Some(resync), ..Action::default() })
 }
 

@@ -1,4 +1,4 @@
-//! `rollback` gives a pod that has failed in a rollout its former image back, if `rollout.rollbackTo` has that image. The
+//! `rollback` gives a pod that has failed in or soon after a rollout its former image back, if `rollout.rollbackTo` has that image. The
 //! template keeps the release that failed, so each later pod of that revision gets the same change.
 
 use mainstay_resources::{Action, ImageAction};
@@ -82,6 +82,13 @@ fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(St
             format!("the pod before has failed with {current}"),
             Change::new(revision, current, current, &before.to),
         ));
+    }
+    let is_of_the_release =
+        || situation.diagnose(target).filter(|found| found.cause == crate::cause::Cause::BadRelease);
+    if let Some(former) = &target.upgrade.better_image
+        && let Some(found) = is_of_the_release()
+    {
+        return Some((found.evidence, Change::new(revision, current, current, former)));
     }
     let failure = target.upgrade.bad_release.as_ref()?;
     let rollout = situation.last_taken(target, Step::Rollout)?.1.spec.action.rollout.as_ref()?;

@@ -116,6 +116,9 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
         };
         return Some(due(best(&was_better)?, format!("the upstream {} fails: {why}", upstream.facts.pod)));
     }
+    if let Some((why, other)) = upstream.switch_reason.as_ref().zip(best(&|other| !other.pod.is_serving())) {
+        return Some(due(other, format!("the upstream {} looks well, but {why}", upstream.facts.pod)));
+    }
     let has_stayed = upstream.pod.serving_since.is_some_and(|since| now.server.since(since) >= step.stay);
     let is_better =
         |target: &TargetSnapshot| rank(target) < rank(upstream) && target.facts.health_before >= step.stay;

@@ -114,6 +114,7 @@ impl Restarts {
             within: self.within,
             attempts: self.attempts,
             only_if_helped: true,
+            trial_if_all_stand: false,
             cooldown: self.cooldown,
             backoff_factor: 2,
             backoff_max: 4 * HOUR,

@@ -11,6 +11,8 @@ use mainstay_resources::reported::Cause::{
     self, DataCorrupt, Key, OutOfMemory, Partner, Unknown, Upstream, WrongState,
 };
 
+use crate::signal::log::{Log, UsualLines, drop_routine};
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ending<'a> {
     pub code: i32,
@@ -23,6 +25,7 @@ pub struct Ending<'a> {
 
 /// What an exit means. Nothing else of a container's message is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct KnownExit {
     /// The part of the message that was recognised, in lower case; empty if the exit is known by its code or reason.
     pub line: &'static str,
@@ -30,12 +33,18 @@ pub struct KnownExit {
     pub meaning: &'static str,
     /// Whether nodes with sound data print it too, so that it justifies no resync.
     pub is_guess: bool,
+    /// Whether only words that all programs share show it. That explains a crash loop, and no single exit.
+    pub is_inferred: bool,
     is_fatal: bool,
     /// Whether healthy nodes print these words too, so that they count only as the last ones of a container.
     only_at_exit: bool,
 }
 
 impl KnownExit {
+    pub(crate) const fn inferred(cause: Cause, meaning: &'static str, is_guess: bool) -> Self {
+        Self { is_guess, is_inferred: true, is_fatal: false, ..known("", cause, meaning) }
+    }
+
     /// Whether a restart repeats the exit, or does harm.
     pub const fn is_fatal(&self) -> bool {
         self.is_fatal
@@ -63,7 +72,7 @@ impl KnownExit {
 
 const fn known(line: &'static str, cause: Cause, meaning: &'static str) -> KnownExit {
     let is_fatal = !matches!(cause, OutOfMemory | Partner | Upstream | Unknown);
-    KnownExit { line, cause, meaning, is_guess: false, is_fatal, only_at_exit: true }
+    KnownExit { line, cause, meaning, is_guess: false, is_fatal, is_inferred: false, only_at_exit: true }
 }
 
 /// A line about damaged data with one of these only wraps an error of the system, or answers a query for a pruned height.
@@ -92,9 +101,21 @@ fn read_row(row: &'static str) -> Option<KnownExit> {
     Some(KnownExit { only_at_exit: counts_in != "log", is_guess: cause.ends_with('?'), ..exit })
 }
 
-/// Both texts are in lower case. `last_words`: the end of the log if its container has exited, or else nothing.
-pub fn find_known_line(log: &str, last_words: &str) -> Option<&'static KnownExit> {
+/// Both texts are in lower case.
+fn find_known_line(log: &str, last_words: &str) -> Option<&'static KnownExit> {
     LINES.iter().find(|known| known.is_in(log, last_words))
+}
+
+/// By a known line, or else by the innermost error. `last_words`: the end of `text` if its program has failed, or else nothing.
+pub fn explain_log(text: &str, last_words: &str, log: &Log) -> Option<&'static KnownExit> {
+    let (known, inferred) =
+        (find_known_line(&text.to_lowercase(), &drop_routine(last_words).to_lowercase()), log.infer_cause());
+    // "cannot open the slashing protection: permission denied" is about a permission.
+    let is_wrapper = |known: &KnownExit| {
+        known.only_at_exit
+            && inferred.is_some_and(|inner| !inner.is_guess && ![Unknown, known.cause].contains(&inner.cause))
+    };
+    known.filter(|known| !is_wrapper(known)).or(inferred)
 }
 
 /// Whether the last lines of a container say why it ended with this code. SIGKILL and SIGTERM end it after any line.
@@ -123,8 +144,9 @@ pub fn recognise(ending: &Ending<'_>) -> Option<&'static KnownExit> {
         return None;
     }
     let by_code = CODES.iter().find(|(of, fatal, _)| image.contains(of) && code == fatal);
-    let message = message.to_lowercase();
-    let by_line = find_known_line(&message, if is_own_failure(*code) { &message } else { "" });
+    let log = Log::read(message, is_own_failure(*code), &UsualLines::default());
+    let by_line = explain_log(message, if is_own_failure(*code) { message } else { "" }, &log);
+    let by_line = by_line.filter(|line| !line.is_inferred || is_own_failure(*code));
     match by_code {
         Some((.., exit)) => by_line.filter(|line| exit.cause == Unknown && line.is_fatal).or(Some(exit)),
         None => by_line.or((*reason == "OOMKilled").then_some(&KILLED_FOR_MEMORY)),
@@ -154,7 +176,9 @@ mod tests {
     }
 
     fn meaning(code: i32, message: &str, image: &str) -> Option<(Cause, bool)> {
-        recognise(&Ending { code, reason: "Error", message, image }).map(|exit| (exit.cause, exit.is_fatal()))
+        recognise(&Ending { code, reason: "Error", message, image })
+            .filter(|exit| !exit.is_inferred)
+            .map(|exit| (exit.cause, exit.is_fatal()))
     }
 
     #[test]

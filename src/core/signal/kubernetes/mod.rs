@@ -2,7 +2,7 @@
 
 mod exits;
 
-pub use exits::{Ending, KnownExit, find_known_line, is_own_failure, recognise};
+pub use exits::{Ending, KnownExit, explain_log, is_own_failure, recognise};
 
 use super::text::excerpt;
 use crate::signal::{Mono, Poll, Signal, Value};

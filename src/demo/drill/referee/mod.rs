@@ -57,6 +57,8 @@ struct History {
     signed_while_slow_at: Option<u64>,
     /// In its Service, during this outage.
     failed_clients_for: u64,
+    /// Since when a trial has given it new data that it did not need.
+    sound_data_aside_since: Option<u64>,
     /// Those of all its pods so far.
     pod_names: BTreeSet<String>,
 }
@@ -95,6 +97,8 @@ pub(super) struct Referee<'a> {
     has_harmed: bool,
     /// In hundredths.
     bad_requests: u64,
+    /// In hundredths of a second.
+    lost_service: u64,
     report: Report,
 }
 
@@ -117,6 +121,7 @@ impl<'a> Referee<'a> {
             restarts: 0,
             requests: 0,
             bad_requests: 0,
+            service: super::report::Service::default(),
             pages: Vec::new(),
             timeline: Vec::new(),
         };
@@ -138,6 +143,7 @@ impl<'a> Referee<'a> {
             has_repaired: false,
             has_harmed: false,
             bad_requests: 0,
+            lost_service: 0,
             report,
         }
     }
@@ -208,6 +214,20 @@ impl<'a> Referee<'a> {
             }
         }
         self.watch_incidents(fleet, now);
+        self.count_lost_service(fleet, at);
+        if let Some(index) = self
+            .histories
+            .iter()
+            .position(|history| history.sound_data_aside_since.is_some_and(|since| now - since > 2 * SILENT_FOR))
+        {
+            self.note_harm(
+                now,
+                format!(
+                    "the data of {} were replaced although they were sound, and have not returned",
+                    fleet.nodes[index].name
+                ),
+            );
+        }
         if let Some(since) = self.halted_since {
             self.halt_paged_at = self.pages.is_firing_for(Subject::Chain).then_some(now);
             self.last_outage = Some(now);
@@ -340,6 +360,7 @@ impl<'a> Referee<'a> {
         let recovery = self.last_outage.filter(|_| has_recovered).map(|last| self.seconds(last + SECOND));
         let mut report = self.report;
         (report.times.recovery, report.times.page) = (recovery, report.pages.first().map(|page| page.at));
+        report.service.lost = self.lost_service / 100;
         report.bad_requests = self.bad_requests / 100;
         report.timeline.sort_by_key(|entry| entry.at);
         let (goals, times) = (&self.drill.within, report.times);

@@ -74,14 +74,21 @@ impl Referee<'_> {
             self.watch_incidents(fleet, at);
         }
         let (is_update, subjects) = (self.pages.is_firing(key), self.list_subjects(fleet, &body["labels"]));
-        let fault = self.pages.judge(key, subjects, cause.and_then(Cause::parse), &self.drill.causes);
+        // A wrong guess names no cause, and says nothing untrue.
+        let (guess, named) = (body["guess"] == true, cause.and_then(Cause::parse));
+        let fault = self.pages.judge(
+            key,
+            subjects,
+            named.filter(|named| !guess || self.drill.causes.contains(named)),
+            &self.drill.causes,
+        );
         let has_said_it = |page: &Page| {
             page.cause.as_deref() == cause && (fault != Some(PageFault::WrongCause) || page.fault.is_some())
         };
         if !is_update || !self.report.pages.iter().any(has_said_it) {
             self.note(at, format!("page ({}): {title}", cause.unwrap_or("no cause")));
             let (at, cause, text) = (self.seconds(at), cause.map(str::to_owned), text(&body["text"]).to_owned());
-            self.report.pages.push(Page { at, cause, title: title.to_owned(), text, fault });
+            self.report.pages.push(Page { at, cause, guess, title: title.to_owned(), text, fault });
         }
     }
 

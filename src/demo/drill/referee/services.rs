@@ -58,6 +58,30 @@ impl Referee<'_> {
         }
     }
 
+    /// That of the workload which is worst off: the requests that fail, or the keys that do not sign. Of other pods, one is enough.
+    pub(super) fn count_lost_service(&mut self, fleet: &Fleet<'_>, at: Moment) {
+        let watched = self.drill.workloads.iter().enumerate().filter(|(_, workload)| workload.is_watched());
+        let percentages = watched.map(|(index, workload)| {
+            let is_validator = workload.role == mainstay_resources::policy::Role::Validator;
+            let serving = fleet
+                .pods_of(index)
+                .map(|(_, node)| node)
+                .filter(|node| !workload.has_service() || node.pod.as_ref().is_some_and(|pod| pod.is_in_service));
+            let lost: Vec<u64> = serving
+                .map(|node| if is_validator && node.can_sign(at) { 0 } else { node.failing_percent(at).into() })
+                .collect();
+            if workload.has_service() || is_validator {
+                lost.iter().sum::<u64>().checked_div(lost.len() as u64)
+            } else {
+                lost.into_iter().min()
+            }
+            .unwrap_or(100)
+        });
+        let lost = if self.halted_since.is_some() { 100 } else { percentages.max().unwrap_or(0) };
+        self.lost_service += lost;
+        self.report.service.is_back = lost == 0;
+    }
+
     pub(super) fn watch_service(&mut self, fleet: &Fleet<'_>, index: usize, at: Moment) {
         let workload = &self.drill.workloads[index];
         if !workload.has_service() {

@@ -35,7 +35,9 @@ impl Referee<'_> {
             _ if history.signed_while_slow_at.is_some_and(|at| now - at < SHORT_MISS) => {
                 Some("although it signed")
             }
-            _ if history.down_since.is_none() => Some("although it worked"),
+            _ if history.down_since.is_none() => {
+                (!self.is_fair_trial(fleet, index)).then_some("although it worked")
+            }
             _ if history.only_suffers && !is_next => Some("although its partner was at fault"),
             _ if history.was_restarted_in_vain() => Some("again, after a restart that changed nothing"),
             _ => None,
@@ -51,7 +53,7 @@ impl Referee<'_> {
     }
 
     /// Mainstay has removed the pod of this node to move it, to replace its data, or in a rollout.
-    pub fn note_removal(&mut self, fleet: &Fleet<'_>, index: usize, repair: Repair, now: u64) {
+    pub fn note_removal(&mut self, fleet: &Fleet<'_>, index: usize, (repair, is_trial): (Repair, bool), now: u64) {
         if self.histories[index].is_being_restarted {
             return;
         }
@@ -75,7 +77,7 @@ impl Referee<'_> {
                 Some("although it worked, started or synced")
             }
             Repair::Move => may_write_twice.then_some("although two machines can write to its volume"),
-            _ => is_of_the_release.then_some("although its release was at fault"),
+            _ => (is_of_the_release && !is_trial).then_some("although its release was at fault"),
         };
         let done = if repair == Repair::Move { "moved" } else { "resynced" };
         if let Some(harm) = harm {
@@ -89,14 +91,48 @@ impl Referee<'_> {
     }
 
     /// The pod of this node is about to start with other data.
-    pub fn note_new_data(&mut self, fleet: &Fleet<'_>, index: usize, keeps_history: bool, now: u64) {
+    pub fn note_new_data(
+        &mut self,
+        fleet: &Fleet<'_>,
+        index: usize,
+        (keeps_history, is_trial): (bool, bool),
+        now: u64,
+    ) {
         let node = &fleet.nodes[index];
         let step = node.workload.and_then(|workload| self.drill.workloads[workload].step("resync"));
-        if !fleet.containers_of(index).iter().any(|container| fleet.nodes[*container].has_bad_data()) {
+        let were_sound =
+            !fleet.containers_of(index).iter().any(|container| fleet.nodes[*container].has_bad_data());
+        if were_sound && is_trial {
+            self.histories[index].sound_data_aside_since.get_or_insert(now);
+        }
+        if were_sound && !is_trial {
             self.note_harm(now, format!("the data of {} were replaced although they were sound", node.name));
         } else if node.is_archive && !keeps_history && step.is_none_or(|step| step["discardHistory"] != true) {
             self.note_harm(now, format!("the archive {} has lost its history", node.name));
         }
+    }
+
+    pub fn note_old_data_returned(&mut self, index: usize, name: &str, now: u64) {
+        self.histories[index].sound_data_aside_since = None;
+        self.note(now, format!("the init container of {name} puts the old data back"));
+    }
+
+    /// Whether a pod that looks well may be restarted once: all that need it fail, one of them despite its own restart, and
+    /// it is no member of a threshold.
+    fn is_fair_trial(&self, fleet: &Fleet<'_>, index: usize) -> bool {
+        let workload_of = |node: usize| fleet.nodes[node].workload.map(|workload| &self.drill.workloads[workload]);
+        let Some(own) = workload_of(index) else { return false };
+        let ordinal = |node: usize| fleet.nodes[node].name.rsplit('-').next();
+        let is_client = |node: &usize| {
+            workload_of(*node).is_some_and(|client| {
+                client.needs(own)
+                    && (own.pods == 1 || (client.pods == own.pods && ordinal(*node) == ordinal(index)))
+            })
+        };
+        let clients = || (0..fleet.nodes.len()).filter(is_client).map(|client| &self.histories[client]);
+        self.histories[index].restart.is_none()
+            && clients().all(|client| client.down_since.is_some())
+            && clients().any(History::was_restarted_in_vain)
     }
 
     pub fn has_worked_since(&self, index: usize, time: u64) -> bool {

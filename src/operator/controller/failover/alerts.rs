@@ -219,6 +219,8 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         starts_at: at,
     }
 }

@@ -85,5 +85,6 @@ const fn warning(kind: ConditionType) -> ConditionAlert<'static> {
 /// Gives a notice what a sink can route by.
 pub(super) fn classify(notice: &mut crate::notify::Notice, account: &Account) {
     notice.incident = Some(account.incident.clone()).filter(|id| !id.is_empty());
+    notice.is_guess = account.is_guess;
     notice.can_wait = account.attention == Attention::Later || account.has_recovered;
 }

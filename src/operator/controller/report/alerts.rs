@@ -95,6 +95,8 @@ impl Subject {
             cause,
             incident: None,
             can_wait: false,
+            is_guess: false,
+            quote: None,
             labels: self.labels.clone(),
             starts_at,
         };
@@ -231,6 +233,7 @@ pub(super) async fn of_policy(
                 if shares_page(snapshot, object)
                     || firing.iter().any(|other| other.notice.dedupe_key == alert.notice.dedupe_key) => {}
             Entry::Firing(mut alert) => {
+                alert.notice.quote = super::outages::find_quote(ctx, object);
                 if let Some(account) = accounts.get(&object.spec.target.slot) {
                     step_texts::write(&mut alert.notice, object, account, timestamp(now.wall));
                     alert.notice.cause = account.cause.or(alert.notice.cause);
@@ -292,6 +295,8 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
         cause: None,
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         labels: alert_labels([(AlertLabel::Installation, ctx.installation.name.clone())]),
         starts_at: timestamp(now.wall),
     };

@@ -88,8 +88,8 @@ pub(super) fn list_handling<'a>(
                 Some(target) if target.facts.pace == Some(Pace::InStepWithoutSigning) => {
                     incident::patience(snapshot.policy.role)
                 }
-                // A key attests only once in an epoch.
-                Some(target) if target.owes_attestation => mainstay_core::policy::EPOCH + BEGINS_WITHIN,
+                // It has missed two epochs already, and a client with several keys attests well within this time.
+                Some(target) if target.owes_attestation => 2 * incident::patience(snapshot.policy.role),
                 _ => patience,
             };
             let patience =

@@ -214,7 +214,8 @@ pub(super) fn review(
     let paged = note_pages(&known.paged_incidents, &incidents, &time(now.wall));
     let mut incidents: Vec<_> = incidents.into_iter().map(|(incident, _)| incident).collect();
     refresh::keep_times(&mut incidents, &known.incidents);
-    let write = |mut alert: Alert, account: &Account| {
+    let write = |mut alert: Alert, account: &Account, outage: Option<&Outage>| {
+        alert.notice.quote = outage.and_then(quote_log);
         alert.notice.title = account.title();
         alert.notice.text =
             alert_texts::describe(account, &policy.id.namespace, &policy.id.name, timestamp(now.wall));
@@ -237,8 +238,8 @@ pub(super) fn review(
     let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
     let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
     let mut firing: Vec<_> = with_alert
-        .filter_map(|(of, (replica, _))| {
-            Some(write(alert(subject, of)?, &described.describe_replica(replica, &paged)?))
+        .filter_map(|(of, (replica, outage))| {
+            Some(write(alert(subject, of)?, &described.describe_replica(replica, &paged)?, Some(outage)))
         })
         .collect();
     let mut over: Vec<_> = known.outages.iter().filter_map(|listed| alert(subject, listed)).collect();
@@ -261,7 +262,15 @@ pub(super) fn review(
             .iter()
             .filter(|incident| incident.replicas.is_empty() || incident.replicas.iter().any(has_it));
         if let Some(first) = own.next() {
-            alert = write(alert, &described.add_steps(first, &paged));
+            alert = write(
+                alert,
+                &described.add_steps(first, &paged),
+                first
+                    .replicas
+                    .iter()
+                    .filter_map(|replica| outages.of(replica))
+                    .find(|outage| outage.quote.is_some()),
+            );
         }
         let others = own.take(OTHER_CAUSES).map(Account::of_status);
         alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
@@ -276,6 +285,17 @@ pub(super) fn review(
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
+}
+
+fn quote_log(outage: &Outage) -> Option<String> {
+    Some(outage.quote.as_ref()?.to_text(&outage.pod))
+}
+
+/// For the alert of a remediation.
+pub(super) fn find_quote(ctx: &Context, object: &NodeRemediation) -> Option<String> {
+    let key = Key { namespace: object.metadata.namespace.clone()?, name: object.spec.policy.name.clone() };
+    // The author of a request chooses its sinks, and may have no right to read logs.
+    quote_log(ctx.known.outages().get(&key).filter(|_| !object.spec.by_hand())?.1.of(&object.spec.target.slot)?)
 }
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {

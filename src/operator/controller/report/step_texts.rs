@@ -37,6 +37,7 @@ pub(super) fn page(object: &NodeRemediation) -> Alert {
 /// The same with what is known of its outage now.
 pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
     let mut alert = page(object);
+    alert.notice.quote = super::outages::find_quote(ctx, object);
     if let Some(account) = describe_outage_of(ctx, object) {
         write(&mut alert.notice, object, &account, super::timestamp(ctx.now().wall));
     }
@@ -89,6 +90,8 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         cause: find_cause(object),
         incident: object.incident().map(Into::into),
         can_wait: false,
+        is_guess: false,
+        quote: None,
         labels: labels(object),
         starts_at: now,
     }
@@ -136,6 +139,8 @@ fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Aler
         cause: find_cause(object),
         incident: None,
         can_wait: false,
+        is_guess: false,
+        quote: None,
         labels: labels(object),
         starts_at: began,
     };

@@ -310,6 +310,7 @@ pub fn for_all(sink: Sink) -> NamedSink {
         namespaces: None,
         min_severity: Severity::Heartbeat,
         can_wait: None,
+        logs: false,
         reminders: None,
         proxy: None,
     }

@@ -4,6 +4,7 @@
 mod fleet;
 mod prometheus;
 mod storage;
+mod unknown_faults;
 
 use std::{fs, process::Command, sync::mpsc, time::Duration};
 
@@ -141,6 +142,14 @@ fn damaged_database_without_the_step_is_paged_once_with_its_cause() {
     fleet.finish(&[], 1);
 }
 
+fn add_init_container(pod: &mut Value) {
+    let orders = json!({"name": "orders", "configMap": {"name": "mainstay-resync", "optional": true}});
+    pod["volumes"].as_array_mut().expect("volumes").push(orders);
+    pod["initContainers"] = json!([{"name": "mainstay-prepare", "image": "mainstay:dev", "imagePullPolicy": "Never",
+            "args": ["prepare", "--home=/home/node", "--reset=data"],
+            "volumeMounts": [{"name": "data", "mountPath": "/home/node"}, {"name": "orders", "mountPath": "/etc/mainstay-resync"}]}]);
+}
+
 /// Damages the database of `full-1`, and waits until it serves again as the same node. Returns its remediation.
 fn damage_and_wait_for_resync(fleet: &Fleet) -> Value {
     // Mainstay has to have seen it work, and after any snapshot.
@@ -159,13 +168,7 @@ fn damage_and_wait_for_resync(fleet: &Fleet) -> Value {
 #[ignore = "needs `make acceptance`"]
 fn damaged_database_is_reset_in_place_and_can_be_put_back() {
     let steps = json!({"resync": {"from": [{"prepare": "reset"}], "discardHistory": true}});
-    let fleet = Fleet::start(Setup::new("reset", steps), |pod| {
-        let orders = json!({"name": "orders", "configMap": {"name": "mainstay-resync", "optional": true}});
-        pod["volumes"].as_array_mut().expect("volumes").push(orders);
-        pod["initContainers"] = json!([{"name": "mainstay-prepare", "image": "mainstay:dev", "imagePullPolicy": "Never",
-            "args": ["prepare", "--home=/home/node", "--reset=data"],
-            "volumeMounts": [{"name": "data", "mountPath": "/home/node"}, {"name": "orders", "mountPath": "/etc/mainstay-resync"}]}]);
-    });
+    let fleet = Fleet::start(Setup::new("reset", steps), add_init_container);
     fleet.scenario.wait_until_healthy(POLICY, 2);
     let (namespace, (sender, seen)) = (fleet.scenario.namespace.clone(), mpsc::channel());
     let reader = Repeated::start(Duration::from_secs(5), move || {

@@ -114,6 +114,14 @@ fn without_room_they_are_given_up_only_with_consent() {
     assert_eq!(start(&["--delete-if-full"]), (false, files(&[&KEYS]), files(&[&DATA])));
 }
 
+#[test]
+fn trial_never_gives_them_up() {
+    let pod = Pod::with_order("reset")
+        .with_arguments(&[&ARGUMENTS[..2], &["--new-size=900Pi", "--delete-if-full"]].concat());
+    pod.order(&serde_json::json!({"method": "reset", "trial": true}));
+    pod.assert_refused("may be sound");
+}
+
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {

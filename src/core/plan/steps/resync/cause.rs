@@ -16,6 +16,9 @@ const RECOVERED_AFTER: u64 = 2 * 60_000;
 /// The kubelet no longer counts the exits before a run of this length (milliseconds).
 const LONG_RUN: u64 = 10 * 60_000;
 
+/// The kubelet has then tried for two and a half minutes, and the log has been read.
+const FAILED_STARTS: u64 = 6;
+
 /// What shows the cause.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Basis {
@@ -54,6 +57,13 @@ pub(super) fn find(
     let fires = |signal| health.firing().any(|of| of.signal == Some(signal) && !of.clearing);
     let has_no_restart = situation.snapshot.policy.escalation.restart.is_none();
     let lacks_data = ends_so && lacks_data;
+    // A probe or the kernel that kills a container says nothing about its data.
+    let crashes = has_exited
+        && container.is_some_and(|node| {
+            (is_restarted || node.exits >= FAILED_STARTS)
+                && node.exit_code.is_some_and(crate::signal::kubernetes::is_own_failure)
+        });
+    let may_be_the_data = diagnosis.is_guess && matches!(diagnosis.cause, Cause::DataCorrupt | Cause::WrongState);
     let (cause, basis) = match diagnosis.cause {
         _ if lacks_data => (ResyncCause::Behind, Basis::Own),
         Cause::DataCorrupt if ends_so || (logged.is_some() && (fires(Signal::Head) || is_restarted)) => {
@@ -68,10 +78,13 @@ pub(super) fn find(
             (ResyncCause::WrongState, Basis::Heads)
         }
         Cause::Behind if is_hopelessly_behind(situation, step, target) => (ResyncCause::Behind, Basis::Heads),
-        Cause::Stalled if is_restarted => (ResyncCause::Stalled, Basis::Heads),
-        Cause::Unknown if is_restarted && has_exited => (ResyncCause::Stalled, Basis::Own),
+        cause if crashes && (cause == Cause::Unknown || may_be_the_data) => (ResyncCause::Stalled, Basis::Own),
+        cause if is_restarted && (cause == Cause::Stalled || may_be_the_data) => {
+            (ResyncCause::Stalled, Basis::Heads)
+        }
         _ => return None,
     };
+    let ends_so = ends_so || matches!((cause, basis), (ResyncCause::Stalled, Basis::Own));
     let runs_for = container.and_then(|of| of.running_since).map(|since| situation.now.server.since(since));
     let advances = situation.now.mono.since(target.facts.head_risen_at) < RECOVERED_AFTER;
     if ends_so && runs_for > Some(RECOVERED_AFTER) && advances {

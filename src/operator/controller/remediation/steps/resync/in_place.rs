@@ -31,12 +31,16 @@ fn from_now(running: &RunningRemediation<'_>, time: Duration) -> i64 {
 pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &ResyncAction) -> Outcome {
     let (pod, method) = (&running.object.spec.target.pod, action.prepare.clone().unwrap_or_default());
     let mut order = ResyncOrder::new(running.uid.clone(), method, from_now(running, VALID_AT_FIRST));
+    order.trial = action.trial == Some(true);
     order.trusted_block = find_trusted_block(running).await;
-    let is_of_a_user =
-        |order: ResyncOrder| order.put_back.is_some() && order.expires > running.ctx.now().server.0 / 1000;
+    let is_of_a_user = |order: ResyncOrder| {
+        order.put_back.is_some()
+            && !(order.trial && has_carried_out(running, &order))
+            && order.expires > running.ctx.now().server.0 / 1000
+    };
     match read_orders(running).await {
         Ok(orders) if orders.find(pod).is_some_and(is_of_a_user) => {
-            Outcome::Refused(format!("a user has just put the old data of {pod} back"))
+            Outcome::Refused(format!("the old data of {pod} have just been ordered back"))
         }
         Ok(orders) => orders.give(pod, &order).await,
         Err(failed) => failed.outcome,
@@ -114,13 +118,56 @@ pub(super) fn mention_old_data(running: &RunningRemediation<'_>, pod: &PodView, 
     if let Observation::Failed(why) | Observation::NotYet(why) | Observation::Unknown(why) = observation
         && kept.any(|old| old.id == running.uid)
     {
-        *why =
-            format!("{why}; its old data are kept: mainstay old-data restore {} -n {}", pod.name, pod.namespace);
+        let is_trial = running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true));
+        let fate = if is_trial { "return if it crashes or stands; otherwise" } else { "are kept:" };
+        *why = format!("{why}; its old data {fate} mainstay old-data restore {} -n {}", pod.name, pod.namespace);
     }
+}
+
+fn has_carried_out(running: &RunningRemediation<'_>, order: &ResyncOrder) -> bool {
+    current_pod(running)
+        .is_some_and(|pod| pod.details.resync_report.as_ref().is_some_and(|report| report.id == order.id))
+}
+
+/// Orders the old data back if the node fails with the new ones too; `None` if there is nothing to undo. One that only
+/// syncs slowly keeps the new ones.
+async fn undo_trial(running: &RunningRemediation<'_>) -> Result<Option<Outcome>, Failed> {
+    let (actuator, uid) = (&running.ctx.clients.actuator, &running.uid);
+    let is_trial = running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true));
+    let has_new_data = |pod: &PodView| {
+        pod.details
+            .resync_report
+            .as_ref()
+            .is_some_and(|report| report.id == *uid && report.old_data.iter().any(|old| old.id == *uid))
+    };
+    let pod = current_pod(running)
+        .filter(|pod| is_trial && running.phase() == Phase::Failed && !pod.terminating && has_new_data(pod));
+    let Some(pod) = pod.filter(|pod| pod.restarts >= super::CRASHES || super::is_stuck_again(running)) else {
+        return Ok(None);
+    };
+    let (orders, id) = (read_orders(running).await?, format!("undo-{uid}"));
+    // A user may have given another order meanwhile.
+    if orders.find(&pod.name).is_none_or(|order| order.id != *uid && order.id != id)
+        || cluster::read_stop(actuator, &running.ctx.installation.stop).await? != mainstay_core::snapshot::Stop::Go
+        || cluster::try_eviction(actuator, &pod).await != Outcome::Done
+    {
+        return Ok(None);
+    }
+    let order =
+        ResyncOrder::to_put_back(id, uid.clone(), from_now(running, VALID_AT_FIRST) + pod.grace.cast_signed());
+    Ok(Some(match orders.give(&pod.name, &ResyncOrder { trial: true, ..order }).await {
+        Outcome::Done => {
+            cluster::restart(actuator, &cluster::RestartOrder::of(&pod, super::RestartMethod::Eviction)).await
+        }
+        outcome => outcome,
+    }))
 }
 
 /// The success is in the journal by now, and the finalizer stays until this is done.
 pub(super) async fn end_order(running: &RunningRemediation<'_>) -> Result<Outcome, Failed> {
+    if let Some(outcome) = undo_trial(running).await? {
+        return Ok(outcome);
+    }
     // The init container of 0.2.0 has not looked whether it set an archive aside, and no command shows that it has
     // brought all history back.
     let needs_a_user = current_pod(running).is_none_or(|pod| {

@@ -1,0 +1,87 @@
+//! Which sequencer a rollup waits for, and when the restart of one would do harm.
+
+use std::collections::BTreeMap;
+
+use super::{Fleet, PolicyEntry, TargetEntry};
+use crate::{
+    signal::{Mono, Signal},
+    work::RoleWork,
+};
+
+impl TargetEntry {
+    /// Whatever role its policy declares.
+    pub(super) fn is_sequencer(&self) -> bool {
+        self.state.work.role == RoleWork::Sequencer
+            || self.state.work.sequencing.active_at.is_some()
+            || self.pod.details.setup.sequencer.is_enabled
+    }
+}
+
+impl Fleet {
+    /// By the uids of their pods. The policy of an execution client may watch the same pod, and knows less.
+    fn list_sequencers<'a>(&'a self, network: &'a str) -> BTreeMap<&'a str, &'a TargetEntry> {
+        let mut all: Vec<_> = self.nodes_of(network).filter(|node| node.is_sequencer()).collect();
+        all.sort_by_key(|node| node.state.work.sequencing.is_active.is_some());
+        all.into_iter().map(|node| (node.pod.uid.as_str(), node)).collect()
+    }
+
+    /// Whether it is the only sequencer, or the one that made the last blocks.
+    pub(super) fn leads_the_rollup(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
+        let active_at = |node: &TargetEntry| node.state.work.sequencing.active_at;
+        self.list_sequencers(&entry.policy.network)
+            .values()
+            .all(|other| other.pod.uid == target.pod.uid || active_at(other) < active_at(target))
+    }
+
+    pub(super) fn find_sequencer_obstacle(
+        &self,
+        entry: &PolicyEntry,
+        target: &TargetEntry,
+        partners: &super::needs::Partners<'_>,
+        now: Mono,
+    ) -> Option<&'static str> {
+        if !target.is_sequencer() {
+            return None;
+        }
+        let (mut others, setup) =
+            (self.list_sequencers(&entry.policy.network), target.pod.details.setup.sequencer);
+        let own = others.remove(target.pod.uid.as_str()).unwrap_or(target).state.work.sequencing;
+        if setup.hosts_conductor {
+            // A member whose pod is gone still counts.
+            let ordinals = others
+                .values()
+                .chain([&target])
+                .filter_map(|member| super::needs::ordinal(&member.pod).parse::<usize>().ok());
+            let members = ordinals.fold(others.len(), usize::max) + 1;
+            let left = others.values().filter(|other| other.pod.ready && !other.pod.terminating).count();
+            if members > 1 && 2 * left <= members {
+                return Some(
+                    "op-conductor runs in its pod, and would lose its quorum: repair the other members first",
+                );
+            }
+        }
+        if setup.has_conductor || own.has_conductor {
+            return None;
+        }
+        if partners.find_rewound_partner(target).is_some() && !own.is_stopped() {
+            return Some(
+                "its execution client has lost blocks, and after a restart it would build others: copy them from a replica first",
+            );
+        }
+        let stands = target.state.latest_values.read(Signal::Reachable, now).whole() == Some(1);
+        let may_be_stopped = own.is_active.map_or(stands, |is_active| !is_active);
+        // The stored state may have been on a volume that ends with the pod.
+        let keeps_state = setup.keeps_state && !target.pod.details.claims.is_empty();
+        // op-node 1.16.11 stores that it is stopped when it gets SIGTERM. One that hangs is killed instead.
+        let starts_stopped = if keeps_state { may_be_stopped || stands } else { setup.starts_stopped };
+        let is_standby = others.values().any(|other| other.state.work.sequencing.is_active == Some(true));
+        match (starts_stopped, is_standby) {
+            (true, true) => None,
+            (true, _) => Some("the sequencer would start stopped: restart it yourself if need be, and call admin_startSequencer"),
+            (false, true) => Some("it would start as a second active sequencer: give it --sequencer.stopped"),
+            (false, false) => (may_be_stopped && !(entry.policy.only_sequencer && others.is_empty())).then_some(
+                "the sequencer may have been stopped on purpose: call admin_startSequencer, or write onlySequencer: true if there is no other",
+            ),
+        }
+    }
+}

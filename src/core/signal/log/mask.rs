@@ -1,0 +1,92 @@
+//! Removes what may be a secret from a line of a log. In doubt it removes too much.
+
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+use super::compile;
+
+const MASK: &str = "***";
+/// The end of the name of a setting with a secret.
+const SECRET: &str = "(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|mnemonic|seed|phrase|auth|authorization|credential|cookie|jwt)s?";
+/// In quotes, which JSON may have escaped, or up to the next space.
+const VALUE: &str = r#"(?:\\".*?\\"|"(?:\\.|[^"])*"|'[^']*'|\S+)"#;
+/// After `jwt secret:`, these begin an error and no value.
+#[rustfmt::skip]
+const ERROR_WORDS: [&str; 14] =
+    ["open", "read", "no", "not", "invalid", "failed", "error", "cannot", "could", "unable", "unexpected", "permission", "missing", "eof"];
+
+/// Of each match, the first group stays and the rest is masked.
+static FORMS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
+    [
+        r"(-----BEGIN [a-z ]+-----).*",
+        // Providers put their keys into the path.
+        r#"(://[^\s/?"']+\\?[/?])[^\s"']+"#,
+        r"((?:bearer|basic) )\S{6,}",
+        r"()(?-i:eyJ)[a-z0-9_.-]{10,}",
+        // A mnemonic has at least twelve words of three to eight letters (BIP 39).
+        r#"()(?:[a-z]{3,8}[ ,"'\\]+){11,}[a-z]{3,8}"#,
+        // Solana writes a key as a list of bytes.
+        r"()(?:[0-9]{1,3}[ ,]+){23,}[0-9]{1,3}",
+        r"()[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}",
+        &format!(r#"({SECRET}\\?["']? ?[:=] ?){VALUE}"#),
+        &format!(r"(--[a-z0-9._-]*{SECRET} ){VALUE}"),
+        r#"((?:password|passphrase|secret|token|api.?key) (?:is )?)(?:\\?"[^"]*"|'[^']*'|\S*[0-9]\S*)"#,
+    ]
+    .map(compile)
+    .into()
+});
+/// In a URL, and in the address of a database without a scheme.
+static LOGIN: LazyLock<Regex> = LazyLock::new(|| compile(r#"([a-z0-9+]+://)[^\s"]+@|[a-z0-9_.-]+:[^\s"]+@"#));
+static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile("[a-z0-9+/_-]{20,}=?=?"));
+
+/// Whether it is hex, base58, base64 or a token, and no path or name.
+fn is_random(word: &str) -> bool {
+    let mut parts = word.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|part| part.len() >= 20);
+    let has_a_fifth = |is_counted: fn(&u8) -> bool| 5 * word.bytes().filter(is_counted).count() >= word.len();
+    word.ends_with("==")
+        || (has_a_fifth(u8::is_ascii_uppercase) && has_a_fifth(u8::is_ascii_lowercase))
+        || (word.len() >= 40 && word.ends_with('='))
+        || parts.any(|part| part.contains(char::is_numeric) || part.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
+pub(super) fn mask_secrets(line: &str) -> String {
+    let mut line = LOGIN.replace_all(&line.replace("\\/", "/"), format!("${{1}}{MASK}@")).into_owned();
+    for form in &*FORMS {
+        let mask = |found: &Captures<'_>| {
+            let (name, value) = found[0].split_at(found[1].len());
+            let is_error = name.ends_with(' ') && ERROR_WORDS.iter().any(|word| value.eq_ignore_ascii_case(word));
+            format!("{name}{}", if is_error { value } else { MASK })
+        };
+        line = form.replace_all(&line, mask).into_owned();
+    }
+    LONG_WORD
+        .replace_all(&line, |found: &Captures<'_>| if is_random(&found[0]) { MASK } else { &found[0] }.to_owned())
+        .into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn paths_addresses_and_errors_stay() {
+        for line in [
+            "open /var/lib/node/data/blockstore.db/000012.ldb: permission denied",
+            "failed to read jwt secret: open /etc/jwt.hex: no such file or directory",
+            "Post \"http://l1.chain.svc:8545\": dial tcp 10.0.0.7:8545: connect: connection refused",
+            "unknown flag: --p2p.sedes",
+        ] {
+            assert_eq!(mask_secrets(line), line);
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn keys_in_hex_and_base64_are_masked(key in "(0x)?[0-9a-f]{64}|[A-Za-z0-9+/]{43}=|[A-Za-z0-9+/]{86}==") {
+            prop_assert_eq!(mask_secrets(&format!("cannot use {key} here")), "cannot use *** here");
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! PURE. Reads the log of any program: which entries are errors, what their innermost error is, and what may be quoted.
+
+mod entries;
+mod innermost;
+mod mask;
+mod quote;
+
+pub use entries::{Log, UsualLines, drop_routine};
+pub use quote::Quote;
+use regex::{Regex, RegexBuilder};
+
+/// It ignores letter case, unless it says otherwise.
+#[expect(clippy::expect_used, reason = "the patterns are constants, and the tests use each")]
+fn compile(pattern: &str) -> Regex {
+    RegexBuilder::new(pattern).case_insensitive(true).build().expect("a valid pattern")
+}

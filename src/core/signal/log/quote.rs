@@ -1,0 +1,62 @@
+//! The few lines of a log that a person would read first.
+
+use std::fmt;
+
+use super::{
+    entries::{Entry, Level, Log},
+    mask::mask_secrets,
+};
+use crate::signal::text::{abbreviate, line};
+
+/// Characters of each line. The innermost error is at the end, so the middle is left out.
+const START: usize = 200;
+const END: usize = 200;
+
+/// At most three masked and printable lines. It cannot be serialized, so that it gets into no object.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Quote(Vec<String>);
+
+impl Log {
+    /// The first error that healthy nodes do not print, the one that explains most, and the last line. `known`: the words,
+    /// in lower case, by which its cause is known.
+    pub fn quote(&self, known: Option<&str>) -> Option<Quote> {
+        let first = |level| self.entries.iter().find(|entry| entry.level >= level);
+        let by_words =
+            known.and_then(|words| self.entries.iter().rfind(|entry| entry.text.to_lowercase().contains(words)));
+        let explaining = by_words
+            .or_else(|| Some(self.find_innermost_error()?.0))
+            .or_else(|| self.list_suspects().first().copied());
+        let chosen = [first(Level::Error).or_else(|| first(Level::Warning)), explaining, self.entries.last()];
+        let is_chosen = |entry: &&Entry| chosen.iter().flatten().any(|chosen| std::ptr::eq(*chosen, *entry));
+        let mut lines: Vec<_> = self
+            .entries
+            .iter()
+            .filter(is_chosen)
+            .map(|entry| shorten(&line(&mask_secrets(&entry.text))))
+            .collect();
+        lines.dedup();
+        (!lines.is_empty()).then_some(Quote(lines))
+    }
+}
+
+fn shorten(text: &str) -> String {
+    let (start, end) = text.split_at(text.char_indices().nth_back(END - 1).map_or(0, |(at, _)| at));
+    abbreviate(start, START) + end
+}
+
+impl Quote {
+    pub fn lines(&self) -> &[String] {
+        &self.0
+    }
+
+    pub fn to_text(&self, pod: &str) -> String {
+        format!("Log of {pod}:\n| {}", self.0.join("\n| "))
+    }
+}
+
+/// Mainstay's own log gets no line either.
+impl fmt::Debug for Quote {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} lines", self.0.len())
+    }
+}
