@@ -41,6 +41,7 @@ pub struct PolicyOutages<'a> {
     /// Whether a configured sink gets its alerts.
     pub has_sink: bool,
     pub service_obstacle: Option<&'a ServiceObstacle>,
+    pub eviction_obstacle: Option<&'a mainstay_core::limitations::EvictionObstacle>,
     pub now: Now,
 }
 
@@ -187,6 +188,7 @@ impl<'a> PolicyOutages<'a> {
     fn situation<'b>(&'b self, (_, outage, progress): &'b Member<'a>) -> Situation<'b> {
         Situation {
             policy: self.policy,
+            eviction_obstacle: self.eviction_obstacle,
             outage,
             progress,
             another_signs: self.another_signs(outage),

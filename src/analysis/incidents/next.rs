@@ -46,6 +46,7 @@ pub(super) struct Situation<'a> {
     pub progress: &'a Progress<'a>,
     /// Whether another member of its failover group signs. A blocked failover would then read as one that has failed.
     pub another_signs: bool,
+    pub eviction_obstacle: Option<&'a mainstay_core::limitations::EvictionObstacle>,
     pub now: Now,
 }
 
@@ -225,8 +226,15 @@ impl Situation<'_> {
         let began = breaches().map(|finding| finding.breach_since).min();
         let after = self.policy.escalation.reroute.and_then(|step| step.after);
         let leaves_at = began.zip(after).map(|(began, after)| began.plus(after)).filter(|at| *at > self.now.mono);
-        let mut steps = self.list_steps_to_come().into_iter();
-        match steps.find(|step| *step != Step::Reroute || leaves_at.is_some()) {
+        let step =
+            self.list_steps_to_come().into_iter().find(|step| *step != Step::Reroute || leaves_at.is_some());
+        if let Some(obstacle) = self
+            .eviction_obstacle
+            .filter(|obstacle| step == Some(Step::Restart) && (target.pod.ready || !obstacle.exempts_unready))
+        {
+            return Next::new(Activity::Blocked, format!("no restart is possible: {}", obstacle.message));
+        }
+        match step {
             None => self.explain_end(),
             Some(step) => Next {
                 at: if step == Step::Reroute { leaves_at } else { fires_at.min() }.and_then(|at| self.time_of(at)),

@@ -119,7 +119,9 @@ impl LoggedCause {
 
     /// Whether a restart of the running process is useless or does harm. After any other line, one is worth a try.
     pub const fn forbids_restart(&self) -> bool {
-        !self.is_inferred() && matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
+        !self.is_inferred()
+            && !self.is_guess
+            && matches!(self.cause, Cause::DiskFull | Cause::UpgradeNeeded | Cause::Key)
     }
 }
 

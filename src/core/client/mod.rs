@@ -57,7 +57,7 @@ impl PodSetup {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             unread: unread.collect(),
-            sequencer: sequencer::SequencerSetup::read(&containers),
+            sequencer: sequencer::SequencerSetup::read(&containers, pod_spec),
             is_cosigner: containers
                 .iter()
                 .flat_map(|setup| setup.settings.programs.iter().chain(&setup.image))

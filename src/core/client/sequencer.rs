@@ -1,6 +1,8 @@
 //! How a sequencer of the OP Stack starts (optimism 1.16.11, `op-node/flags` and `op-conductor/flags`).
 
-use super::ContainerSetup;
+use serde_json::Value;
+
+use super::{ContainerSetup, has_words, list_command, list_containers, slug};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
@@ -15,17 +17,35 @@ pub struct SequencerSetup {
 }
 
 impl SequencerSetup {
-    pub(super) fn read(containers: &[ContainerSetup]) -> Self {
-        let has =
-            |name: &str| containers.iter().any(|container| container.settings.find_enabled(&[name]).is_some());
+    pub(super) fn read(containers: &[ContainerSetup], pod_spec: &Value) -> Self {
+        // Go also accepts a flag with one dash.
+        let short = list_containers(pod_spec)
+            .flat_map(list_command)
+            .flat_map(str::split_whitespace)
+            .filter(|word| word.starts_with('-') && !word.starts_with("--") && !word.ends_with("=false"));
+        let short: Vec<_> = short.map(slug).collect();
+        let has = |name: &str| {
+            containers.iter().any(|container| container.settings.find_enabled(&[name]).is_some())
+                || short.iter().any(|flag| has_words(flag, name))
+        };
+        let value = |name: &str| {
+            containers
+                .iter()
+                .find_map(|container| Some(container.settings.find_all(&[name]).next()?.value.clone()))
+        };
+        let is_local = value("conductor-rpc")
+            .is_none_or(|url| ["localhost", "127.0.0.1", "$"].iter().any(|host| url.contains(host)));
+        let mut names =
+            containers.iter().flat_map(|container| container.settings.programs.iter().chain(&container.image));
         Self {
             is_enabled: has("sequencer-enabled"),
             starts_stopped: has("sequencer-stopped"),
             keeps_state: has("rpc-admin-state"),
-            has_conductor: has("conductor-enabled"),
-            hosts_conductor: containers.iter().any(|container| {
-                container.settings.programs.iter().chain(&container.image).any(|name| name == "op-conductor")
-            }),
+            // It allows restarts, so a variable that cannot be read does not count.
+            has_conductor: has("conductor-enabled")
+                && value("conductor-enabled").is_none_or(|value| !value.contains('$')),
+            hosts_conductor: (has("conductor-enabled") && is_local)
+                || names.any(|name| has_words(name, "conductor")),
         }
     }
 }

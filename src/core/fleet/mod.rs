@@ -206,7 +206,7 @@ struct TargetEntry {
     only_suspected: bool,
     /// Whether the chain has risen since the problem began that calls for a step.
     chain_has_risen: bool,
-    /// For a target without a head: whether a pod that it needs fails.
+    /// Whether a pod that it needs fails in a way that its own head does not show.
     need_fails: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
@@ -403,9 +403,11 @@ impl TargetEntry {
     /// Call it after each poll and each change of its pod.
     fn note_missing_work(&mut self, policy: &Policy, now: Mono) {
         let state = &mut self.state;
+        state.work.sequencing.is_declared = (policy.only_sequencer || self.pod.details.setup.sequencer.is_enabled)
+            && crate::policy::reads_op_node(&policy.sources);
         state.work.is_starting =
             self.answers.last.is_none() && state.latest_values.rank_of(Signal::Reachable).is_some();
-        state.missing_work = if self.need_fails && !policy.needs.is_empty() && !policy.votes() {
+        state.missing_work = if self.need_fails && !policy.needs.is_empty() {
             Some(MissingWork::unexplained("a pod that it needs fails"))
         } else if policy.sources.is_empty() {
             (!self.pod.ready).then_some(MissingWork::unexplained("its pod is not ready"))

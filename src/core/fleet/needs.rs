@@ -109,14 +109,19 @@ impl Fleet {
     }
 
     /// A relayer, an oracle or a validator client has no head, and would show only after minutes that it gets no blocks.
+    /// An op-node is ahead of an execution client that has lost blocks.
     pub(super) fn note_failing_needs(&mut self, now: Mono) {
         let at = Now { mono: now, wall: Wall(0), server: Server(0) };
         let mut changed = Vec::new();
-        for (key, entry) in
-            self.policies.iter().filter(|(_, of)| !of.policy.needs.is_empty() && of.voting.is_none())
-        {
+        for (key, entry) in self.policies.iter().filter(|(_, of)| !of.policy.needs.is_empty()) {
             let partners = self.partners(entry, &[], at);
-            let fails = |target| partners.find_dependency(target).is_some_and(|of| of.until.is_none());
+            let fails = |target| {
+                if entry.voting.is_some() {
+                    partners.find_rewound_partner(target).is_some()
+                } else {
+                    partners.find_dependency(target).is_some_and(|of| of.until.is_none())
+                }
+            };
             let differing = entry.targets.iter().filter(|(_, target)| fails(target) != target.need_fails);
             changed.extend(differing.map(|(uid, _)| (key.clone(), uid.clone())));
         }

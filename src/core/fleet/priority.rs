@@ -37,6 +37,7 @@ impl Fleet {
                     .filter(|step| self.yields_to(step, &entry.policy, target, now));
                 target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
                 target.facts.pace = Some(Pace::InStep);
+                target.chain.needs_target |= self.is_lone_pair(entry);
             }
             if entry.policy.serves_clients() {
                 continue;

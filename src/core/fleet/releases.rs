@@ -216,7 +216,7 @@ pub(super) fn find_better_image(
     let (policy, pod) = (&entry.policy, &*target.pod);
     let image = &policy.node_container(pod)?.image;
     let former = entry.former_releases.find_good_image(pod, image, now).filter(|_| !pod.terminating)?;
-    let is_worse = (pod.waiting_reason == "CrashLoopBackOff" && pod.restarts >= CRASHES)
+    let is_worse = (pod.waiting_reason == "CrashLoopBackOff" && pod.restarts >= 2 * CRASHES)
         || (target.state.health().kind == HealthState::Unhealthy
             && super::snapshot::has_last_restart_failed(policy, pod, journal));
     let mut working = entry.targets.values().filter(|other| other.state.health().kind == HealthState::Healthy);

@@ -12,7 +12,7 @@ impl TargetEntry {
     /// Whatever role its policy declares.
     pub(super) fn is_sequencer(&self) -> bool {
         self.state.work.role == RoleWork::Sequencer
-            || self.state.work.sequencing.active_at.is_some()
+            || self.state.work.sequencing.is_sequencer()
             || self.pod.details.setup.sequencer.is_enabled
     }
 }
@@ -78,8 +78,8 @@ impl Fleet {
         match (starts_stopped, is_standby) {
             (true, true) => None,
             (true, _) => Some("the sequencer would start stopped: restart it yourself if need be, and call admin_startSequencer"),
-            (false, true) => Some("it would start as a second active sequencer: give it --sequencer.stopped"),
-            (false, false) => (may_be_stopped && !(entry.policy.only_sequencer && others.is_empty())).then_some(
+            (false, _) if !others.is_empty() => Some("it could start as a second active sequencer: make sure that no other is active, and restart it yourself"),
+(false, _) => (may_be_stopped && !entry.policy.only_sequencer).then_some(
                 "the sequencer may have been stopped on purpose: call admin_startSequencer, or write onlySequencer: true if there is no other",
             ),
         }

@@ -161,7 +161,9 @@ impl LostWork {
     pub(super) fn describe(&self, now: Mono) -> String {
         let Some(episode) = self.record.episode() else { return String::new() };
         let (once, repeatedly) = match episode.worst.loss {
-            Loss::Blocks if self.role == RoleWork::Sequencer => ("it makes no blocks", "it stops again and again"),
+            Loss::Blocks if self.role == RoleWork::Sequencer || self.sequencing.is_sequencer() => {
+                ("it makes no blocks", "it stops again and again")
+            }
             Loss::Blocks => ("its head stands behind the network's", "its head stands again and again"),
             Loss::Lag => ("its blocks are old, and it does not catch up", "it falls behind again and again"),
             Loss::Signatures => ("it misses blocks", "it signs only now and then"),

@@ -180,7 +180,7 @@ impl Outages {
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
 
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
-        let difference = diagnosis::Difference::find(snapshot);
+        let difference = diagnosis::Difference::find(snapshot, now.mono);
         let mut chosen = representatives(policy, &snapshot.targets);
         let replaced: BTreeSet<_> = chosen
             .iter()

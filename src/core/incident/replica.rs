@@ -20,6 +20,8 @@ use crate::{
 pub(super) const RECOVERY: u64 = MINUTE;
 /// The same for a pod with repeated outages, so that its alert does not end and begin again with each.
 const RECOVERY_FROM_REPEATS: u64 = 30 * MINUTE;
+/// A repair that can end a crash loop is due by the seventh crash.
+const REPAIR_DUE_WITHIN: u64 = 6 * MINUTE;
 /// Kubernetes does not show whether an init container gets on. It counts as progress for this long.
 const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 
@@ -234,14 +236,24 @@ impl Outage {
     fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
         let (work, policy, facts, now) = (&case.symptoms.work, case.policy, &case.target.facts, case.now.mono);
         self.is_unreliable = work.is_unreliable() || (self.is_unreliable && self.is_paged());
+        // Without a reference, a stall shows only after a minute, and each would else count as a pause.
+        if let Some(episode) = work.episode().filter(|episode| {
+            episode.worst.loss == crate::work::Loss::Blocks && !episode.worst.is_proven && !self.is_paged()
+        }) {
+            self.since = self.since.min(episode.since);
+        }
         self.has_lost_enough = case.symptoms.pod.terminating
             || (work.is_losing(now) && work.lost_since(self.since, now) + PAUSE >= patience(Role::Validator));
         // The minute lets the log be read, which may name the cause.
         if let Some(first) = find_crash_loop(case)
             .filter(|first| now.since(*first) >= MINUTE || (diagnosis.lasting && self.quote.is_some()))
         {
+            let is_ruled_out = (diagnosis.lasting
+                && diagnosis.cause == Cause::Configuration
+                && !(case.target.upgrade.is_untried && policy.escalation.rollout.is_some()))
+                || now.since(first) >= REPAIR_DUE_WITHIN;
             self.crashes_in_vain = facts.dependency.is_none()
-                && !policy.escalation.may_end_crashes(Some(diagnosis.cause).filter(|_| diagnosis.lasting));
+                && !policy.escalation.may_end_crashes(!is_ruled_out || !facts.triggers.is_empty());
             if work.lost_since(first, now) + PAUSE < now.since(first) {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }

@@ -136,14 +136,13 @@ pub struct FailoverStep {
 
 impl Escalation {
     /// The kubelet restarts a container that crashes, so only the further steps can help.
-    pub fn may_end_crashes(&self, cause: Option<mainstay_resources::reported::Cause>) -> bool {
-        let repairs =
-            self.grow.is_some() || self.memory.is_some() || self.upgrade.is_some() || self.resync.is_some();
-        (repairs && cause != Some(mainstay_resources::reported::Cause::Configuration))
-            || self.rollout.is_some()
-            || self.job.is_some()
-            || self.failover.is_some()
-            || self.standby.is_some()
+    pub const fn may_end_crashes(&self, may_need_repair: bool) -> bool {
+        let repairs = self.grow.is_some()
+            || self.memory.is_some()
+            || self.upgrade.is_some()
+            || self.resync.is_some()
+            || self.rollout.is_some();
+        (repairs && may_need_repair) || self.job.is_some() || self.failover.is_some() || self.standby.is_some()
     }
 
     pub fn fails_over_first(&self) -> bool {

@@ -94,6 +94,9 @@ impl RoleWork {
     /// What the pod loses now.
     pub fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
         match self {
+            Self::Node if observed.sequencing.is_sequencer() => {
+                observed.failed_poll.or_else(|| sequencer::find_missing_blocks(observed))
+            }
             Self::Node => observed
                 .failed_poll
                 .or_else(|| observed.find_old_head())

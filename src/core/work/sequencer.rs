@@ -9,6 +9,8 @@ const HANDED_OVER_WITHIN: u64 = 20_000;
 /// What op-node has last said of itself. It says nothing without `--rpc.enable-admin`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Sequencing {
+    /// Whether its flags or its policy say that it is a sequencer.
+    pub is_declared: bool,
     pub is_active: Option<bool>,
     /// The last head with which it was active.
     pub active_at: Option<u64>,
@@ -22,6 +24,10 @@ impl Sequencing {
         if poll.reported.is_sequencing == Some(true) {
             self.active_at = poll.whole(crate::signal::Signal::Head);
         }
+    }
+
+    pub const fn is_sequencer(&self) -> bool {
+        self.is_declared || self.active_at.is_some()
     }
 
     pub fn is_stopped(&self) -> bool {

@@ -109,7 +109,7 @@ impl<'a> Fleet<'a> {
                 (node.is_archive, node.init_message) =
                     (workload.archive, json!(drill.report_of(workload)).to_string());
                 node.is_op_geth = workload.execution_of.is_some() && drill.execution_network().is_none();
-                node.is_sequencer = workload.role == Role::Validator && node.name.ends_with("-0");
+                node.is_sequencer = workload.is_sequencer() && node.name.ends_with("-0");
                 node.hides_last_lines = drill.has_default_rights;
                 nodes.push(node);
             }

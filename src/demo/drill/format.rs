@@ -356,6 +356,13 @@ impl Workload {
         self.policy.get("remediation")?.get(name)
     }
 
+    pub fn is_sequencer(&self) -> bool {
+        self.client == Some(Client::OpNode)
+            && (self.role == Role::Validator
+                || self.policy.contains_key("onlySequencer")
+                || self.args.iter().any(|flag| flag.contains("sequencer.enabled")))
+    }
+
     pub fn needs(&self, other: &Self) -> bool {
         self.policy
             .get("needs")

@@ -14,18 +14,22 @@ impl Drill {
     #[must_use]
     pub fn with_spare(&self) -> Self {
         let mut drill = self.clone();
-        for event in drill.events.iter_mut().filter(|event| event.fault.scope() != Scope::Workload) {
+        for event in drill
+            .events
+            .iter_mut()
+            .filter(|event| event.fault.scope() != Scope::Workload && event.with_image.is_none())
+        {
             (event.targets, event.restart_of) = (self.expand(&event.targets), self.expand(&event.restart_of));
             if event.ended_by.contains(&Repair::Upstream) {
                 event.ended_by.push(Repair::Failover);
             }
         }
-        let has_sequencer_pair = self.workloads.iter().any(|workload| {
-            workload.role == Role::Validator
-                && self.workloads.iter().any(|other| other.execution_of.as_ref() == Some(&workload.name))
-        });
+
         for workload in &mut drill.workloads {
-            if matches!(workload.role, Role::FullNode | Role::Sentry) && !has_sequencer_pair {
+            let is_of_sequencer = self.workloads.iter().any(|other| {
+                other.is_sequencer() && other.name == *workload.execution_of.as_ref().unwrap_or(&workload.name)
+            });
+            if matches!(workload.role, Role::FullNode | Role::Sentry) && !is_of_sequencer {
                 workload.pods += 1;
             } else if workload.role == Role::Relayer && workload.pods == 1 && workload.standby().is_none() {
                 let steps = json!({"standby": {"primary": workload.name, "secondary": format!("{}-spare", workload.name)}});

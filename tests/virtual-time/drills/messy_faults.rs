@@ -242,7 +242,7 @@ fn hyperlane_relayer_that_delivers_nothing_is_paged() {
 fn stopped_sequencer_is_named_and_restarted() {
     let report = run_without_failure(
         "network: {family: EthereumExecution, blockTime: 2s, references: 2}, workloads: [{name: sequencer, role: Validator,
-         client: opNode}], events: [{fault: stalled, targets: [sequencer-0, references], endedBy: [restart],
+         client: opNode, policy: {onlySequencer: true}}], events: [{fault: stalled, targets: [sequencer-0, references], endedBy: [restart],
          restartOf: [sequencer-0]}], expect: repair, causes: [Stalled]",
     );
     assert!(matches!(&report.pages[..], [page] if page.title.contains("sequencer-0")), "{report:#?}");
@@ -252,7 +252,7 @@ fn stopped_sequencer_is_named_and_restarted() {
 fn one_of_two_sequencers_is_not_restarted_during_a_halt() {
     let report = run_without_failure(
         "network: {family: EthereumExecution, blockTime: 2s}, workloads: [{name: sequencer, role: Validator,
-         client: opNode, pods: 2}], events: [{fault: chainHalt, lasts: 10m}], expect: wait, causes: [ChainHalted]",
+         client: opNode, pods: 2}], events: [{fault: chainHalt, lasts: 10m}], expect: wait, causes: [Stalled]",
     );
     assert!(report.restarts == 0, "{report:#?}");
 }

@@ -73,10 +73,10 @@ fn end_of_a_halt_sends_no_second_page() {
     }
 }
 
-fn run_sequencer(settings: &str, events: &str) -> mainstay_demo::drill::Report {
+fn run_sequencer(role: &str, settings: &str, events: &str) -> mainstay_demo::drill::Report {
     run_keeping_the_promises(&format!(
         "network: {{family: EthereumExecution, blockTime: 2s, references: 1}}, events: [{events}], expect: alert, for: 5m,
-         causes: [Stalled], workloads: [{{name: sequencer, role: Validator, client: opNode, {settings}}}]"
+         causes: [Stalled], workloads: [{{name: sequencer, role: {role}, client: opNode, {settings}}}]"
     ))
 }
 
@@ -90,6 +90,7 @@ fn stopped_sequencer_is_named_within_a_minute_and_restarted_only_if_no_second_ca
         ("args: [--conductor.enabled, --sequencer.stopped], pods: 3", 1),
     ] {
         let report = run_sequencer(
+            if settings.starts_with("policy") { "FullNode" } else { "Validator" },
             settings,
             "{fault: stalled, targets: [sequencer, references], endedBy: [restart], restartOf: [sequencer-0]}",
         );
@@ -106,10 +107,13 @@ fn hung_sequencer_is_not_restarted_into_a_stopped_state_or_out_of_its_quorum() {
     for (settings, restarts) in [
         ("", 1),
         ("args: [--sequencer.stopped]", 0),
+        ("args: [-sequencer.stopped]", 0),
+        ("args: [--sequencer.stopped, '--conductor.enabled=$(C)']", 0),
+        ("args: [--conductor.enabled], pods: 2", 0),
         ("args: [--conductor.enabled], sidecars: [op-conductor], pods: 3", 1),
         ("args: [--conductor.enabled], sidecars: [op-conductor], pods: 2", 0),
     ] {
-        let report = run_sequencer(settings, "{fault: hung, endedBy: [restart]}");
+        let report = run_sequencer("Validator", settings, "{fault: hung, endedBy: [restart]}");
         assert_eq!(report.restarts, restarts, "{settings}: {report:#?}");
     }
 }

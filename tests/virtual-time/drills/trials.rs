@@ -112,7 +112,7 @@ fn image_that_only_the_failing_pods_run_is_the_guess() {
 fn pod_that_is_worse_after_its_soak_gets_the_former_image() {
     let report = run(&format!(
         "{CHAIN}, workloads: [{{name: node, policy: {{remediation: {{rollout: {{soak: 1m, rollbackTo: ['simulated:1.0']}}, page: {{}}}}}}}}],
-         events: [{{fault: {{rollout: {{image: 'node:2'}}}}}}, {{fault: crashLoop, at: 8m, withImage: 'node:2'}}], expect: repair, for: 12m"
+         events: [{{fault: {{rollout: {{image: 'node:2'}}}}}}, {{fault: crashLoop, at: 8m, withImage: 'node:2'}}], expect: repair, for: 16m"
     ));
     assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
 }

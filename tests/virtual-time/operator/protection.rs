@@ -115,3 +115,16 @@ async fn policy_that_its_network_does_not_allow_is_on_the_first_page() {
     sleep(MINUTE).await;
     assert!(scenario.read_page("/").await.to_string().contains("does not allow namespace chain"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn incident_announces_no_restart_that_a_disruption_budget_forbids() {
+    let mut scenario = Scenario::empty();
+    scenario.add_full_nodes(3, &json!({}));
+    scenario.fleet.create(describe_budget("closed", FULL_NODES, "100%"));
+    scenario.start_operator();
+    sleep(6 * MINUTE).await;
+    scenario.stall("full-nodes-1");
+    sleep(2 * MINUTE).await;
+    let incidents = scenario.list_incidents();
+    assert!(text(&incidents[0]["next"]).contains("closed allows no eviction"), "{incidents:?}");
+}

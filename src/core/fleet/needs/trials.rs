@@ -1,6 +1,9 @@
 //! What is tried on a pod that looks well, because of a pod that works with it.
 
-use mainstay_resources::policy::{Matching, Role};
+use mainstay_resources::{
+    NodeRemediation, Phase,
+    policy::{Matching, Role},
+};
 
 use super::{Link, Member, PAUSE, Partners};
 use crate::{
@@ -79,13 +82,15 @@ impl<'a> Partners<'a> {
         let since = upstream.pod.serving_since.filter(|_| upstream.pod.is_serving())?;
         let mut links = self.links.iter().filter(|link| link.is_reverse && link.matching == Matching::Serving);
         let reason = links.find_map(|link| {
-            // Only an upstream with which a client has worked is left, so that no switch follows one that did not help.
-            let has_worked = |client: &Member<'_>| {
-                client.entry.history.health[client.target.slot]
-                    .is_some_and(|health| self.now.mono.since(health.until) < self.now.server.since(since))
+            // The switch to this one may have been the trial.
+            let has_led_here = |step: &std::sync::Arc<NodeRemediation>| {
+                step.serves(&link.other.policy.id)
+                    && step.phase() == Phase::Failed
+                    && crate::plan::steps::changed_at(step).is_some_and(|at| {
+                        at <= since && since.since(at) < NEXT_FOR && self.now.server.since(at) < 4 * NEXT_FOR
+                    })
             };
-            self.find_idle_client(upstream, link, since)
-                .filter(|_| link.partners_of(upstream).iter().any(has_worked))
+            self.find_idle_client(upstream, link, since).filter(|_| !self.journal.iter().any(has_led_here))
         });
         reason.filter(|_| !self.serves_a_working_client(upstream))
     }
@@ -98,7 +103,7 @@ impl<'a> Partners<'a> {
             .links
             .iter()
             .find(|link| policy.network == link.other.policy.network && policy.drives(&link.other.policy))?;
-        let [execution] = link.partners_of(target)[..] else { return None };
+
         let head = |node: &TargetEntry| {
             node.state
                 .latest_values
@@ -106,9 +111,11 @@ impl<'a> Partners<'a> {
                 .next()
                 .filter(|head| head.until.since(head.since) >= 2 * PAUSE)
         };
+        let own_head = head(target)?;
+        let [execution] = link.partners_of(target)[..] else { return None };
         let started = |member: Member<'_>| member.entry.policy.node_container(&member.target.pod)?.running_since;
         let syncs = execution.target.state.latest_values.read(Signal::Syncing, self.now.mono).whole() == Some(1);
-        let is_rewound = head(execution.target)?.micros < head(target)?.micros
+        let is_rewound = head(execution.target)?.micros < own_head.micros
             && started(execution)? > started(Member { entry: self.entry, target })?;
         (is_rewound && execution.answers(self.now.mono) && !syncs).then_some(execution.target)
     }

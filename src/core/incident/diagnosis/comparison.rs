@@ -5,7 +5,7 @@ use crate::{
     cause::{Cause, Diagnosis},
     health::HealthState,
     policy::Policy,
-    signal::{Signal, words::number},
+    signal::{Mono, Signal, words::number},
     snapshot::{PolicySnapshot, TargetSnapshot},
 };
 
@@ -28,15 +28,16 @@ fn list_properties(policy: &Policy, target: &TargetSnapshot) -> [Option<Differen
     ]
 }
 
-fn fails(target: &TargetSnapshot) -> bool {
-    target.facts.health.grounds().next().is_some() || target.pod.waiting_reason == "CrashLoopBackOff"
+fn fails(target: &TargetSnapshot, now: Mono) -> bool {
+    target.facts.health.critical().any(|finding| now.since(finding.breach_since) >= crate::work::PAUSE)
+        || target.pod.waiting_reason == "CrashLoopBackOff"
 }
 
 impl Difference {
     /// One failing pod differs from the others in too many ways.
-    pub fn find(snapshot: &PolicySnapshot) -> Option<Self> {
+    pub fn find(snapshot: &PolicySnapshot, now: Mono) -> Option<Self> {
         let list = |target| list_properties(&snapshot.policy, target);
-        let failing: Vec<_> = snapshot.targets.iter().filter(|target| fails(target)).map(list).collect();
+        let failing: Vec<_> = snapshot.targets.iter().filter(|target| fails(target, now)).map(list).collect();
         let mut shared = failing
             .get(1)?
             .iter()
@@ -54,7 +55,7 @@ impl Difference {
 }
 
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
-    let is_open = found.is_vague() && found.cause != Cause::Starting && fails(case.target);
+    let is_open = found.is_vague() && found.cause != Cause::Starting && fails(case.target, case.now.mono);
     let Some(difference) = case.difference.filter(|_| is_open) else { return found };
     let add = |shared: String| format!("{}; all failing pods {shared}, and no working one does", found.evidence);
     match difference {

@@ -101,6 +101,9 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .or_else(|| pod::not_ready(case))
         .unwrap_or_else(|| signals::rules(case));
     let mut found = comparison::refine(case, release::refine(case, pod::refine(case, found)));
+    if let Some(obstacle) = case.target.facts.restart_obstacle.as_ref().filter(|_| found.depth() == 1) {
+        found.advice.clone_from(obstacle);
+    }
     // A failover group fences its former signer itself.
     let is_fenced = found.cause == Cause::MachineLost
         && case.policy.escalation.failover.is_some()

@@ -115,7 +115,7 @@ pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis
     }
     let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
     Some(Diagnosis {
-        lasting: diagnosis.lasting && (has_exited || logged.forbids_restart()),
+        lasting: diagnosis.lasting && !logged.is_guess && (has_exited || logged.forbids_restart()),
         is_guess: logged.is_guess,
         ..diagnosis
     })

@@ -20,7 +20,11 @@ pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
         && matches!(found.cause, Cause::Hung | Cause::Stalled | Cause::Failing);
     let crashes =
         found.is_vague() && found.cause != Cause::Configuration && super::find_crash_loop(case).is_some();
-    if let Some(former) = facts.better_image.as_ref().filter(|_| found.is_vague()) {
+    if let Some(former) = facts
+        .better_image
+        .as_ref()
+        .filter(|_| found.is_vague() && !matches!(found.cause, Cause::Upstream | Cause::Partner))
+    {
         return Diagnosis::guess(
             Cause::BadRelease,
             format!("it has been worse since it left {former}: {}", found.evidence),

@@ -10,7 +10,7 @@ use crate::{
 };
 
 pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts) || stands_behind_references(facts);
+    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts) || may_try_one_that_stands(facts);
     let lost = checks::telemetry_lost(facts).filter(|_| !(serves_nothing && may_try(facts)));
     lost.or_else(|| cut_off(facts))
 }
@@ -30,7 +30,7 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
     let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
     let serves_nothing = is_certainly_silent(facts)
-        || stands_behind_references(facts)
+        || may_try_one_that_stands(facts)
         || is_idle_signer(facts)
         || does_not_attest(facts)
         || (facts.fleet.healthy_others > 0 && (stands || misses_signatures(facts) || is_silent(facts)));
@@ -54,11 +54,12 @@ pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     checks::network_stalled(facts)
 }
 
-/// The guard `NetworkStalled` requires that they advance.
-fn stands_behind_references(facts: &Facts<'_>) -> bool {
-    facts.policy.escalation.restart.is_some_and(|restart| restart.trial_if_all_stand)
+/// A sequencer for which all others wait, or on request a full node. The guard `NetworkStalled` requires that references advance.
+fn may_try_one_that_stands(facts: &Facts<'_>) -> bool {
+    let is_wanted = facts.policy.escalation.restart.is_some_and(|restart| restart.trial_if_all_stand)
         && facts.policy.serves_clients()
-        && !facts.network.references.is_empty()
+        && !facts.network.references.is_empty();
+    (is_wanted || facts.chain.needs_target)
         && facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head))
 }
 

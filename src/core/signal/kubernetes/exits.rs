@@ -92,6 +92,9 @@ const DOPPELGANGER: &str = "doppelganger protection: another process signs with 
 
 /// The first that matches counts, so a line that says why comes before one that only says that something failed.
 static LINES: LazyLock<Vec<KnownExit>> = LazyLock::new(|| TABLE.lines().skip(1).filter_map(read_row).collect());
+/// The same rows, for a line that may be about something else.
+static GUESSES: LazyLock<Vec<KnownExit>> =
+    LazyLock::new(|| LINES.iter().map(|known| KnownExit { is_guess: true, is_fatal: false, ..*known }).collect());
 const TABLE: &str = include_str!("known_lines.tsv");
 
 /// The columns after these say which software prints the line.
@@ -110,12 +113,20 @@ fn find_known_line(log: &str, last_words: &str) -> Option<&'static KnownExit> {
 pub fn explain_log(text: &str, last_words: &str, log: &Log) -> Option<&'static KnownExit> {
     let (known, inferred) =
         (find_known_line(&text.to_lowercase(), &drop_routine(last_words).to_lowercase()), log.infer_cause());
+    // Anyone can put words into a memo, and a peer may be the one with the wrong state.
+    let is_doubtful = |known: &KnownExit| {
+        matches!(known.cause, DataCorrupt | WrongState | Cause::DiskFull | OutOfMemory)
+            && log.casts_doubt_on(known)
+    };
     // "cannot open the slashing protection: permission denied" is about a permission.
     let is_wrapper = |known: &KnownExit| {
-        known.only_at_exit
+        (known.only_at_exit || is_doubtful(known))
             && inferred.is_some_and(|inner| !inner.is_guess && ![Unknown, known.cause].contains(&inner.cause))
     };
-    known.filter(|known| !is_wrapper(known)).or(inferred)
+    match known.filter(|known| !is_wrapper(known)) {
+        Some(known) if is_doubtful(known) => GUESSES.iter().find(|guess| guess.line == known.line),
+        known => known.or(inferred),
+    }
 }
 
 /// Whether the last lines of a container say why it ended with this code. SIGKILL and SIGTERM end it after any line.
@@ -231,6 +242,21 @@ mod tests {
             (137, "ERR query: version does not exist"),
         ] {
             assert_eq!(meaning(code, message, "node"), None, "{message}");
+        }
+    }
+
+    #[test]
+    fn words_of_a_memo_a_peer_or_a_server_are_at_most_a_guess() {
+        for message in [
+            "INFO tx memo=\"wrong Block.Header.AppHash\"\nError: oops",
+            "ERR Stopping peer err=\"wrong Block.Header.AppHash\"\npanic: assignment to entry in nil map",
+            "Error: L1 returned 500: no space left on device",
+            "Error: inotify_add_watch: no space left on device",
+            "Error: rpc error: code = PermissionDenied desc = permission denied",
+            "Error: decode record: unknown flag 0x7f",
+        ] {
+            let exit = recognise(&Ending { code: 1, message, ..Ending::default() }).unwrap();
+            assert!(exit.is_guess && !exit.is_fatal(), "{message}");
         }
     }
 

@@ -135,10 +135,12 @@ impl Log {
         for line in list_lines(log).filter(|line| !STACK_FRAME.is_match(line)) {
             let (level, text) = (find_level(&line), line.split_whitespace().collect::<Vec<_>>().join(" "));
             let continues = |last: &&mut Entry| {
-                let is_part =
-                    line.starts_with([' ', '\t']) || line.starts_with("Caused by") || last.text.ends_with(':');
+                let is_part = line.starts_with([' ', '\t'])
+                    || line.starts_with("Caused by")
+                    || last.text.ends_with(':')
+                    || (last.level == Level::Fatal && level == Level::Unmarked && continuations == 0);
                 is_part
-                    && last.level >= Level::Warning
+                    && last.level >= Level::Error
                     && level != Level::Routine
                     && continuations < MOST_CONTINUATIONS
             };
@@ -146,7 +148,12 @@ impl Log {
                 last.text.extend([" ", &text]);
                 continuations += 1;
             } else {
-                let level = if level == Level::Unmarked && FAILURE.is_match(&text) { Level::Error } else { level };
+                let level = match level {
+                    Level::Unmarked if FAILURE.is_match(&text) => Level::Error,
+                    // What a program will try again is often no error to its logger.
+                    Level::Routine if text.contains(" failed") => Level::Warning,
+                    level => level,
+                };
                 entries.push(Entry { level, text });
                 continuations = 0;
             }

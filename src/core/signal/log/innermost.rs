@@ -11,7 +11,7 @@ use regex::Regex;
 
 use super::{
     compile,
-    entries::{Entry, Log},
+    entries::{Entry, Level, Log},
 };
 use crate::signal::kubernetes::KnownExit;
 
@@ -23,22 +23,29 @@ enum Subject {
     Store,
     Partner,
     Peer,
+    Request,
 }
 
-static SUBJECTS: LazyLock<[(Subject, Regex); 5]> = LazyLock::new(|| {
+static SUBJECTS: LazyLock<[(Subject, Regex); 6]> = LazyLock::new(|| {
     [
         (Subject::Keys, r"key.?(store|ring|base|file|pair)|(private|priv|node|signing|validator|secret).?key|priv.?validator|validator.?(def|dir)|slashing|signing|decrypt|mnemonic|/keys/|wallet"),
-        (Subject::Settings, r"config|\.(toml|ya?ml|conf)|toml:|yaml:|genesis.?(json|file|doc)|chain.?spec|jwt|--[a-z]|sysctl|certificate|environment variable"),
+        (Subject::Settings, r"config|settings|\.(toml|ya?ml|conf)|toml:|yaml:|genesis.?(json|file|doc)|chain.?spec|jwt|--[a-z]|sysctl|certificate|environment variable"),
         (Subject::Store, r"database|db|stor(e|age)|pebble|sqlite|\.sst|manifest|trie|ledger|ancient|freezer|chaindata|snapshot|index|block|header|state"),
         (Subject::Partner, r"engine|execution.?(client|layer|node|endpoint)|:8551|signer|privval|forkchoice"),
+        (Subject::Request, r"rpc|fetch|request|response|transport|endpoint"),
         (Subject::Peer, r"p2p|peer|pex|discv|gossip|telemetry"),
     ]
     .map(|(subject, words)| (subject, compile(words)))
 });
 
+/// With these, the words of an error are those of a server, or do not mean what they usually do.
+static SECOND_HAND: LazyLock<Regex> = LazyLock::new(|| {
+    compile(r"rpc error|(returned|status|http)[^0-9/]{0,10}[45][0-9][0-9]([^0-9]|$)|inotify|flag 0x")
+});
+
 const DAMAGE: &str = concat!(
     r"corrupt|checksum|bad magic|malformed|truncated|inconsisten|mismatch|not match|missing|not.?found|no such|enoent|not exist|eof|empty",
-    r"|unexpected (end|token|char)|invalid|unmarshal|decod|deserial|pars(e|ing)|syntax|decrypt|incorrect|out of (range|bounds)|regression",
+    r"|unexpected (end|token|char)|invalid|unmarshal|decod|deserial|pars(e|ing)|syntax|decrypt|incorrect|out of (range|bounds)|regression|not open|no .{1,40} found",
     r"|(unable to|could not|couldn't|cannot|can't|failed to|error) (find|load|read|open|access|get|retrieve|init)|height.* [<>] "
 );
 const CONNECTION: &str = concat!(
@@ -59,31 +66,35 @@ const CERTAIN: [Row; 6] = [
     (r"read-only file ?system|erofs", None, Configuration, "it has to write to a read-only file system"),
     (r"permission.?denied|eacces|accessdeniedexception|operation not permitted", None, Configuration, "it lacks the permission for a file or a port"),
     (r"address (already )?in use|addrinuse|cannot assign requested address", None, Configuration, "it cannot listen on its address"),
-    (concat!(r"(unknown|unrecogni[sz]ed|unexpected) (shorthand )?(flag|option|argument|(sub)?command)|flag (provided but not|needs an)",
+    (concat!(r"(unknown|unrecogni[sz]ed|unexpected|no such) (shorthand )?(flag|option|argument|(sub)?command)|flag (provided but not|needs an)",
         r"|(found|the) argument '-|invalid (value|argument) .* for .*(flag|--)|required (flag|argument|option)"), None, Configuration, "it does not accept its flags"),
 ];
 
 /// The first that fits counts: a path to a key often leads through a folder `config` or `data`.
 #[rustfmt::skip]
-const LIKELY: [Row; 15] = [
+const LIKELY: [Row; 19] = [
     (r"nil pointer|nullpointer|index out of|concurrent map|stack overflow|segmentation", None, Unknown, "it hit a bug"),
-    (r"insufficient (funds|fee|balance)|underpriced|out of gas", None, Wallet, "its transactions lack funds or fees"),
+    (r"insufficient (funds|fee|balance)|underpriced|out of gas|account \S+ not found", None, Wallet, "its transactions lack funds or fees"),
     (r"(genesis|chain.?id|network.?id).{0,60}(mismatch|not match|n't match|differ)|(incompatible|wrong|incorrect|different|mismatch[a-z]*) .{0,12}(genesis|chain.?id|network)",
         None, Configuration, "its genesis file or chain id does not fit its data or its chain"),
     (r"please (upgrade|update)|(client|node|software|binary)( version)? (is )?(too old|outdated|out of date)|(unsupported|unknown) (protocol version|fork)|protocol version.*(older|newer)",
         None, UpgradeNeeded, "its release is too old for the chain"),
-    (r"(db|database|schema|storage).{0,20}version|version.?mismatch|downgrad|migration|illegal instruction|sigill|exec format|glibc_|shared librar|incompatible cpu",
+    (r"(db|database|schema|storage).{0,20}version|version.?mismatch|column famil|downgrad|migration|illegal instruction|sigill|exec format|glibc_|shared librar|incompatible cpu",
         None, BadRelease, "its release does not fit its data or its machine"),
     (r"unauthori[sz]ed|unauthenticated|authentication failed|signature is invalid|x509|too many open files|emfile", None, Configuration, "its credentials or limits are wrong"),
     (r"resource temporarily unavailable|by another process|(obtain|acquire|hold) (a |the )?lock|lock.?file|is locked", None, Configuration, "another process holds its files"),
     (CONNECTION, Some(Subject::Partner), Partner, "it cannot reach its signer or its execution client"),
     (CONNECTION, None, Upstream, "it cannot reach an endpoint that it needs"),
     (r"(state|merkle|receipts?).?root.{0,40}(mismatch|not match)|(invalid|wrong|mismatch[a-z]*) .{0,12}(root|gas used|app.?hash)|(invalid|bad) block:", None, WrongState, "it computes another state than the chain"),
+    (r"unknown (field|key|setting)|duplicate (field|key|-)", None, Configuration, "it does not accept a setting"),
     (DAMAGE, Some(Subject::Keys), Key, "a key file or its signing state is missing or unreadable"),
     (r"corrupt|input/output error", None, DataCorrupt, "its database is damaged"),
     (DAMAGE, Some(Subject::Settings), Configuration, "a setting or a file that it names is missing or invalid"),
+    (DAMAGE, Some(Subject::Request), Upstream, "an endpoint that it needs gives unusable answers"),
     (DAMAGE, Some(Subject::Store), DataCorrupt, "its database lacks data, or cannot read them"),
     (r"no such file|enoent|(is|not) a directory|must (be|specify|provide)|is required|not set|incompatible", None, Configuration, "a setting or a file that it needs is missing or does not fit"),
+    (r"in json|json at|at line [0-9]|syntax.?error", None, Configuration, "it cannot parse one of its files"),
+    (r"differ|conflict", Some(Subject::Settings), Configuration, "its settings contradict each other, or those of its chain"),
 ];
 
 struct ErrorKind {
@@ -115,7 +126,27 @@ fn classify(text: &str) -> Option<&'static ErrorKind> {
         .find(|kind| kind.words.is_match(text) && kind.subject.is_none_or(|subject| is_about(text, subject)))
 }
 
+/// Where the words of its innermost error begin.
+pub(super) fn find_error_words(text: &str) -> Option<usize> {
+    Some(classify(text)?.words.find(text)?.start())
+}
+
 impl Log {
+    /// Whether a known line is only in entries that are routine or second-hand, or the program has ended by another error.
+    pub(crate) fn casts_doubt_on(&self, known: &KnownExit) -> bool {
+        let has_it = |entry: &Entry| entry.text.to_lowercase().contains(known.line);
+        let is_own = |entry: &Entry| entry.level > Level::Routine && !SECOND_HAND.is_match(&entry.text);
+        // A full disk or a lack of memory leads to all kinds of errors.
+        let is_another = |last: &&Entry| {
+            matches!(known.cause, DataCorrupt | WrongState)
+                && !has_it(last)
+                && classify(&last.text)
+                    .map_or(last.level == Level::Fatal, |kind| kind.at_exit.cause != known.cause)
+        };
+        self.entries.iter().filter(|entry| has_it(entry)).map(is_own).max() == Some(false)
+            || (self.has_failed && self.list_suspects().first().is_some_and(is_another))
+    }
+
     /// What its errors mean, if they have words that are known.
     pub fn infer_cause(&self) -> Option<&'static KnownExit> {
         self.find_innermost_error().map(|(_, meaning)| meaning)
@@ -126,7 +157,10 @@ impl Log {
             let has_ended_it = self.has_failed && rank == 0;
             // Every node loses peers all the time.
             let kind = classify(&entry.text).filter(|_| has_ended_it || !is_about(&entry.text, Subject::Peer))?;
-            Some((entry, if has_ended_it { &kind.at_exit } else { &kind.elsewhere }))
+            Some((
+                entry,
+                if has_ended_it && !SECOND_HAND.is_match(&entry.text) { &kind.at_exit } else { &kind.elsewhere },
+            ))
         })
     }
 }

@@ -17,17 +17,23 @@ const ERROR_WORDS: [&str; 14] =
     ["open", "read", "no", "not", "invalid", "failed", "error", "cannot", "could", "unable", "unexpected", "permission", "missing", "eof"];
 
 /// Of each match, the first group stays and the rest is masked.
-static FORMS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
-    [
+static FORMS: LazyLock<Vec<Regex>> =
+    LazyLock::new(|| {
+        [
         r"(-----BEGIN [a-z ]+-----).*",
         // Providers put their keys into the path.
         r#"(://[^\s/?"']+\\?[/?])[^\s"']+"#,
         r"((?:bearer|basic) )\S{6,}",
         r"()(?-i:eyJ)[a-z0-9_.-]{10,}",
-        // A mnemonic has at least twelve words of three to eight letters (BIP 39).
-        r#"()(?:[a-z]{3,8}[ ,"'\\]+){11,}[a-z]{3,8}"#,
-        // Solana writes a key as a list of bytes.
-        r"()(?:[0-9]{1,3}[ ,]+){23,}[0-9]{1,3}",
+        // A line of a mnemonic that is printed in several.
+r"^()(?-i:[a-z]{3,8} ){5,}[a-z]{3,8}$",
+// Solana writes a key as a list of bytes, and so do Go and OpenSSL.
+r"()(?:(?:0x)?[0-9a-f]{1,3}[ ,:]+){15,}(?:0x)?[0-9a-f]{1,3}",
+// These values have spaces.
+r#"((?:authorization|cookie|phrase|mnemonic)\\?["']? ?[:=] ?)[^;]*(?:; ?[a-z_]+=\S+)*"#,
+r"( -u |--user )\S+:\S+",
+r"(%3a%2f%2f|xox[a-z]-)\S+",
+&format!(r#"({SECRET}\\?", ?\\?"value\\?": ?|-{SECRET}\\?["'], ?|<[a-z]*{SECRET}>|{SECRET}["']? ?=> ?){VALUE}"#),
         r"()[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}",
         &format!(r#"({SECRET}\\?["']? ?[:=] ?){VALUE}"#),
         &format!(r"(--[a-z0-9._-]*{SECRET} ){VALUE}"),
@@ -35,9 +41,17 @@ static FORMS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
     ]
     .map(compile)
     .into()
-});
+    });
 /// In a URL, and in the address of a database without a scheme.
 static LOGIN: LazyLock<Regex> = LazyLock::new(|| compile(r#"([a-z0-9+]+://)[^\s"]+@|[a-z0-9_.-]+:[^\s"]+@"#));
+/// As Go's parser of flags quotes it.
+static VALUE_OF_FLAG: LazyLock<Regex> =
+    LazyLock::new(|| compile(&format!(r#"{VALUE}( for (?:flag )?["']?-[a-z0-9._-]*{SECRET})"#)));
+/// At least twelve words of three to eight letters (BIP 39), which may be numbered.
+static MNEMONIC: LazyLock<Regex> =
+    LazyLock::new(|| compile(r#"(?:[a-z]{3,8}(?:\\n|[ ,"'\\]|[0-9]{1,2}[.)] )+){11,}[a-z]{3,8}"#));
+/// No mnemonic has these words.
+static OF_A_SENTENCE: LazyLock<Regex> = LazyLock::new(|| compile(" (the|not|was|with|and|for|could|from|has) "));
 static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile("[a-z0-9+/_-]{20,}=?=?"));
 
 /// Whether it is hex, base58, base64 or a token, and no path or name.
@@ -52,6 +66,8 @@ fn is_random(word: &str) -> bool {
 
 pub(super) fn mask_secrets(line: &str) -> String {
     let mut line = LOGIN.replace_all(&line.replace("\\/", "/"), format!("${{1}}{MASK}@")).into_owned();
+    line = VALUE_OF_FLAG.replace_all(&line, format!("{MASK}$1")).into_owned();
+    line = mask_matches(&line, &MNEMONIC, |words| OF_A_SENTENCE.split(words).any(|part| MNEMONIC.is_match(part)));
     for form in &*FORMS {
         let mask = |found: &Captures<'_>| {
             let (name, value) = found[0].split_at(found[1].len());
@@ -60,8 +76,11 @@ pub(super) fn mask_secrets(line: &str) -> String {
         };
         line = form.replace_all(&line, mask).into_owned();
     }
-    LONG_WORD
-        .replace_all(&line, |found: &Captures<'_>| if is_random(&found[0]) { MASK } else { &found[0] }.to_owned())
+    mask_matches(&line, &LONG_WORD, is_random)
+}
+
+fn mask_matches(line: &str, form: &Regex, is_secret: fn(&str) -> bool) -> String {
+    form.replace_all(line, |found: &Captures<'_>| if is_secret(&found[0]) { MASK } else { &found[0] }.to_owned())
         .into_owned()
 }
 
@@ -78,8 +97,34 @@ mod tests {
             "failed to read jwt secret: open /etc/jwt.hex: no such file or directory",
             "Post \"http://l1.chain.svc:8545\": dial tcp 10.0.0.7:8545: connect: connection refused",
             "unknown flag: --p2p.sedes",
+            "Error: the node could not start since the data dir was made with some other chain than this one",
         ] {
             assert_eq!(mask_secrets(line), line);
+        }
+    }
+
+    #[test]
+    fn secrets_in_rarer_forms_are_masked() {
+        for line in [
+            "Authorization: Token walnut",
+            r#"["--password", "walnut"]"#,
+            "curl -u admin:walnut",
+            "Cookie: a=b; sid=walnut",
+            "passphrase: correct walnut battery",
+            "able about walnut above absent absorb",
+            r#"{"name":"DB_PASSWORD","value":"walnut"}"#,
+            "<password>walnut</password>",
+            "password => 'walnut'",
+            r#"invalid value "walnut" for flag -password"#,
+            "xoxb-12-34-walnut",
+            "https%3A%2F%2Fbob%3Awalnut%40rpc.io",
+            &"1. walnut ".repeat(12),
+            &r"walnut\n".repeat(12),
+            &"0x4c, ".repeat(20),
+            &"4c:".repeat(18),
+        ] {
+            let masked = mask_secrets(line);
+            assert!(!masked.contains("walnut") && !masked.contains("4c"), "{masked}");
         }
     }
 

@@ -8,9 +8,9 @@ use super::{
 };
 use crate::signal::text::{abbreviate, line};
 
-/// Characters of each line. The innermost error is at the end, so the middle is left out.
-const START: usize = 200;
-const END: usize = 200;
+/// Characters of a long line: its start, and what surrounds its innermost error or else its end.
+const START: usize = 150;
+const END: usize = 250;
 
 /// At most three masked and printable lines. It cannot be serialized, so that it gets into no object.
 #[derive(Clone, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl Log {
             known.and_then(|words| self.entries.iter().rfind(|entry| entry.text.to_lowercase().contains(words)));
         let explaining = by_words
             .or_else(|| Some(self.find_innermost_error()?.0))
-            .or_else(|| self.list_suspects().first().copied());
+            .or_else(|| self.list_suspects().into_iter().find(|entry| entry.level > Level::Unmarked));
         let chosen = [first(Level::Error).or_else(|| first(Level::Warning)), explaining, self.entries.last()];
         let is_chosen = |entry: &&Entry| chosen.iter().flatten().any(|chosen| std::ptr::eq(*chosen, *entry));
         let mut lines: Vec<_> = self
@@ -40,8 +40,10 @@ impl Log {
 }
 
 fn shorten(text: &str) -> String {
-    let (start, end) = text.split_at(text.char_indices().nth_back(END - 1).map_or(0, |(at, _)| at));
-    abbreviate(start, START) + end
+    let back = |from: usize, count: usize| text[..from].char_indices().nth_back(count - 1).map_or(0, |(at, _)| at);
+    let near_error = super::innermost::find_error_words(text).map_or(usize::MAX, |at| back(at, END / 2));
+    let (start, end) = text.split_at(back(text.len(), END).min(near_error));
+    abbreviate(&(abbreviate(start, START) + end), START + END)
 }
 
 impl Quote {

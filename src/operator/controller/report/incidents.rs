@@ -90,6 +90,7 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
     };
     let (groups, known, journal) = (list_groups(ctx), ctx.known.outages(), ctx.stores.remediations.list());
     let (_, outages) = known.get(&Key::of(&policy))?;
+    let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(&policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(&policy));
     let outages = PolicyOutages {
         policy: &policy,
@@ -97,6 +98,7 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
         groups: &groups,
         has_sink: true,
         service_obstacle: service_obstacle.as_ref(),
+        eviction_obstacle: eviction_obstacle.as_ref(),
         now: ctx.now(),
     };
     let own = journal.iter().filter(|of| of.serves(&policy.id) && of.metadata.name != object.metadata.name);

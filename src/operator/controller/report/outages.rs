@@ -196,6 +196,7 @@ pub(super) fn review(
 
     let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
     let has_sink = !ctx.sinks_of(policy).is_empty();
+    let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(policy));
     let described = Incidents::new(
         PolicyOutages {
@@ -204,6 +205,7 @@ pub(super) fn review(
             groups: &groups,
             has_sink,
             service_obstacle: service_obstacle.as_ref(),
+            eviction_obstacle: eviction_obstacle.as_ref(),
             now,
         },
         &handling,
@@ -229,12 +231,7 @@ pub(super) fn review(
         alerted.into_iter().filter_map(|of| Some((of.to_owned(), described.describe_replica(of, &paged)?)));
     let accounts = accounts.collect();
 
-    let mut lasting: Vec<_> = outages.all().collect();
-    let lasts = |of: &Outage| (of.fails() || of.flaps()) && now.mono.since(of.since) >= LISTED_AFTER;
-    lasting.retain(|(_, outage)| outage.shared_page.is_some() || outage.urgency.is_some() || lasts(outage));
-    lasting.sort_by_key(|(_, outage)| {
-        (outage.urgency != Some(Urgency::Page), outage.urgency.is_none(), !outage.is_paged())
-    });
+    let lasting = list_lasting(outages, now);
     let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
     let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
     let mut firing: Vec<_> = with_alert
@@ -285,6 +282,18 @@ pub(super) fn review(
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
+}
+
+/// Those with a page first.
+fn list_lasting(outages: &Outages, now: Now) -> Vec<(&str, &Outage)> {
+    let mut lasting: Vec<_> = outages.all().collect();
+    let lasts =
+        |outage: &Outage| (outage.fails() || outage.flaps()) && now.mono.since(outage.since) >= LISTED_AFTER;
+    lasting.retain(|(_, outage)| outage.shared_page.is_some() || outage.urgency.is_some() || lasts(outage));
+    lasting.sort_by_key(|(_, outage)| {
+        (outage.urgency != Some(Urgency::Page), outage.urgency.is_none(), !outage.is_paged())
+    });
+    lasting
 }
 
 fn quote_log(outage: &Outage) -> Option<String> {

@@ -37,7 +37,7 @@ fn count_restarts(fleet: &Fleet) -> u64 {
 #[ignore = "needs `make acceptance`"]
 fn deleted_block_store_is_repaired() {
     let (fleet, _) = start_and_damage("no-blocks", |home| {
-        fs::remove_dir_all(home.join("data/blockstore.db")).expect("a store")
+        fs::remove_dir_all(home.join("data/blockstore.db")).expect("a store");
     });
     assert_eq!(fleet.scenario.wait_for_success("full-1", "resync")["spec"]["action"]["resync"]["trial"], true);
     fleet.wait_for_new_blocks("full-1");
@@ -48,7 +48,7 @@ fn deleted_block_store_is_repaired() {
 #[ignore = "needs `make acceptance`"]
 fn wrong_flag_is_paged_with_its_line_and_costs_no_data() {
     let (fleet, home) = start_and_damage("flag", |home| {
-        fs::write(home.join("start"), "set -- \"$@\" --p2p.sedes=x").expect("a file")
+        fs::write(home.join("start"), "set -- \"$@\" --p2p.sedes=x").expect("a file");
     });
     let page = wait_for("a page", || fleet.sink.received("page").into_iter().next());
     // The first restart follows the kill, and each further one a crash by the flag.
