@@ -32,7 +32,8 @@ impl Fleet {
             touched.networks.extend((before.is_some() != found.is_some()).then(|| name.clone()));
             let lasts = |known: &KnownHalt| {
                 now.since(known.confirmed_at) < crate::work::PAUSE
-                    && network.chain.motion(now.since(known.since), now) != Motion::Moves
+                    && (network.chain.motion(now.since(known.since), now) != Motion::Moves
+                        || network.chain.stalled_since(now).is_some())
             };
             network.own_halt =
                 found.map(|(since, halt)| KnownHalt { since, halt, confirmed_at: now }).or(before.filter(lasts));

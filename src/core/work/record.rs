@@ -108,6 +108,12 @@ impl WorkRecord {
     }
 
     fn add(&mut self, downtime: Downtime, has_worked: bool, now: Mono) {
+        // A stall without a reference has begun before anything about it was noticed.
+        let is_part = |(last, _): &(Downtime, bool)| {
+            !last.adds_up() && downtime.from < last.from && downtime.loss == Loss::Blocks && !downtime.is_proven
+        };
+        let replaced = if self.downtimes.back().is_some_and(is_part) { self.downtimes.pop_back() } else { None };
+        let has_worked = replaced.map_or(has_worked, |(_, had_worked)| had_worked);
         match self.downtimes.back_mut() {
             Some((last, _)) if !has_worked && last.is_like(&downtime) => last.to = last.to.max(downtime.to),
             last => {

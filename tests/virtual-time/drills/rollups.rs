@@ -92,7 +92,7 @@ fn stopped_sequencer_is_named_within_a_minute_and_restarted_only_if_no_second_ca
         let report = run_sequencer(
             if settings.starts_with("policy") { "FullNode" } else { "Validator" },
             settings,
-            "{fault: stalled, targets: [sequencer, references], endedBy: [restart], restartOf: [sequencer-0]}",
+            "{fault: stalled, endedBy: [restart]}, {fault: chainHalt}",
         );
         assert!(
             report.pages[0].at < 60 && report.pages[0].text.contains("sequencer is stopped: chain/sequencer-0"),

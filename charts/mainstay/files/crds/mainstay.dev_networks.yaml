@@ -399,6 +399,9 @@ spec:
                     effect:
                       description: What does not work, such as `val-0 does not sign, 28 blocks missed`.
                       type: string
+                    guess:
+                      description: Whether the cause is a guess.
+                      type: boolean
                     health:
                       description: The worst health state of its pods.
                       type: string

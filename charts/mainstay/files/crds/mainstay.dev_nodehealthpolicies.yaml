@@ -432,6 +432,11 @@ spec:
                   type: string
                 maxItems: 16
                 type: array
+              onlySequencer:
+                description: |-
+                  States that the rollup has no other sequencer, in this cluster or elsewhere, so that a stopped one may be restarted.
+                  Default: false.
+                type: boolean
               priority:
                 default: 0
                 description: If several policies act on one pod, only the one with the highest priority does; with equal priorities none does.
@@ -776,6 +781,11 @@ spec:
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                       onlyIfHelped:
                         description: 'Restart again only if the node was healthy after the last restart. Default: true, unless `attempts` is set.'
+                        type: boolean
+                      trialIfAllStand:
+                        description: |-
+                          If all full nodes stand while the references advance, restart one as a trial, and the others only if that has helped.
+                          Default: false.
                         type: boolean
                       within:
                         description: 'Time from the end of the old pod to a healthy target. Default: the preset''s.'
@@ -1905,6 +1915,9 @@ spec:
                     effect:
                       description: What does not work, such as `val-0 does not sign, 28 blocks missed`.
                       type: string
+                    guess:
+                      description: Whether the cause is a guess.
+                      type: boolean
                     health:
                       description: The worst health state of its pods.
                       type: string

@@ -429,6 +429,9 @@ spec:
                         - size
                         - volume
                         type: object
+                      trial:
+                        description: Whether nothing shows that the data are at fault. The init container then puts the old ones back if the new ones fail.
+                        type: boolean
                       within:
                         description: Time from the first change to a healthy target.
                         maxLength: 10

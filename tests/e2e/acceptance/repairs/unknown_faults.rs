@@ -57,7 +57,10 @@ fn wrong_flag_is_paged_with_its_line_and_costs_no_data() {
         page["cause"] == "Configuration" && page["text"].to_string().contains("unknown flag: --p2p.sedes"),
         "{page}"
     );
-    wait_for("more crashes than a trial waits for", || (count_restarts(&fleet) >= 6).then_some(()));
+    // A trial would be due at the sixth exit.
+    for restarts in [5, 6] {
+        wait_for("further crashes", || (count_restarts(&fleet) >= restarts).then_some(()));
+    }
     assert!(!home.join(".mainstay").exists());
     fleet.finish(&[], 1);
 }
