@@ -148,7 +148,17 @@ async fn restore(args: &Args, client: &Client, pod: &PodView, orders: &Orders<'_
     written(orders.give(name, &order).await)?;
     // A disruption budget would also hold a pod that serves nothing.
     let method = if pod.ready { RestartMethod::Eviction } else { RestartMethod::Delete };
-    let removal = cluster::restart(client, &RestartOrder::of(pod, method)).await;
+    let mut removal = cluster::restart(client, &RestartOrder::of(pod, method)).await;
+    // The status of a pod that crashes changes all the time.
+    for _ in 0..3 {
+        if matches!(removal, Outcome::Moved(_))
+            && let Ok(Some(current)) = cluster::read_pod(client, &pod.namespace, name).await
+            && current.uid == pod.uid
+        {
+            let method = if current.ready { RestartMethod::Eviction } else { method };
+            removal = cluster::restart(client, &RestartOrder::of(&current, method)).await;
+        }
+    }
     if !matches!(removal, Outcome::Done | Outcome::Gone) {
         let help = "the old data return if you delete it within an hour";
         return Err(format!("failed to remove pod {name}: {removal}; {help}").into());

@@ -224,7 +224,7 @@ impl Account {
         self.name_cause().map_or_else(|| self.effect.clone(), |cause| format!("{} ({cause})", self.effect))
     }
 
-    fn name_cause(&self) -> Option<String> {
+    pub fn name_cause(&self) -> Option<String> {
         let cause = self.cause.filter(|cause| *cause != Cause::Unknown)?;
         Some(format!("{}{}", if self.is_guess { "probably " } else { "" }, label(cause)))
     }

@@ -191,6 +191,7 @@ fn describe_record(together: &[ReplicaSteps<'_>], pods: &[String], ended: Option
         since: first.began.round(jiff::Unit::Second).ok(),
         until: ended,
         cause: first.cause,
+        is_guess: diagnosis.as_ref().is_some_and(|found| found.is_guess),
         incident: entry.incident().unwrap_or_default().to_owned(),
         evidence: evidence.cloned().unwrap_or_default(),
         ..Account::new(effect)

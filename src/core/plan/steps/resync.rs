@@ -26,6 +26,8 @@ pub(crate) use source::check_room;
 
 /// Those of a swap of volumes. In place there are two.
 pub const STAGES: u8 = 7;
+/// The restart that comes with new data may help for a while, and a success gives up the old ones (milliseconds).
+const TRIAL_WORKS_FOR: u64 = 4 * 60_000;
 
 pub(super) const SPEC: StepSpec = StepSpec {
     name: "resync",
@@ -128,8 +130,10 @@ fn plan_resync(
     if !found.is_certain {
         return waits("the next start of its container may succeed");
     }
-    let clear = Duration::from_millis(situation.snapshot.policy.clear_for());
+
     let trial = (found.cause == mainstay_resources::policy::ResyncCause::Stalled).then_some(true);
+    let least = trial.map_or(0, |_| TRIAL_WORKS_FOR.min(step.within.as_millis() / 2));
+    let clear = Duration::from_millis(situation.snapshot.policy.clear_for().max(least));
     let resync = ResyncAction { prepare, snapshot, trial, keep_old: step.keep_old, within: step.within, clear };
     Ok(Action { resync: Some(resync), ..Action::default() })
 }

@@ -74,7 +74,8 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         account.add_context(&format!("Result of the {}: {}.", spec.words.noun, step.message));
     }
     let title = if has_recovered && account.cause.is_some() {
-        let cause = account.cause.map(label).unwrap_or_default();
+        let cause =
+            account.name_cause().unwrap_or_else(|| label(mainstay_resources::reported::Cause::Unknown).to_owned());
         format!("{} works again: {} ({cause})", step.pod, step.summarize())
     } else {
         let mut result =
@@ -90,7 +91,7 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         cause: find_cause(object),
         incident: object.incident().map(Into::into),
         can_wait: false,
-        is_guess: false,
+        is_guess: account.is_guess,
         quote: None,
         labels: labels(object),
         starts_at: now,

@@ -39,8 +39,9 @@ fn deleted_block_store_is_repaired() {
     let (fleet, _) = start_and_damage("no-blocks", |home| {
         fs::remove_dir_all(home.join("data/blockstore.db")).expect("a store");
     });
-    assert_eq!(fleet.scenario.wait_for_success("full-1", "resync")["spec"]["action"]["resync"]["trial"], true);
+    wait_for("the trial", || fleet.scenario.removals().pop());
     fleet.wait_for_new_blocks("full-1");
+    assert_eq!(fleet.scenario.wait_for_success("full-1", "resync")["spec"]["action"]["resync"]["trial"], true);
     fleet.finish(&["full-1"], 0);
 }
 

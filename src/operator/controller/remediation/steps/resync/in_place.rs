@@ -118,7 +118,7 @@ pub(super) fn mention_old_data(running: &RunningRemediation<'_>, pod: &PodView, 
     if let Observation::Failed(why) | Observation::NotYet(why) | Observation::Unknown(why) = observation
         && kept.any(|old| old.id == running.uid)
     {
-        let is_trial = running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true));
+        let is_trial = super::is_trial(running);
         let fate = if is_trial { "return if it crashes or stands; otherwise" } else { "are kept:" };
         *why = format!("{why}; its old data {fate} mainstay old-data restore {} -n {}", pod.name, pod.namespace);
     }
@@ -133,7 +133,7 @@ fn has_carried_out(running: &RunningRemediation<'_>, order: &ResyncOrder) -> boo
 /// syncs slowly keeps the new ones.
 async fn undo_trial(running: &RunningRemediation<'_>) -> Result<Option<Outcome>, Failed> {
     let (actuator, uid) = (&running.ctx.clients.actuator, &running.uid);
-    let is_trial = running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true));
+    let is_trial = super::is_trial(running);
     let has_new_data = |pod: &PodView| {
         pod.details
             .resync_report
