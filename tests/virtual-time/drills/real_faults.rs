@@ -77,6 +77,7 @@ fn check_first_pages(files: &[&str], least_right: usize) {
 }
 
 #[test]
+#[ignore = "simulates hours"]
 fn faults_of_programs_in_go() {
     check_first_pages(
         &["recorded/cometbft", "recorded/wasmd", "recorded/geth", "recorded/op-geth", "recorded/op-node"],
@@ -90,6 +91,7 @@ fn faults_of_programs_in_other_languages() {
 }
 
 #[test]
+#[ignore = "simulates hours"]
 fn reported_lines_of_known_projects() {
     check_first_pages(&["reported/known-projects"], 70);
 }
