@@ -143,9 +143,10 @@ impl LostWork {
             signal: Some(rule.signal),
             severity: rule.severity,
             firing,
-            clearing: episode.paused_at.is_some()
-                && !(is_unreliable && now < worst.to.plus(rule.clear_for))
-                && own.as_ref().is_none_or(|own| own.clearing),
+            clearing: self.record.is_calming_down(now)
+                || (episode.paused_at.is_some()
+                    && !(is_unreliable && now < worst.to.plus(rule.clear_for))
+                    && own.as_ref().is_none_or(|own| own.clearing)),
             reroutes: !firing
                 && (own.as_ref().is_some_and(|own| own.reroutes)
                     || state.reroute_after().is_some_and(has_failed_clients)),

@@ -254,8 +254,20 @@ impl WorkRecord {
         self.episode.is_some_and(|episode| episode.unreliable_until.is_some())
     }
 
+    /// Whether it has lost at most one poll in the minute after a long fault. That does not bring the fault back.
+    pub fn is_calming_down(&self, now: Mono) -> bool {
+        self.is_unreliable()
+            && self.episode.is_some_and(|episode| {
+                episode.fires && episode.worst.loss == Loss::Answers && now.since(episode.since) >= 4 * RECOVERY
+            })
+            && sum(&self.list_failures(Mono(now.0.saturating_sub(MINUTE)), |_| true)) < PAUSE / 3
+    }
+
     /// Whether it loses work now. An unreliable pod does so until it has worked for more than a pause.
     pub fn is_losing(&self, now: Mono) -> bool {
+        if self.is_calming_down(now) {
+            return false;
+        }
         !self.works
             || (self.is_unreliable()
                 && self.episode.is_some_and(|episode| {

@@ -69,6 +69,10 @@ pub(super) async fn read_cause(
     if runs && may_read {
         texts.push((cluster::read_log(client, pod, &container.name, false, back / 1000).await, LogEnd::Running));
     }
+    // It has got over its exit, so a line that both runs print is about this one.
+    if pod.ready && container.running_since.is_some_and(|since| now.server.since(since) > LOGGED_BEFORE) {
+        texts.reverse();
+    }
     let readings = texts.into_iter().filter_map(|(text, end)| {
         let text = text.inspect_err(|error| tracing::debug!(pod = pod.name, "{error}")).ok()?;
         let log = Log::read(&text, end == LogEnd::Failed, usual);
