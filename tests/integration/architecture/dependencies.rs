@@ -14,6 +14,7 @@ const WITHOUT_IO: &[&str] = &[
     "jiff",
     "mainstay-resources",
     "postcard",
+    "regex",
     "serde",
     "serde-saphyr",
     "serde_json",

@@ -41,7 +41,7 @@ async fn start(volume: Pod) -> (Arc<Scenario>, Arc<Pod>) {
     let (mut scenario, mut nodes) = (Scenario::empty(), stateful_set(FULL_NODES, 3));
     nodes["spec"]["template"]["spec"]["initContainers"] =
         json!([{"name": "mainstay-prepare", "image": "mainstay"}]);
-    let resync = json!({"from": [{"prepare": "reset"}], "causes": ["Stalled"], "discardHistory": true,
+    let resync = json!({"from": [{"prepare": "reset"}], "causes": ["DataCorrupt", "Stalled"], "discardHistory": true,
         "keepOld": "1m", "within": "10m"});
     let steps = json!({"remediation": {"restart": {"attempts": 1, "within": "5m"}, "resync": resync, "page": {}}});
     scenario.fleet.create(nodes);
@@ -90,6 +90,15 @@ async fn after_a_success_the_old_data_go_when_keep_old_is_over() {
 async fn after_a_failure_the_old_data_outlast_keep_old_and_return_byte_for_byte() {
     let (scenario, volume) = start(Pod::with_order("reset")).await;
     volume.add(&[("stalls", "")]);
+    // With a known cause it is no trial, after which the old data would return by themselves.
+    let logging = Arc::clone(&scenario);
+    tokio::spawn(async move {
+        loop {
+            let uid = text(&logging.pod(TARGET)["metadata"]["uid"]).to_owned();
+            logging.fleet.cluster.api.set_log(&uid, "ERR leveldb/table: corruption on".into());
+            sleep(Duration::from_secs(1)).await;
+        }
+    });
     let before = volume.files("home");
     scenario.stall(TARGET);
     let resync = scenario.wait_for_phase(TARGET, "resync", "Failed").await;
