@@ -106,6 +106,7 @@ async fn after_a_failure_the_old_data_outlast_keep_old_and_return_byte_for_byte(
     volume.add(&[("data/state.db/1.ldb", "half synced")]);
     sleep(2 * MINUTE).await;
     scenario.delete(&format!("{PODS}/{TARGET}")).await;
+    sleep(MINUTE).await;
     wait_until_limited(&scenario, "old data that stay until you delete them").await;
 
     scenario.operators[0].kill();
