@@ -90,7 +90,7 @@ fn stopped_sequencer_is_named_within_a_minute_and_restarted_only_if_no_second_ca
         ("args: [--conductor.enabled, --sequencer.stopped], pods: 3", 1),
     ] {
         let report = run_sequencer(
-            if settings.starts_with("policy") { "FullNode" } else { "Validator" },
+            if settings == "policy: {onlySequencer: true}" { "FullNode" } else { "Validator" },
             settings,
             "{fault: stalled, endedBy: [restart]}, {fault: chainHalt}",
         );
