@@ -12,6 +12,7 @@ mod node;
 mod own_policies;
 mod pairs;
 mod player;
+mod process;
 mod referee;
 mod repairs;
 mod report;

@@ -4,13 +4,14 @@
 use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
-use mainstay_apiserver::controllers::{Container, ContainerState, Exit};
+use mainstay_apiserver::controllers::ContainerState;
 use mainstay_core::policy::two_epochs;
 
 use super::{
     MINUTE, SECOND,
     fault::{Crash, Fault},
     format::Event,
+    process::Process,
     resources::Resources,
     upgrade::FIRST_IMAGE,
 };
@@ -27,10 +28,6 @@ const SYNC_SPEED: u64 = 10;
 const FAILING: u8 = 10;
 /// Neither does one with this latency.
 const TOO_SLOW: Duration = Duration::from_secs(2);
-/// The kubelet's back-off: none after the first exit, then from 10 s to 5 min. Ten minutes of running reset it.
-const FIRST_BACK_OFF: u64 = 10 * SECOND;
-const LONGEST_BACK_OFF: u64 = 5 * MINUTE;
-const BACK_OFF_RESET: u64 = 10 * MINUTE;
 
 /// What op-geth 1.101701.0 lost by a kill: it came back at block 128 of 355.
 const UNFLUSHED_BLOCKS: u64 = 227;
@@ -76,23 +73,6 @@ pub(super) struct Pod {
     pub is_upstream: bool,
     /// The name of its Deployment, if that has a standby or is one.
     pub instance: String,
-}
-
-#[derive(Clone, Debug)]
-struct Process {
-    container: Container,
-    /// When the container's state began.
-    since: u64,
-    /// The height of the chain at that time.
-    since_height: u64,
-    /// From a start until the port opens, without faults.
-    starts_in: u64,
-    /// Whether the port is open without that wait.
-    is_open: bool,
-    /// Exits since the back-off was reset.
-    exits: u32,
-    /// Until then it loads new data.
-    restored_at: u64,
 }
 
 /// What a node does, as only the drill knows it.
@@ -215,17 +195,7 @@ impl<'a> Node<'a> {
     pub fn start(&mut self, starts_in: u64, is_open: bool, at: Moment) {
         let state =
             if self.has(&Fault::Initializing {}) { ContainerState::Initializing } else { ContainerState::Running };
-        let container =
-            Container { state, since: at.wall, restarts: 0, last_exit: None, init_message: String::new() };
-        self.process = Some(Process {
-            container,
-            since: at.now,
-            since_height: at.tip,
-            starts_in,
-            is_open,
-            exits: 0,
-            restored_at: 0,
-        });
+        self.process = Some(Process::start(state, starts_in, is_open, at));
         self.syncs_after_start = true;
     }
 
@@ -238,9 +208,11 @@ impl<'a> Node<'a> {
         self.process.iter_mut().for_each(|process| process.exits = 0);
     }
 
-    /// New data take time, and begin at the head of the chain.
+    /// New data take time, and begin at the head of the chain, unless the node cannot get past a block with any data.
     pub fn restore(&mut self) {
-        self.head = None;
+        if !self.has_lasting_fault() {
+            self.head = None;
+        }
 
         self.process.iter_mut().for_each(|process| process.restored_at = process.since + RESTORES_IN);
     }
@@ -314,21 +286,8 @@ impl<'a> Node<'a> {
 
     fn exit(&mut self, crash: &Crash, at: Moment) {
         let Some(process) = &mut self.process else { return };
-        let reason = crash.reason.clone();
         let message = if self.hides_last_lines { String::new() } else { crash.message.clone() };
-        let exit = Exit {
-            code: crash.exit_code.into(),
-            reason,
-            message,
-            started_at: process.container.since,
-            finished_at: at.wall,
-        };
-        process.container.last_exit = Some(exit);
-        if process.container.state == ContainerState::Running {
-            process.exits = if at.now - process.since > BACK_OFF_RESET { 1 } else { process.exits + 1 };
-            process.enter(if process.exits == 1 { ContainerState::Exited } else { ContainerState::BackOff }, at);
-            self.syncs_after_start = true;
-        }
+        self.syncs_after_start |= process.exit(crash, message, at);
     }
 
     /// Lets the time pass until `at`.
@@ -406,12 +365,7 @@ impl<'a> Node<'a> {
 
     /// Whether its process has started, and listens.
     fn is_open(&self, now: u64) -> bool {
-        let has_started = |process: &Process| {
-            process.container.state == ContainerState::Running
-                && now >= process.restored_at
-                && (process.is_open || now - process.since >= process.starts_in)
-        };
-        self.process.as_ref().is_some_and(has_started)
+        self.process.as_ref().is_some_and(|process| process.has_started(now))
             && !self.has(&Fault::Starting {})
             && !self.has(&Fault::Terminating {})
     }
@@ -567,21 +521,5 @@ impl<'a> Node<'a> {
         let machine = self.pod.as_ref().map(|pod| pod.machine.clone()).unwrap_or_default();
         let (name, software, symptoms) = (self.name.clone(), self.software, Arc::new(symptoms));
         Some(Script { name, software, machine, container, condition, symptoms })
-    }
-}
-
-impl Process {
-    fn enter(&mut self, state: ContainerState, at: Moment) {
-        (self.container.state, self.container.since, self.since) = (state, at.wall, at.now);
-        (self.since_height, self.is_open) = (at.tip, false);
-    }
-
-    /// Whether it has run since before this moment.
-    fn has_run(&self, now: u64) -> bool {
-        self.container.state == ContainerState::Running && self.since < now
-    }
-
-    fn back_off(&self) -> u64 {
-        self.exits.checked_sub(2).map_or(0, |doublings| (FIRST_BACK_OFF << doublings.min(5)).min(LONGEST_BACK_OFF))
     }
 }
