@@ -92,6 +92,10 @@ variables:
   expression: >-
     variables.before.name.startsWith('mainstay-resync-') || variables.after.name.startsWith('mainstay-resync-') &&
     !has(variables.before.uid)
+- name: returnsToItsClaim
+  expression: >-
+    variables.after.name == variables.before.name && !has(variables.after.uid) &&
+    oldObject.?status.?phase.orValue('') == 'Released' && oldObject.metadata.?annotations[?'mainstay.dev/replaced-by'].hasValue()
 validations:
 {{ include "mainstay.metadataStays" (list "mainstay.dev/resync" "mainstay.dev/reclaim-policy" "mainstay.dev/replaced-by") }}
 - expression: >-
@@ -106,7 +110,7 @@ validations:
   message: Mainstay can change only the volumes of claims whose names begin as resync.snapshots.claimPrefixes of its chart says
 - expression: >-
     {{- include "mainstay.equalExcept" (dict "a" "object.spec" "b" "oldObject.spec" "except" (list "claimRef" "persistentVolumeReclaimPolicy")) | nindent 4 }} &&
-    (object.spec.?claimRef == oldObject.spec.?claimRef || variables.isStaged)
+    (object.spec.?claimRef == oldObject.spec.?claimRef || variables.isStaged || variables.returnsToItsClaim)
   reason: Forbidden
   message: Mainstay can give another claim only to a volume that it has made from a snapshot
 - expression: >-

@@ -39,8 +39,15 @@ fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
 /// Which of `move`, `resync` and `rollout` is under way for this pod, and whether that is a trial of new data.
 pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<(Repair, bool)> {
     let order = read_orders(cluster, pod).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
-    let is_trial = order.is_some_and(|order| order.trial && cluster.now().as_second() <= order.expires);
     let all = cluster.api.list(GROUP, VERSION, "noderemediations");
+    // The old data return before its finalizer is removed.
+    let tries_data = |step: &Object| {
+        step["spec"]["target"]["pod"] == pod
+            && step["spec"]["action"]["resync"]["trial"] == true
+            && step["metadata"]["finalizers"][0].is_string()
+    };
+    let is_trial = order.is_some_and(|order| order.trial && cluster.now().as_second() <= order.expires)
+        || all.iter().any(tries_data);
     let is_under_way = |of: &&Object| matches!(text(&of["status"]["phase"]), "Acting" | "Verifying");
     all.iter()
         .filter(is_under_way)
@@ -103,6 +110,10 @@ impl Repairs {
             );
             let volume = text(&claim["spec"]["volumeName"]);
             if let Some(old) = self.volumes.insert(index, volume.to_owned()).filter(|old| old != volume) {
+                if self.old_volumes.remove(volume).is_some() {
+                    referee.note_old_data_returned(index, format!("{name} starts on its old volume"), now);
+                    continue;
+                }
                 self.old_volumes.insert(old, (index, now));
                 let volumes = cluster.api.list("", "v1", "persistentvolumes");
                 let new = volumes.iter().find(|of| of["metadata"]["name"] == volume);
@@ -113,7 +124,8 @@ impl Repairs {
                             .note_harm(now, format!("{name} has got {snapshot}, which was taken after its fault"));
                     }
                     snapshot => {
-                        referee.note_new_data(fleet, index, (true, false), now);
+                        let is_trial = find_removing_step(cluster, &name).is_some_and(|(_, is_trial)| is_trial);
+                        referee.note_new_data(fleet, index, (true, is_trial), now);
                         let ended_a_fault = fleet.replace_data(index, Repair::Restore);
                         referee.note_repair(
                             now,
@@ -145,7 +157,11 @@ impl Repairs {
         let order = order.filter(|order| !is_done(order));
         if let Some(ResyncOrder { id, put_back: Some(_), .. }) = order {
             self.orders_done.insert(id, (index, now));
-            referee.note_old_data_returned(index, &name, now);
+            referee.note_old_data_returned(
+                index,
+                format!("the init container of {name} puts the old data back"),
+                now,
+            );
         } else if let Some(ResyncOrder { id, method, trial, .. }) = order {
             let lacks_room = report.find_method(&method).is_some_and(|found| found.doubles)
                 && node.resources.used_share() > 0.5;

@@ -103,6 +103,11 @@ impl Volume {
         text(&self.0["spec"]["claimRef"]["name"])
     }
 
+    /// Whether it waits for the next claim of its name.
+    pub fn is_reserved(&self) -> bool {
+        text(&self.0["spec"]["claimRef"]["uid"]).is_empty()
+    }
+
     async fn merge(&self, actuator: &Client, change: Value) -> Outcome {
         objects::merge(actuator, &volumes(), self.name(), text(&self.0["metadata"]["resourceVersion"]), change)
             .await

@@ -112,9 +112,9 @@ impl Referee<'_> {
         }
     }
 
-    pub fn note_old_data_returned(&mut self, index: usize, name: &str, now: u64) {
+    pub fn note_old_data_returned(&mut self, index: usize, how: String, now: u64) {
         self.histories[index].sound_data_aside_since = None;
-        self.note(now, format!("the init container of {name} puts the old data back"));
+        self.note(now, how);
     }
 
     /// Whether a pod that looks well may be restarted once: all that need it fail, one of them despite its own restart, and

@@ -2,6 +2,7 @@
 
 mod in_place;
 mod swap;
+mod trial;
 
 use std::sync::Arc;
 
@@ -79,16 +80,12 @@ fn current_pod(running: &RunningRemediation<'_>) -> Option<Arc<PodView>> {
     running.ctx.stores.pods.get(&running.key.namespace, &running.object.spec.target.pod)
 }
 
-fn is_trial(running: &RunningRemediation<'_>) -> bool {
-    running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true))
-}
-
 /// Whether the replacement has what called for the resync. One that is only behind is given its time.
 fn is_stuck_again(running: &RunningRemediation<'_>) -> bool {
     let targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
     targets.filter(|of| of.facts.slot == running.object.spec.target.slot).any(|of| {
-        let is_due =
-            of.facts.plan_of(running.order.step).is_some() || (is_trial(running) && !of.facts.never_healthy);
+        let is_due = of.facts.plan_of(running.order.step).is_some()
+            || (trial::is_trial(running) && !of.facts.never_healthy);
         let stands =
             of.facts.health.firing().any(|finding| finding.signal == Some(mainstay_core::signal::Signal::Head));
         is_due && of.pod.running_since.is_some() && !of.pod.fatal_exit && (stands || of.facts.health.quarantined())

@@ -10,7 +10,7 @@ use mainstay_resources::{
 };
 use mainstay_telemetry::cometbft::common_block;
 
-use super::{RunningRemediation, current_pod, evict, find_objection, written};
+use super::{RunningRemediation, current_pod, evict, find_objection, trial, written};
 use crate::cluster::{self, Failed, Outcome, resync_orders::Orders};
 
 /// So many nodes are asked for the trusted block.
@@ -118,8 +118,8 @@ pub(super) fn mention_old_data(running: &RunningRemediation<'_>, pod: &PodView, 
     if let Observation::Failed(why) | Observation::NotYet(why) | Observation::Unknown(why) = observation
         && kept.any(|old| old.id == running.uid)
     {
-        let is_trial = super::is_trial(running);
-        let fate = if is_trial { "return if it crashes or stands; otherwise" } else { "are kept:" };
+        let fate =
+            if trial::is_trial(running) { "return if it crashes or stands; otherwise" } else { "are kept:" };
         *why = format!("{why}; its old data {fate} mainstay old-data restore {} -n {}", pod.name, pod.namespace);
     }
 }
@@ -129,29 +129,27 @@ fn has_carried_out(running: &RunningRemediation<'_>, order: &ResyncOrder) -> boo
         .is_some_and(|pod| pod.details.resync_report.as_ref().is_some_and(|report| report.id == order.id))
 }
 
-/// Orders the old data back if the node fails with the new ones too; `None` if there is nothing to undo. One that only
-/// syncs slowly keeps the new ones.
+/// Orders the old data back if the node fails with the new ones too; `None` if there is nothing to undo.
 async fn undo_trial(running: &RunningRemediation<'_>) -> Result<Option<Outcome>, Failed> {
     let (actuator, uid) = (&running.ctx.clients.actuator, &running.uid);
-    let is_trial = super::is_trial(running);
+
     let has_new_data = |pod: &PodView| {
         pod.details
             .resync_report
             .as_ref()
             .is_some_and(|report| report.id == *uid && report.old_data.iter().any(|old| old.id == *uid))
     };
-    let pod = current_pod(running)
-        .filter(|pod| is_trial && running.phase() == Phase::Failed && !pod.terminating && has_new_data(pod));
-    let Some(pod) = pod.filter(|pod| pod.restarts >= super::CRASHES || super::is_stuck_again(running)) else {
+    let Some(pod) = trial::find_failing_pod(running).filter(|pod| has_new_data(pod)) else {
         return Ok(None);
     };
     let (orders, id) = (read_orders(running).await?, format!("undo-{uid}"));
     // A user may have given another order meanwhile.
-    if orders.find(&pod.name).is_none_or(|order| order.id != *uid && order.id != id)
-        || cluster::read_stop(actuator, &running.ctx.installation.stop).await? != mainstay_core::snapshot::Stop::Go
-        || cluster::try_eviction(actuator, &pod).await != Outcome::Done
-    {
+    if orders.find(&pod.name).is_none_or(|order| order.id != *uid && order.id != id) {
         return Ok(None);
+    }
+    let allowed = trial::check_eviction(running, &pod).await?;
+    if allowed != Some(Outcome::Done) {
+        return Ok(allowed);
     }
     let order =
         ResyncOrder::to_put_back(id, uid.clone(), from_now(running, VALID_AT_FIRST) + pod.grace.cast_signed());

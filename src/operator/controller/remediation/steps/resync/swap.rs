@@ -2,9 +2,9 @@
 //! reserves the new volume for the claim's name. Each change first reads whether it is made, so that it can be repeated.
 
 use mainstay_core::remediation::{Observation, Progress};
-use mainstay_resources::{RestartMethod, VolumeSwap};
+use mainstay_resources::{ClaimRef, RestartMethod, VolumeSwap};
 
-use super::{RunningRemediation, current_pod, evict, find_objection, retry, time_in_stage, written};
+use super::{RunningRemediation, current_pod, evict, find_objection, retry, time_in_stage, trial, written};
 use crate::cluster::{self, Failed, JobState, Outcome, StagingClaim, Volume};
 
 /// A driver that has not made the volume by then (milliseconds) will not.
@@ -190,11 +190,47 @@ pub(super) async fn check(running: &RunningRemediation<'_>, swap: &VolumeSwap) -
     }
 }
 
+/// Swaps the volumes back, in the same order of changes. `None` if that is not due, or over.
+async fn undo_trial(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Result<Option<Outcome>, Failed> {
+    let (actuator, namespace, name) = (&running.ctx.clients.actuator, &running.key.namespace, &swap.claim.name);
+    let (Some(old), Some(new)) = read_volumes(running, swap).await? else { return Ok(None) };
+    let go_on = |outcome: Outcome| {
+        Some(if outcome == Outcome::Done { Outcome::Moved("the old volume returns".into()) } else { outcome })
+    };
+    // The pod is read first, so that it is not the one with the next claim.
+    let pod = cluster::read_pod(actuator, namespace, &running.object.spec.target.pod).await?;
+    let claim = cluster::read_claim(actuator, namespace, name).await?.filter(|claim| claim.volume == new.name());
+    let Some((claim, pod)) = claim.zip(pod).filter(|(_, pod)| !pod.terminating) else { return Ok(None) };
+    if !old.is_reserved() {
+        let template = cluster::read_claim_template(actuator, &pod, name).await?;
+        if trial::find_failing_pod(running).is_none()
+            || template.is_none_or(|template| old.find_misfit(&template).is_some())
+        {
+            return Ok(None);
+        }
+    }
+    Ok(match trial::check_eviction(running, &pod).await? {
+        Some(Outcome::Done) if !old.is_reserved() => go_on(old.refer_to(actuator, name, None).await),
+        Some(Outcome::Done) if !claim.is_terminating => {
+            go_on(cluster::delete_claim(actuator, namespace, &ClaimRef { name: claim.name, uid: claim.uid }).await)
+        }
+        Some(Outcome::Done) => {
+            go_on(cluster::restart(actuator, &cluster::RestartOrder::of(&pod, RestartMethod::Eviction)).await)
+        }
+        obstacle => obstacle,
+    })
+}
+
 /// Undoes a swap that has not reached the deletion of the claim. After it, the old volume stays: see `old_volumes`.
 pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Result<Outcome, Failed> {
     let (actuator, uid) = (&running.ctx.clients.actuator, &running.uid);
     if let Some(failed) = remove_staging_claim(running).await?.filter(|outcome| *outcome != Outcome::Done) {
         return Ok(failed);
+    }
+    if trial::has_failed(running)
+        && let Some(outcome) = undo_trial(running, swap).await?
+    {
+        return Ok(outcome);
     }
     let is_undone = has_old_claim(running, swap).await?;
     let claim = cluster::read_claim(actuator, &running.key.namespace, &swap.claim.name).await?;
@@ -202,7 +238,7 @@ pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap
     let bound = claim.filter(|claim| !claim.is_terminating && !claim.volume.is_empty());
     let is_unused = |new: &Volume| bound.as_ref().is_some_and(|claim| claim.volume != new.name());
     Ok(match read_volumes(running, swap).await? {
-        (_, Some(new)) if is_unused(&new) && new.claim() == swap.claim.name => {
+        (_, Some(new)) if is_unused(&new) && new.is_reserved() && new.claim() == swap.claim.name => {
             match new.refer_to(actuator, &staging(running).name, Some(uid)).await {
                 Outcome::Done => Outcome::Moved("the new volume is no longer reserved".into()),
                 outcome => outcome,

@@ -1,0 +1,44 @@
+//! When the old data return after a trial of new ones.
+
+use std::sync::Arc;
+
+use mainstay_core::{pod::PodView, snapshot::Stop};
+use mainstay_resources::Phase;
+
+use super::{CRASHES, REFUSED_FOR, RunningRemediation, current_pod, is_stuck_again, time_in_stage};
+use crate::cluster::{self, Failed, Outcome};
+
+pub(super) fn is_trial(running: &RunningRemediation<'_>) -> bool {
+    running.object.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true))
+}
+
+pub(super) fn has_failed(running: &RunningRemediation<'_>) -> bool {
+    is_trial(running) && running.phase() == Phase::Failed
+}
+
+/// The replacement, if it crashes or stands with the new data too. One that only syncs slowly keeps them.
+pub(super) fn find_failing_pod(running: &RunningRemediation<'_>) -> Option<Arc<PodView>> {
+    current_pod(running).filter(|pod| {
+        has_failed(running)
+            && !pod.terminating
+            && ((pod.restarts >= CRASHES && !pod.ready) || is_stuck_again(running))
+    })
+}
+
+/// `Done` if the pod may be evicted now, and `None` once a disruption budget has refused that for too long. The remediation
+/// keeps its lock while it waits, which costs nothing during an emergency stop.
+pub(super) async fn check_eviction(
+    running: &RunningRemediation<'_>,
+    pod: &PodView,
+) -> Result<Option<Outcome>, Failed> {
+    let actuator = &running.ctx.clients.actuator;
+    if let Stop::Stopped(why) = cluster::read_stop(actuator, &running.ctx.installation.stop).await? {
+        let is_deleted = running.object.metadata.deletion_timestamp.is_some();
+        return Ok((!is_deleted)
+            .then(|| Outcome::Blocked(format!("the old data return after the emergency stop: {why}"))));
+    }
+    Ok(match cluster::try_eviction(actuator, pod).await {
+        Outcome::Done => Some(Outcome::Done),
+        refusal => (time_in_stage(running) < REFUSED_FOR).then(|| Outcome::Blocked(refusal.to_string())),
+    })
+}
