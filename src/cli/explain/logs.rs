@@ -55,11 +55,8 @@ async fn read_quote(client: &Client, pods: &Api<Pod>, name: &str) -> Result<Opti
     let Some(pod) = pods.get_opt(name).await.map_err(|error| error.to_string())? else { return Ok(None) };
     let pod = selection::to_view(&pod)?;
     let containers = &pod.details.containers;
-    let crashed = containers
-        .iter()
-        .filter(|container| !pod.ready && !pod.was_ready && container.failed_at.is_some())
-        .max_by_key(|container| container.failed_at);
-    let Some(container) = crashed.or(containers.first()).filter(|_| !pod.is_pending()) else { return Ok(None) };
+    let crashed = pod.find_crashing_container().filter(|_| !pod.was_ready);
+    let Some(container) = crashed.or(containers.first().filter(|_| !pod.is_pending())) else { return Ok(None) };
     let end = crashed.map_or(LogEnd::Running, |container| LogEnd::of_exit(container.exit_code));
     let is_previous = crashed.is_some() && container.running_since.is_some();
     let text = read_log(client, &pod, &container.name, is_previous, DAY_IN_SECONDS)

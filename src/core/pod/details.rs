@@ -14,6 +14,8 @@ const USUAL_VOLUMES: [&str; 5] = ["data", "storage", "chain-data", "ledger", "da
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct PodDetails {
     pub containers: Vec<ContainerView>,
+    /// The init container whose failure keeps the pod from starting.
+    pub failing_init: Option<Box<ContainerView>>,
     /// The name of each volume that is a claim, and that of the claim.
     pub claims: Vec<(String, String)>,
     /// Whether its settings, files or labels are those of a pod with a signing key.
@@ -83,6 +85,13 @@ impl ContainerView {
 impl PodView {
     pub fn container(&self, name: &str) -> Option<&ContainerView> {
         self.details.containers.iter().find(|container| container.name == name)
+    }
+
+    /// The container or init container that has failed last, while that keeps the pod from being ready.
+    pub fn find_crashing_container(&self) -> Option<&ContainerView> {
+        let all = self.details.containers.iter().chain(self.details.failing_init.as_deref());
+        all.filter(|container| !self.ready && container.failed_at.is_some())
+            .max_by_key(|container| container.failed_at)
     }
 
     pub fn find_pull(&self, image: &str) -> Option<&PullState> {

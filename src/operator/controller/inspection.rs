@@ -73,7 +73,8 @@ fn wanted<'a>(
         let is_growing = growths().any(|entry| !entry.phase().is_final() || is_unread(entry));
         let is_due = grows && (facts.plan_of(Step::Grow).is_some() || is_growing);
         let claim = snapshots || is_due || (grows && growths().next().is_some());
-        let log = is_down && reads_lines && !target.pod.is_pending();
+        let log =
+            is_down && reads_lines && (!target.pod.is_pending() || target.pod.details.failing_init.is_some());
         let machine = is_down && policy.escalation.r#move.is_some();
         let every = match (is_down, is_due) {
             (true, _) => WHILE_DOWN,

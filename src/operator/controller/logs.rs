@@ -59,6 +59,21 @@ pub(super) async fn read_cause(
     let has_exited = pod.exited_at.is_some_and(|at| now.server.since(at) <= back);
     let (exit, runs) = (LogEnd::of_exit(container.exit_code), container.running_since.is_some());
     let may_read = ctx.fleet().is_granted(Right::Logs);
+    // The lines of a sidecar or an init container are only quoted: they say nothing about the data of the node.
+    let crashing = pod.find_crashing_container().filter(|other| {
+        other.name != container.name
+            && has_exited
+            && may_read
+            && container.failed_at.is_none_or(|at| now.server.since(at) > back)
+    });
+    let mut of_other_container = None;
+    if let Some(other) = crashing {
+        let text = cluster::read_log(client, pod, &other.name, other.running_since.is_some(), back / 1000).await;
+        of_other_container = text.ok().and_then(|text| Log::read(&text, true, usual).quote(None));
+    }
+    if pod.is_pending() {
+        return (None, of_other_container);
+    }
     let mut texts = Vec::new();
     if has_exited && may_read {
         texts.push((cluster::read_log(client, pod, &container.name, runs, back / 1000).await, exit));
@@ -97,6 +112,9 @@ pub(super) async fn read_cause(
             if (&found.evidence, found.has_exited) == (&known.evidence, known.has_exited) =>
         {
             (Some(known), quote)
+        }
+        ((found, quote), _) if found.as_ref().is_none_or(LoggedCause::is_inferred) => {
+            (found, of_other_container.or(quote))
         }
         (best, _) => best,
     }

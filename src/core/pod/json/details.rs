@@ -37,8 +37,10 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     // A collected list has room for four, and most pods have one or two.
     let mut containers = Vec::with_capacity(running().count());
     containers.extend(running().map(|container| view(container, status)));
+    let inits = spec.init_containers.iter().filter(|_| status.phase == "Pending");
     PodDetails {
         containers,
+        failing_init: inits.map(|init| view(init, status)).find(|init| init.failed_at.is_some()).map(Box::new),
         claims: spec.volumes.iter().filter_map(claim).collect(),
         shows_keys: spec.setup.signing.is_some()
             || report.as_ref().is_some_and(|report| report.signs.is_some())
