@@ -30,7 +30,7 @@ pub struct Args {
     /// Of the policies in these files, use those of this Network
     #[arg(long, value_name = "NAME", requires = "policies")]
     network: Option<String>,
-    /// Add the steps grow, memory, move, resync, upgrade, rollout and clearPackets to each policy whose role allows them
+    /// Add the steps grow, memory, move, resync, upgrade, rollout, dialPeers and clearPackets to each policy whose role allows them
     #[arg(long)]
     repairs: bool,
     /// Give full nodes one more replica and a lone relayer a standby, which no fault hits

@@ -85,6 +85,9 @@ pub struct PagedIncident {
     pub replicas: Vec<String>,
     /// Its cause.
     pub cause: String,
+    /// Whether the cause is a guess.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guess: bool,
     /// The evidence for the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause_message: String,

@@ -103,13 +103,15 @@ pub fn describe_chain(
 }
 
 fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bool) -> Words {
-    if let Some(OwnHalt { pods, is_sequencer, is_stopped }) = &network.own_halt {
+    if let Some(OwnHalt { pods, is_sequencer, is_stopped, failing_need }) = &network.own_halt {
         let pods = pods.join(", ");
         let (evidence, advice) = if *is_stopped {
             (
                 format!("its sequencer is stopped: {pods} says that it is not active"),
                 "unless that is intended, and if no other sequencer is active, call admin_startSequencer",
             )
+        } else if let Some(need) = failing_need.as_ref().filter(|_| *is_sequencer) {
+            (format!("its sequencer {pods} makes no blocks: {need}"), "repair the pod that the sequencer needs")
         } else if *is_sequencer {
             (
                 format!("its sequencer {pods} makes no blocks"),

@@ -220,6 +220,7 @@ pub(super) fn describe_page(policy: &NodeHealthPolicy, page: &PagedIncident) -> 
         since: Some(began),
         until: ended,
         cause: Cause::parse(&page.cause),
+        is_guess: page.guess,
         evidence: page.cause_message.clone(),
         incident: page.id.clone(),
         ..Account::new(page.effect.clone())

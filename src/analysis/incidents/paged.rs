@@ -32,7 +32,11 @@ pub fn note_pages(
                 incident.replicas.iter().filter(|of| !record.replicas.contains(of)).cloned().collect();
             record.replicas.extend(new.into_iter().take(MOST_REPLICAS.saturating_sub(record.replicas.len())));
             // The cause of a page changes only for one that explains more.
-            if *is_paged && record.replicas == incident.replicas && record.cause != incident.cause {
+            if *is_paged
+                && record.replicas == incident.replicas
+                && (&record.cause, record.guess) != (&incident.cause, incident.guess)
+            {
+                record.guess = incident.guess;
                 (record.cause, record.cause_message) = (incident.cause.clone(), incident.cause_message.clone());
             }
         } else if *is_paged && !has_recovered {
@@ -41,6 +45,7 @@ pub fn note_pages(
                 effect: incident.effect.clone(),
                 replicas: incident.replicas.clone(),
                 cause: incident.cause.clone(),
+                guess: incident.guess,
                 cause_message: incident.cause_message.clone(),
                 since: incident.since.clone().unwrap_or_else(|| now.clone()),
                 paged_at: now.clone(),

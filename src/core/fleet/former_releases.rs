@@ -2,13 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use super::{TargetEntry, slot_of, snapshot::awaits_first_block};
-use crate::{pod::PodView, policy::Policy, signal::Mono};
+use jiff::Timestamp;
+use mainstay_resources::{Time, policy::FormerImage};
+
+use super::{Fleet, TargetEntry, slot_of, snapshot::awaits_first_block};
+use crate::{
+    pod::PodView,
+    policy::{Key, Policy},
+    signal::{Mono, Now},
+};
 
 /// In milliseconds.
 const KEPT: u64 = 600_000;
 /// For this long after a change of the image, a failure may be its fault.
 const SUSPECT_FOR: u64 = 6 * 3_600_000;
+/// In the status of a policy.
+const MOST_LISTED: usize = 256;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Release {
@@ -21,7 +30,7 @@ pub(super) struct Release {
 #[derive(Debug, Default)]
 pub(super) struct FormerReleases {
     of_last_pods: BTreeMap<String, (Release, Mono)>,
-    /// By replica and image, when its last healthy pod with that image ended. That outlasts the restarts since.
+    /// By replica and image, until when it is worth a return. That outlasts the restarts since.
     good_images: BTreeMap<String, BTreeMap<String, Mono>>,
 }
 
@@ -43,32 +52,61 @@ impl FormerReleases {
             self.good_images
                 .entry(slot_of(&gone.pod).into_owned())
                 .or_default()
-                .insert(release.image.clone(), now);
+                .insert(release.image.clone(), now.plus(SUSPECT_FOR));
         }
         self.of_last_pods.extend(release.map(|release| (slot_of(&gone.pod).into_owned(), (release, now))));
+    }
+
+    pub fn restore(&mut self, stored: &[FormerImage], now: Now) {
+        for FormerImage { replica, image, until } in stored {
+            if let Some(left) = SUSPECT_FOR.checked_sub(now.wall.0.abs_diff(until.0.as_millisecond())) {
+                self.good_images
+                    .entry(replica.clone())
+                    .or_default()
+                    .entry(image.clone())
+                    .or_insert(now.mono.plus(left));
+            }
+        }
     }
 
     pub fn forget_old(&mut self, now: Mono) {
         self.of_last_pods.retain(|_, (_, at)| now.since(*at) < KEPT);
         self.good_images.retain(|_, images| {
-            images.retain(|_, at| now.since(*at) < SUSPECT_FOR);
+            images.retain(|_, until| now < *until);
             !images.is_empty()
         });
     }
 
     /// The last other image with which its replica has worked.
     pub fn find_good_image(&self, pod: &PodView, image: &str, now: Mono) -> Option<&String> {
-        let others = self
-            .good_images
-            .get(&*slot_of(pod))?
-            .iter()
-            .filter(|(other, at)| *other != image && now.since(**at) < SUSPECT_FOR);
-        others.max_by_key(|(_, at)| **at).map(|(other, _)| other)
+        let others =
+            self.good_images.get(&*slot_of(pod))?.iter().filter(|(other, until)| *other != image && now < **until);
+        others.max_by_key(|(_, until)| **until).map(|(other, _)| other)
     }
 
     /// The release of the pod before this one, if that was another.
     pub fn find(&self, policy: &Policy, pod: &PodView) -> Option<Box<Release>> {
         let (former, _) = self.of_last_pods.get(&*slot_of(pod))?;
         (Release::of(policy, pod)? != *former).then(|| Box::new(former.clone()))
+    }
+}
+
+impl Fleet {
+    /// For the status of a policy. What is `known` there keeps its time, so that no drift of a clock causes a write.
+    pub fn list_former_images(&self, key: &Key, known: &[FormerImage], now: Now) -> Vec<FormerImage> {
+        let Some(entry) = self.policies.get(key).filter(|entry| entry.policy.escalation.rollout.is_some()) else {
+            return Vec::new();
+        };
+        let releases = &entry.former_releases;
+        let describe = |target: &TargetEntry| {
+            let (replica, current) =
+                (slot_of(&target.pod).into_owned(), &entry.policy.node_container(&target.pod)?.image);
+            let image = releases.find_good_image(&target.pod, current, now.mono)?.clone();
+            let age = SUSPECT_FOR.saturating_sub(releases.good_images.get(&replica)?.get(&image)?.since(now.mono));
+            let until = Time(Timestamp::from_second(now.wall.0.saturating_sub_unsigned(age) / 1_000).ok()?);
+            let listed = known.iter().find(|listed| listed.replica == replica && listed.image == image);
+            Some(listed.cloned().unwrap_or(FormerImage { replica, image, until }))
+        };
+        entry.targets.values().filter_map(|target| describe(target)).take(MOST_LISTED).collect()
     }
 }

@@ -96,7 +96,7 @@ impl Fleet {
             Motion::Moves | Motion::Unknown => known.chain.stalled_since(now)?,
         };
 
-        let targets = entries.flat_map(|entry| {
+        let targets = entries.clone().flat_map(|entry| {
             entry.targets.values().filter(move |target| self.halts_the_chain(entry, target, now))
         });
         // One that has failed during a halt is not its cause.
@@ -107,7 +107,11 @@ impl Fleet {
         let is_stopped = targets.iter().any(|target| target.state.work.sequencing.is_stopped());
         let pods: BTreeSet<_> =
             targets.iter().map(|target| format!("{}/{}", target.pod.namespace, target.pod.name)).collect();
-        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer, is_stopped }))
+        let failing_need = entries.into_iter().find_map(|entry| {
+            let target = targets.iter().find_map(|target| entry.targets.get(&target.pod.uid))?;
+            self.describe_failing_need(entry, target, now)
+        });
+        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer, is_stopped, failing_need }))
     }
 }
 

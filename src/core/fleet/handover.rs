@@ -17,11 +17,15 @@ impl Fleet {
         self.update_records(key, &status.replicas, now);
         let Some(entry) = self.policies.get_mut(key) else { return };
         entry.expected_duties.restore(&status.expected_duties);
+        entry.former_releases.restore(&status.former_images, now);
         for listed in &status.targets {
-            let Some(lost) = &listed.lost_time else { continue };
             let Some(target) = entry.targets.values_mut().find(|target| target.pod.name == listed.pod) else {
                 continue;
             };
+            if listed.stopped_sequencer {
+                target.state.work.sequencing.is_active.get_or_insert(false);
+            }
+            let Some(lost) = &listed.lost_time else { continue };
             let (until, lost) = (lost.until.0, u64::try_from(lost.seconds).unwrap_or(0) * 1_000);
             let until = Wall(until.as_millisecond());
             let is_same_process = target.pod.running_since.is_some_and(|at| at.plus(lost) <= Server(until.0));

@@ -108,6 +108,18 @@ impl Fleet {
         policy.needs.iter().filter_map(explain).collect()
     }
 
+    pub(super) fn describe_failing_need(
+        &self,
+        entry: &PolicyEntry,
+        target: &TargetEntry,
+        now: Mono,
+    ) -> Option<String> {
+        let dependency = self
+            .partners(entry, &[], Now { mono: now, wall: Wall(0), server: Server(0) })
+            .find_dependency(target)?;
+        dependency.until.is_none().then_some(dependency.why)
+    }
+
     /// A relayer, an oracle or a validator client has no head, and would show only after minutes that it gets no blocks.
     /// An op-node is ahead of an execution client that has lost blocks.
     pub(super) fn note_failing_needs(&mut self, now: Mono) {

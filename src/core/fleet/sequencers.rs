@@ -46,7 +46,10 @@ impl Fleet {
         let (mut others, setup) =
             (self.list_sequencers(&entry.policy.network), target.pod.details.setup.sequencer);
         let own = others.remove(target.pod.uid.as_str()).unwrap_or(target).state.work.sequencing;
-        if setup.hosts_conductor {
+        let node = entry.policy.node_container(&target.pod).map(|container| &container.name);
+        let has_unread_flags =
+            target.pod.details.setup.unread.iter().any(|unread| Some(&unread.container) == node);
+        if setup.hosts_conductor || (has_unread_flags && own.has_conductor) {
             // A member whose pod is gone still counts.
             let ordinals = others
                 .values()
@@ -66,6 +69,11 @@ impl Fleet {
         if partners.find_rewound_partner(target).is_some() && !own.is_stopped() {
             return Some(
                 "its execution client has lost blocks, and after a restart it would build others: copy them from a replica first",
+            );
+        }
+        if has_unread_flags && !entry.policy.only_sequencer {
+            return Some(
+                "Mainstay cannot read all its flags, so the sequencer may start stopped: restart it yourself, or write onlySequencer: true if it starts active",
             );
         }
         let stands = target.state.latest_values.read(Signal::Reachable, now).whole() == Some(1);

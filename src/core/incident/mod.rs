@@ -231,8 +231,8 @@ impl Outages {
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
                 let outage = entry.get_or_insert_with(begin);
-                outage.effect = effect.unwrap_or_default();
                 outage.note_failure(&case, diagnosis);
+                outage.note_effect(effect.unwrap_or_default());
             } else if let Some(outage) = entry {
                 outage.enter(State::Working, now.mono);
                 entry.take_if(|outage| outage.is_over(now.mono));
@@ -247,6 +247,7 @@ impl Outages {
             target.facts.outage = self.describe_for_steps(policy, &target.facts, now.mono);
         }
         self.note_useless_restarts(snapshot);
+        self.note_missing_conductors(snapshot);
         for (index, diagnosis, effect) in diagnosed_targets {
             let facts = &mut snapshot.targets[index].facts.outage;
             facts.alerted |= self.chain_covers(&diagnosis);
@@ -267,6 +268,21 @@ impl Outages {
             snapshot.targets.iter_mut().filter(|target| !tried.is_empty() && !target.facts.restart_has_failed)
         {
             target.facts.outage.restarted_in_vain = group(target).and_then(|group| tried.get(&group).cloned());
+        }
+    }
+
+    /// op-conductor still counts a member whose pod is gone, so the pods do not show its quorum.
+    fn note_missing_conductors(&self, snapshot: &mut PolicySnapshot) {
+        let Some((member, _)) =
+            self.all().find(|(_, outage)| matches!(outage.state, State::Absent | State::Missing))
+        else {
+            return;
+        };
+        for target in
+            snapshot.targets.iter_mut().filter(|target| target.pod.details.setup.sequencer.hosts_conductor)
+        {
+            target.facts.restart_obstacle =
+                Some(format!("op-conductor runs in its pod, and may lose its quorum: {member} has no pod"));
         }
     }
 

@@ -222,6 +222,13 @@ impl Outage {
         {
             self.diagnosis = diagnosis.clone();
         }
+        // Catching up is the end of the fault that was paged, and no new cause.
+        if self.is_paged()
+            && diagnosis.cause == Cause::Behind
+            && matches!(case.symptoms.trend, Progress::Gains | Progress::Unknown)
+        {
+            self.current_since = case.now.mono;
+        }
         self.note_diagnosis(diagnosis, case.now.mono);
         self.progresses = !self.keeps_crashing() && self.makes_progress(case);
         let is_in_services = pod.ready && !pod.terminating && case.target.live.pod.place() != Place::Out;
@@ -230,6 +237,15 @@ impl Outage {
         self.silent_on = pod.node.clone().filter(|_| is_silent);
         if self.urgency.is_none() {
             self.pod.clone_from(&pod.name);
+        }
+    }
+
+    /// The start of yet another pod says less than what has been wrong all along.
+    pub(super) fn note_effect(&mut self, effect: Effect) {
+        let is_repeated_start =
+            effect.kind == crate::cause::EffectKind::Starting && self.diagnosis.depth() > 0 && !self.progresses;
+        if !is_repeated_start {
+            self.effect = effect;
         }
     }
 

@@ -49,6 +49,8 @@ pub struct OwnHalt {
     pub is_sequencer: bool,
     /// Whether that says that it is not active.
     pub is_stopped: bool,
+    /// What is wrong with a pod that it needs.
+    pub failing_need: Option<String>,
 }
 
 impl NetworkSnapshot {

@@ -52,6 +52,7 @@ pub struct TargetSnapshot {
     pub overtaken_at: Option<Mono>,
     /// What its present fault has cost (milliseconds).
     pub lost_time: u64,
+    pub is_stopped_sequencer: bool,
     pub peers: Option<u64>,
     /// In millionths.
     pub disk_used: Option<i64>,

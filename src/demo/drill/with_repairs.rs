@@ -11,7 +11,7 @@ use super::{
 };
 
 impl Drill {
-    /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade`, `rollout` and `clearPackets` to each policy, as far as its role
+    /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade`, `rollout`, `dialPeers` and `clearPackets` to each policy, as far as its role
     /// allows them, with every trial.
     #[must_use]
     pub fn with_repairs(&self) -> Self {
@@ -33,6 +33,12 @@ impl Drill {
             }
             if workload.software(&self.network) == crate::chain::Software::Hermes {
                 steps["clearPackets"] = json!({});
+            }
+            if workload.role == Role::FullNode
+                && workload.pods > 1
+                && self.network_of(workload).family() == mainstay_resources::Family::CometBFT
+            {
+                steps["dialPeers"] = json!({"from": workload.name});
             }
             // As `discover` writes it.
             if let Some(signer) = self

@@ -25,8 +25,8 @@ pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, 
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{
-    Counts, ExpectedDuty, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus, Protection,
-    ReplicaRecord, TargetStatus,
+    Counts, ExpectedDuty, FormerImage, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus,
+    Protection, ReplicaRecord, TargetStatus,
 };
 pub use telemetry::{
     CometBftSource, Exporter, FeedSource, HttpJsonSource, PortName, PortSource, PrometheusSource, ScrapeSource,

@@ -49,6 +49,9 @@ pub struct NodeHealthPolicyStatus {
     /// lists only those that have failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<ReplicaRecord>,
+    /// For `rollout.rollbackTo`, the images that replicas have left within 6 hours; at most 256.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_images: Vec<FormerImage>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
     /// `VolumesLeft`, `RunningOut`, `Forecast` and `Anomalous`.
@@ -88,6 +91,18 @@ pub struct ReplicaRecord {
     /// Whether it has failed since with that revision, so that a later one is not the cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
+}
+
+/// An image with which a replica worked to the end.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FormerImage {
+    /// The replica, as in `spec.target.slot` of a remediation.
+    pub replica: String,
+    /// That of the node's container.
+    pub image: String,
+    /// When its last pod with that image ended.
+    pub until: Time,
 }
 
 /// A validator that has had duties.
@@ -178,6 +193,9 @@ pub struct TargetStatus {
     pub holding: Vec<HeldGuard>,
     /// What its present fault has cost. The next leader counts on from there.
     pub lost_time: Option<LostTime>,
+    /// Whether it is a sequencer that was not active when it last answered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped_sequencer: bool,
 }
 
 /// The time in which a pod was seen not to work.

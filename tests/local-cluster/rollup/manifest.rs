@@ -43,7 +43,7 @@ impl Workload {
                 "ports": self.ports("containerPort"),
                 // It also succeeds if the process hangs.
                 "readinessProbe": {"tcpSocket": {"port": "rpc"}, "periodSeconds": 2},
-                "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}},
+                "resources": {"requests": {"cpu": "50m", "memory": "32Mi"}},
                 "volumeMounts": [{"name": "data", "mountPath": "/data"}, {"name": "genesis", "mountPath": "/genesis", "readOnly": true}],
             }],
             "volumes": [{"name": "data", "hostPath": {"path": homes.join(self.pod())}},

@@ -108,6 +108,7 @@ fn hung_sequencer_is_not_restarted_into_a_stopped_state_or_out_of_its_quorum() {
         ("", 1),
         ("args: [--sequencer.stopped]", 0),
         ("args: [-sequencer.stopped]", 0),
+        ("args: [--config=/etc/flags]", 0),
         ("args: [--sequencer.stopped, '--conductor.enabled=$(C)']", 0),
         ("args: [--conductor.enabled], pods: 2", 0),
         ("args: [--conductor.enabled], sidecars: [op-conductor], pods: 3", 1),
@@ -116,4 +117,20 @@ fn hung_sequencer_is_not_restarted_into_a_stopped_state_or_out_of_its_quorum() {
         let report = run_sequencer("Validator", settings, "{fault: hung, endedBy: [restart]}");
         assert_eq!(report.restarts, restarts, "{settings}: {report:#?}");
     }
+}
+
+#[test]
+fn new_process_knows_that_a_hung_sequencer_was_stopped() {
+    let events =
+        "{fault: stalled}, {fault: chainHalt}, {fault: operatorDown, at: 50s, lasts: 10s}, {fault: hung, at: 55s}";
+    let report = run_sequencer("Validator", "", events);
+    assert_eq!(report.restarts, 0, "{report:#?}");
+}
+
+#[test]
+fn page_about_a_sequencer_names_its_hung_execution_client() {
+    let fleet = FLEET.replace("client: opNode", "client: opNode, role: Validator");
+    let events = "events: [{fault: hung, targets: [op-geth-0]}, {fault: chainHalt}]";
+    let report = super::run(&format!("{fleet}, {events}, expect: alert, causes: [Stalled, Hung], for: 3m"));
+    assert!(report.pages[0].text.contains("op-geth-0"), "{report:#?}");
 }

@@ -109,10 +109,11 @@ fn image_that_only_the_failing_pods_run_is_the_guess() {
 }
 
 #[test]
-fn pod_that_is_worse_after_its_soak_gets_the_former_image() {
+fn pod_that_is_worse_after_its_soak_gets_the_former_image_from_a_new_process() {
     let report = run(&format!(
         "{CHAIN}, workloads: [{{name: node, policy: {{remediation: {{rollout: {{soak: 1m, rollbackTo: ['simulated:1.0']}}, page: {{}}}}}}}}],
-         events: [{{fault: {{rollout: {{image: 'node:2'}}}}}}, {{fault: crashLoop, at: 8m, withImage: 'node:2'}}], expect: repair, for: 16m"
+         events: [{{fault: {{rollout: {{image: 'node:2'}}}}}}, {{fault: operatorDown, at: 5m, lasts: 20s}},
+         {{fault: crashLoop, at: 8m, withImage: 'node:2'}}], expect: repair, for: 16m"
     ));
     assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
 }
@@ -130,4 +131,28 @@ fn probes_end_a_hang_and_no_stall_and_a_spare_serves_meanwhile() {
     assert_eq!(measure("hung", Clone::clone), [3, 0]);
     assert_eq!(measure("stalled", Clone::clone), [3, 6]);
     assert_eq!(measure("stalled", drill::Drill::with_spare), [0, 3]);
+}
+
+#[test]
+fn old_volume_returns_if_a_snapshot_does_not_help() {
+    let fleet = WITH_RESYNC.replace("prepare: reset", "snapshot: {}");
+    let report =
+        run(&format!("{fleet}, events: [{{fault: crashLoop}}], expect: alert, causes: [Unknown], for: 11m"));
+    let counts = ["starts on a volume from", "starts on its old volume", "VolumesLeft"]
+        .map(|words| times_of(&report, words).len());
+    assert!(counts == [1, 1, 0] && !report.failed, "{report:#?}");
+}
+
+#[test]
+fn source_of_data_that_has_failed_on_a_sibling_comes_last() {
+    let fleet = WITH_RESYNC.replace("from: [", "from: [{prepare: rollback}, ");
+    let damage = "fault: {crashLoop: {message: 'leveldb: manifest corrupted'}}, endedBy: [restore]";
+    let report = run(&format!(
+        "{fleet}, events: [{{{damage}}}, {{{damage}, at: 4m, targets: [nodes-1]}}], expect: repair, for: 7m"
+    ));
+    assert_eq!(
+        (report.outcome, times_of(&report, "does the rollback").len()),
+        (Outcome::Repaired, 1),
+        "{report:#?}"
+    );
 }

@@ -55,7 +55,10 @@ impl Difference {
 }
 
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
-    let is_open = found.is_vague() && found.cause != Cause::Starting && fails(case.target, case.now.mono);
+    let is_open = found.is_vague()
+        && found.cause != Cause::Starting
+        && case.target.upgrade.bad_release.is_none()
+        && fails(case.target, case.now.mono);
     let Some(difference) = case.difference.filter(|_| is_open) else { return found };
     let add = |shared: String| format!("{}; all failing pods {shared}, and no working one does", found.evidence);
     match difference {

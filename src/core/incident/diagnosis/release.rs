@@ -10,7 +10,8 @@ pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let (facts, chain) = (&case.target.upgrade, &case.target.chain);
     let is_vague = found.is_vague() || found.cause == Cause::UpgradeNeeded;
     if let Some(failure) = facts.bad_release.as_ref().filter(|_| is_vague || found.cause == Cause::Configuration) {
-        return Diagnosis::new(Cause::BadRelease, failure);
+        // Only the time speaks against the release, but a rollout stops for it.
+        return Diagnosis { lasting: true, ..Diagnosis::guess(Cause::BadRelease, failure) };
     }
     let is_explained = is_vague || matches!(found.cause, Cause::WrongState | Cause::Upstream);
     let missed = chain.missed_upgrade.as_ref().filter(|_| is_explained);

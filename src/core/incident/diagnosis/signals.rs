@@ -72,7 +72,9 @@ impl Diagnosis {
     /// What the breach of a rule shows by itself.
     pub fn of_finding(finding: &Finding) -> Option<Self> {
         let signal = finding.signal?;
-        let diagnosis = Self::new(find_cause(signal)?, &finding.evidence);
+        // A relayer that is stuck gets no events either.
+        let is_guess = matches!(signal, Signal::RelayEventsAge | Signal::RelayLag);
+        let diagnosis = Self { is_guess, ..Self::new(find_cause(signal)?, &finding.evidence) };
         Some(if let Some(advice) = find_advice(signal) { diagnosis.with_advice(advice) } else { diagnosis })
     }
 }

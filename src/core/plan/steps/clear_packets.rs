@@ -22,7 +22,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         accepted: "the relayer clears its packets; waiting for its backlog to fall",
     },
     limits: |escalation| escalation.clear_packets.as_ref().map(|_| request::limits(WITHIN)),
-    trigger: Some(|situation| situation.find_due(|target| find_backlog(situation, target))),
+    trigger: Some(|situation| situation.find_due(|target| find_missed_packets(situation, target))),
     action: |policy, _, _| {
         let action = policy.escalation.clear_packets.as_ref().map(|_| request::action(WITHIN))?;
         Some(Action { clear_packets: Some(action), ..Action::default() })
@@ -40,11 +40,17 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..request::BASE
 };
 
-fn find_backlog(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
-    let backlog = request::find_breaches(target).find(|finding| {
-        matches!(finding.signal, Some(Signal::RelayBacklog | Signal::RelayBacklogAge))
+fn find_missed_packets(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+    // The relayer clears its packets when it starts, so a request does not help against a backlog that outlasts a restart.
+    // One that still gets no events then knows of no backlog, and relays only on request.
+    let signals: &[Signal] = if situation.follows_failed_restart(target) {
+        &[Signal::RelayEventsAge]
+    } else {
+        &[Signal::RelayBacklog, Signal::RelayBacklogAge]
+    };
+    let found = request::find_breaches(target).find(|finding| {
+        finding.signal.is_some_and(|signal| signals.contains(&signal))
             && situation.now.mono.since(finding.breach_since) >= BREACHED_FOR
     });
-    // The relayer clears its packets when it starts. If that has not helped, a request only delays the standby or the page.
-    backlog.filter(|_| !situation.follows_failed_restart(target)).map(|finding| finding.evidence.clone())
+    found.map(|finding| finding.evidence.clone())
 }

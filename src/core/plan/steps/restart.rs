@@ -32,9 +32,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             let data = facts.target.ephemeral_data.as_ref()?;
             Blocked::because(format!("{}; {}", data.loss, data.container.as_ref().err()?))
         }),
-        (Guard::Precondition, |facts| {
-            Blocked::because(facts.target.restart_obstacle.as_ref().filter(|_| !facts.target.by_hand)?)
-        }),
+        (Guard::Precondition, sequencer_may_start),
         (Guard::TelemetryLost, trial::telemetry_lost),
         (Guard::NetworkStalled, trial::network_stalled),
         (Guard::Exhausted, escalation::restarts_exhausted),
@@ -131,4 +129,9 @@ fn write_settings(escalation: &Escalation, remediation: &mut Value) {
     if let Some(grace) = grace_if_hung {
         remediation["restart"]["graceIfHung"] = json!(duration(grace));
     }
+}
+
+/// For each step that replaces a pod of any role.
+pub(super) fn sequencer_may_start(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because(facts.target.restart_obstacle.as_ref().filter(|_| !facts.target.by_hand)?)
 }

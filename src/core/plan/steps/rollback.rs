@@ -69,6 +69,13 @@ fn settings(escalation: &Escalation) -> Option<&RolloutStep> {
     escalation.rollout.as_ref().filter(|step| !step.rollback_to.is_empty())
 }
 
+/// Whether the pod has had all its time with the former image. Its next pod then keeps that of the template, as its siblings do.
+fn was_in_vain(entry: &mainstay_resources::NodeRemediation) -> bool {
+    let took = plan::changed_at(entry).zip(plan::acted_at(entry)).map(|(end, start)| end.since(start));
+    entry.phase() == mainstay_resources::Phase::Failed
+        && took >= entry.spec.action.rollback.as_ref().map(|action| action.within.as_millis())
+}
+
 fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(String, Change)> {
     if let Some(made) = situation.find_unrecorded_change(target, Step::Rollback) {
         return Some(("it has its former image".into(), made));
@@ -76,12 +83,20 @@ fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(St
     let (current, revision) = (situation.node_image(target)?, target.pod.revision()?);
     let before =
         situation.last_taken(target, Step::Rollback).filter(|(_, of)| of.spec.target.uid != target.facts.uid);
-    let before = before.and_then(|(_, entry)| entry.spec.action.rollback.as_ref());
+    let before =
+        before.filter(|(_, entry)| !was_in_vain(entry)).and_then(|(_, entry)| entry.spec.action.rollback.as_ref());
     if let Some(before) = before.filter(|before| before.release == revision && before.from == current) {
         return Some((
             format!("the pod before has failed with {current}"),
             Change::new(revision, current, current, &before.to),
         ));
+    }
+    let mut returns =
+        situation.snapshot.targets.iter().filter_map(|any| situation.last_taken(any, Step::Rollback));
+    if returns.any(|(_, entry)| {
+        was_in_vain(entry) && entry.spec.action.rollback.as_ref().is_some_and(|action| action.release == revision)
+    }) {
+        return None;
     }
     let is_of_the_release =
         || situation.diagnose(target).filter(|found| found.cause == crate::cause::Cause::BadRelease);

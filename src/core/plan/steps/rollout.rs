@@ -46,6 +46,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     checks: &[
         (Guard::EphemeralData, checks::ephemeral_data),
+        (Guard::Precondition, super::restart::sequencer_may_start),
         (Guard::TelemetryLost, |facts| checks::telemetry_lost(facts).filter(|_| !is_unhealthy(facts))),
         // A lone node has nothing to show that the chain moves.
         (Guard::NetworkStalled, |facts| checks::network_stalled(facts).filter(|_| facts.chain.known)),

@@ -103,6 +103,7 @@ fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
         guard_message: String::new(),
         until: None,
         holding: Vec::new(),
+        stopped_sequencer: decided.target.is_stopped_sequencer,
         lost_time: i32::try_from(decided.target.lost_time / 1_000)
             .ok()
             .filter(|seconds| *seconds > 0)
@@ -201,8 +202,10 @@ pub async fn policy(
         next.signers = fleet.list_signers(&Key::of(policy));
         next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
         next.replicas = fleet.list_records(&Key::of(policy));
+        next.former_images = fleet.list_former_images(&Key::of(policy), &known.former_images, now);
     } else {
         next.replicas.clone_from(&known.replicas);
+        next.former_images.clone_from(&known.former_images);
         next.targets.iter_mut().for_each(|target| target.lost_time = None);
         next.signers.clone_from(&known.signers);
         next.expected_duties.clone_from(&known.expected_duties);
@@ -462,6 +465,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         signers: known.signers,
         expected_duties: known.expected_duties,
         replicas: known.replicas,
+        former_images: known.former_images,
         ..NodeHealthPolicyStatus::default()
     };
     show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;

@@ -23,7 +23,7 @@ use crate::{
 const HALF: i64 = 500_000;
 const MAX_AGE: Duration = Duration::from_secs(48 * 3_600);
 
-/// The first that can be used, and has not been within the cooldown.
+/// The first that can be used, and has not been within the cooldown. One that has failed on a sibling since then comes last.
 pub(super) fn choose(
     situation: &Situation<'_>,
     step: &ResyncStep,
@@ -41,14 +41,25 @@ pub(super) fn choose(
         return waits("dry run: the resync would have been taken");
     }
     let was_used = |source: &DataSource| {
-        let is_of_it = |action: &ResyncAction| match (&source.snapshot, &action.snapshot) {
-            (Some(source), Some(swap)) => source.cron_job == swap.cron_job,
-            _ => source.prepare == action.prepare,
-        };
-        recent.iter().any(|(phase, action)| matches!(phase, Phase::Succeeded | Phase::Failed) && is_of_it(action))
+        recent
+            .iter()
+            .any(|(phase, action)| matches!(phase, Phase::Succeeded | Phase::Failed) && takes_from(action, source))
     };
+    let has_failed_on_a_sibling = |source: &&DataSource| {
+        let entries = situation
+            .snapshot
+            .targets
+            .iter()
+            .filter(|other| other.facts.slot != target.facts.slot)
+            .flat_map(|other| situation.entries_of(other, Step::Resync));
+        let mut failed =
+            entries.filter(|entry| entry.phase() == Phase::Failed && changed_at(entry).is_some_and(is_recent));
+        failed.any(|entry| entry.spec.action.resync.as_ref().is_some_and(|action| takes_from(action, source)))
+    };
+    let mut sources: Vec<_> = step.from.iter().collect();
+    sources.sort_by_cached_key(has_failed_on_a_sibling);
     let mut reasons = Vec::new();
-    for source in &step.from {
+    for source in sources {
         let name = source.prepare.as_deref().unwrap_or("snapshot");
         let chosen = match &source.snapshot {
             _ if was_used(source) => impossible(format!("it was used less than {} ago", step.cooldown)),
@@ -61,6 +72,13 @@ pub(super) fn choose(
         }
     }
     impossible(format!("no source of data is left; {}", reasons.join("; ")))
+}
+
+fn takes_from(action: &ResyncAction, source: &DataSource) -> bool {
+    match (&source.snapshot, &action.snapshot) {
+        (Some(source), Some(swap)) => source.cron_job == swap.cron_job,
+        _ => source.prepare == action.prepare,
+    }
 }
 
 fn check_in_place(
