@@ -20,9 +20,29 @@ use super::{
 /// (`defaultTimeoutAcceptSeconds` of `privval/signer_listener_endpoint.go`).
 pub const EVERY: Duration = Duration::from_millis(100);
 
+/// After so many refusals by the same file it is removed. A node that starts refuses between `bind` and `listen`.
+const DEAD_AFTER: u8 = 3;
+
+/// The inode and the time of change of a socket that refuses connections, and how often it has.
+#[derive(Default)]
+struct Refusals((u64, i64, i64), u8);
+
+impl Refusals {
+    fn remove_if_dead(&mut self, socket: &Path) -> io::Result<()> {
+        use std::os::unix::fs::{FileTypeExt, MetadataExt};
+        let file = std::fs::symlink_metadata(socket)?;
+        let id = (file.ino(), file.ctime(), file.ctime_nsec());
+        *self = Self(id, if id == self.0 { self.1.saturating_add(1) } else { 1 });
+        if self.1 == DEAD_AFTER && file.file_type().is_socket() {
+            std::fs::remove_file(socket)?;
+        }
+        Ok(())
+    }
+}
+
 /// Serves the node that listens on `socket`, one connection at a time, until `stop`.
 ///
-/// The signer never removes the socket's file: a node that has just started may have bound it.
+/// A node leaves the file of its socket behind, and cannot start again until that is removed.
 pub async fn dial<A: DoubleSignGuard>(
     socket: &Path,
     signer: &Signer,
@@ -30,7 +50,7 @@ pub async fn dial<A: DoubleSignGuard>(
     counts: &Counts,
     stop: &CancellationToken,
 ) {
-    let mut said = None;
+    let (mut said, mut refusals) = (None, Refusals::default());
     while !stop.is_cancelled() {
         match UnixStream::connect(socket).await {
             Ok(stream) => {
@@ -47,6 +67,11 @@ pub async fn dial<A: DoubleSignGuard>(
                     unreachable(socket, &error);
                 }
                 said = Some(error.kind());
+                if error.kind() == io::ErrorKind::ConnectionRefused
+                    && let Err(error) = refusals.remove_if_dead(socket)
+                {
+                    warn!(socket = %socket.display(), %error, "failed to remove the socket of a node that has ended");
+                }
             }
         }
         stop.run_until_cancelled(tokio::time::sleep(EVERY)).await;

@@ -37,7 +37,7 @@ pub enum KeyError {
     Write { path: PathBuf, error: io::Error },
     #[error(
         "refused to use the key {}: its mode is {mode:04o}, so users other than its owner can read or change it; \
-         run `chmod 600` on it. Files of a Secret volume have such a mode if the pod has an fsGroup: copy the key in an \
+         run `chmod 600` on it. Mount a Secret with defaultMode: 0440, or copy the key in an \
          init container to a volume of medium Memory, a priv_validator_key.json with `mainstay copy-key`",
         path.display()
     )]
@@ -177,7 +177,11 @@ pub(super) fn private(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError> {
         return Err(KeyError::Invalid { path: path.to_owned(), why: NotAKey::File });
     }
     let permissions = metadata.mode() & 0o7777;
-    if permissions & 0o077 != 0 {
+    // The kubelet lets the pod's fsGroup read each file of a Secret, and only the containers that mount it see it.
+    let is_mounted_secret = metadata.uid() == 0
+        && rustix::fs::fstatvfs(&file)
+            .is_ok_and(|mount| mount.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY));
+    if permissions & (if is_mounted_secret { 0o037 } else { 0o077 }) != 0 {
         return Err(KeyError::Exposed { path: path.to_owned(), mode: permissions });
     }
     of_ours(path, metadata.uid(), geteuid().as_raw())?;

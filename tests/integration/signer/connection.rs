@@ -1,6 +1,6 @@
 //! The connection to the node, with real sockets.
 
-use std::{fs, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use mainstay_signer::{Counts, dial};
 use mainstay_test_support::wait::PATIENCE;
@@ -74,10 +74,14 @@ async fn signer_reconnects_when_the_node_restarts() {
     // It ends, and leaves its socket behind.
     drop((node, listener));
     sleep(SEVERAL_ATTEMPTS).await;
-    assert!(socket.exists(), "the socket is the node's");
+    let removal = async {
+        while socket.exists() {
+            tokio::time::sleep(mainstay_signer::dial::EVERY).await;
+        }
+    };
+    tokio::time::timeout(mainstay_test_support::wait::PATIENCE, removal).await.expect("the signer removes it");
 
-    // The next node removes that socket, as its start command does, and binds its own.
-    fs::remove_file(&socket).unwrap();
+    // The next node binds its own.
     let listener = UnixListener::bind(&socket).unwrap();
     ping(&mut accept(&listener).await).await;
     assert_eq!(dialler.counts.connections.get(), 3);
