@@ -167,7 +167,8 @@ impl Signatures {
         if *began == 0 {
             *began = votes.height;
         }
-        let blocks = votes.height.saturating_sub(*began);
+        // After a failover without a seal, the floor may be a whole window ahead.
+        let blocks = votes.height.saturating_sub(self.group.as_ref().map_or(0, |group| group.floor).max(*began));
         let has_signed =
             blocks > HANDOVER_BLOCKS && self.keys.values().any(|key| votes.voted.contains(&key.address));
         self.term_began.take_if(|_| has_signed || blocks > FIRST_SIGNATURE_BLOCKS).is_none()
@@ -391,6 +392,22 @@ mod tests {
     /// A group of `a` and `b`, whose key has signed the commits up to `signed_until`, and none of the next up to `last`. `a` is
     /// the signer, and from `handover` on `b`. Returns the pods for which a failover is due.
     fn due_for_failover(has_ready_standby: bool, signed_until: u64, handover: u64, last: u64) -> Vec<String> {
+        due_above_floor(0, has_ready_standby, signed_until, handover, last)
+    }
+
+    #[test]
+    fn new_signer_misses_nothing_below_its_floor() {
+        assert_eq!(due_above_floor(110, true, 10, 12, 110), [""; 0]);
+        assert_eq!(due_above_floor(110, true, 10, 12, 150), ["b"]);
+    }
+
+    fn due_above_floor(
+        floor: u64,
+        has_ready_standby: bool,
+        signed_until: u64,
+        handover: u64,
+        last: u64,
+    ) -> Vec<String> {
         let (mut fleet, key) = (Fleet::default(), Key { namespace: "n".into(), name: "p".into() });
         let spec = json!({"role": "Validator", "remediation": {"failover": {"group": "g", "first": true}}});
         let (policies, pods) =
@@ -399,7 +416,10 @@ mod tests {
         for height in 1..=last {
             let (now, (signer, epoch)) =
                 (Mono(6_000 * height), if height < handover { ("a", 1) } else { ("b", 2) });
-            fleet.note_group(&key, Some(GroupView { signer: Some(signer.into()), epoch, has_ready_standby }));
+            fleet.note_group(
+                &key,
+                Some(GroupView { signer: Some(signer.into()), epoch, has_ready_standby, floor }),
+            );
             for pod in &pods {
                 let reported = Reported { address: Some("A".into()), ..Reported::default() };
                 let values = vec![(Signal::Signing, Ok(Value::Whole(1)))];

@@ -107,7 +107,7 @@ impl PodView {
 
     /// The name of its Deployment, or kind and name of another workload, such as `daemonset-geth`. `None` without a
     /// controller and in a `StatefulSet`.
-    pub(crate) fn workload(&self) -> Option<Cow<'_, str>> {
+    pub fn workload(&self) -> Option<Cow<'_, str>> {
         let owner = self.owner.as_ref()?;
         Some(match owner.kind.as_str() {
             "StatefulSet" => return None,

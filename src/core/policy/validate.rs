@@ -49,8 +49,8 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
     let mut usual_limits = base.limits;
     if escalation.fails_over_first() {
-        // The restart of the former signer follows each failover.
-        usual_limits.budget.iter_mut().for_each(|budget| budget.actions *= 2);
+        // The restart of the former signer follows each failover, and the other member may fail next.
+        usual_limits.budget.iter_mut().for_each(|budget| budget.actions = 2 * budget.actions.max(2));
     }
     let limits = limits(&spec.guard, usual_limits)?;
     for source in &sources {

@@ -87,6 +87,8 @@ pub struct GroupView {
     pub signer: Option<String>,
     pub epoch: i64,
     pub has_ready_standby: bool,
+    /// The active signer signs only above this height.
+    pub floor: u64,
 }
 
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 mod ephemeral_data;
 mod object;
 mod shared_keys;
+mod slow_groups;
 mod warnings;
 
 use std::{

@@ -31,6 +31,11 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
             thresholds(written, policy, &mut warn);
             admission(&policy.network, &policy.id.namespace, &networks, &mut warn);
             escalation(policy, &mut warn);
+            if let Some((path, message)) =
+                super::slow_groups::find_delay(policy, objects.iter().filter_map(|other| other.group.as_ref()))
+            {
+                warn(path, message.into());
+            }
         }
         if let Some(group) = &object.group {
             let namespace = group.metadata.namespace.as_deref().unwrap_or_default();

@@ -47,9 +47,12 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
             .iter()
             .find(holds)
             .filter(|_| status.phase.as_deref() == Some(GroupPhase::Active.name()));
+        let identity =
+            status.identity.as_ref().and_then(|name| ctx.stores.failover.as_ref()?.identities.get("", name));
         GroupView {
             signer: signer.and_then(|member| member.pod.clone()),
             epoch: status.epoch.unwrap_or(0),
+            floor: identity.and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok()).unwrap_or(0),
             has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
         }
     });
