@@ -1879,6 +1879,27 @@ spec:
                   - replica
                   type: object
                 type: array
+              formerImages:
+                description: For `rollout.rollbackTo`, the images that replicas have left within 6 hours; at most 256.
+                items:
+                  description: An image with which a replica worked to the end.
+                  properties:
+                    image:
+                      description: That of the node's container.
+                      type: string
+                    replica:
+                      description: The replica, as in `spec.target.slot` of a remediation.
+                      type: string
+                    until:
+                      description: When its last pod with that image ended.
+                      format: date-time
+                      type: string
+                  required:
+                  - image
+                  - replica
+                  - until
+                  type: object
+                type: array
               incidents:
                 description: What is wrong now, the most urgent first, at most 16.
                 items:
@@ -2039,6 +2060,9 @@ spec:
                     effect:
                       description: What did not work at the time of the page.
                       type: string
+                    guess:
+                      description: Whether the cause is a guess.
+                      type: boolean
                     id:
                       description: Its alerts have this id, and its remediations in the label `mainstay.dev/incident`.
                       type: string
@@ -2190,6 +2214,9 @@ spec:
                       description: Start of this health state.
                       format: date-time
                       type: string
+                    stoppedSequencer:
+                      description: Whether it is a sequencer that was not active when it last answered.
+                      type: boolean
                     until:
                       description: When it stops blocking the step, if known.
                       format: date-time

@@ -1,40 +1,250 @@
-# Written by the team that runs the validator: the members, and when another one takes over.
+# The key. No member signs before `mainstay adopt`.
+apiVersion: mainstay.dev/v1alpha1
+kind: SigningIdentity
+metadata: {name: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a}
+spec: {group: val, namespace: validator, network: demo, window: 20}
+---
+# All that a signer may do.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: validator.val.signer}
+rules:
+- apiGroups: [mainstay.dev]
+  resourceNames: [demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a]
+  resources: [signingidentities]
+  verbs: [get]
+- apiGroups: [mainstay.dev]
+  resourceNames: [demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a]
+  resources: [signingidentities/status]
+  verbs: [update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: validator.val.signer}
+roleRef: {name: validator.val.signer, apiGroup: rbac.authorization.k8s.io, kind: ClusterRole}
+subjects:
+- {name: val-a, kind: ServiceAccount, namespace: validator}
+- {name: val-b, kind: ServiceAccount, namespace: validator}
+---
 apiVersion: mainstay.dev/v1alpha1
 kind: FailoverGroup
-metadata: {name: val, namespace: validator}
+metadata: {name: val, annotations: {mainstay.dev/replaces: statefulset/val}, namespace: validator}
 spec:
-  network: demo
+  automatic: true
+  handover: {gate: {}}
   identity: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a
   members: [{name: a, statefulSet: val-a}, {name: b, statefulSet: val-b}]
-  handover: {gate: {}}
-  automatic: false   # true after a successful manual failover
+  network: demo
   notify: [oncall]
 ---
+# A fault costs a failover and a restart. The budget allows three faults an hour, and five a day.
 apiVersion: mainstay.dev/v1alpha1
 kind: NodeHealthPolicy
-metadata: {name: val, namespace: validator}
+metadata: {name: val-members, namespace: validator}
 spec:
+  guard: {budget: [{actions: 6, per: 1h}, {actions: 10, per: 24h}]}
+  mode: Enforce
   network: demo
-  role: Validator
-  selector: {matchLabels: {app: val}}
-  mode: Observe   # enough to know which standby can take over
   notify: [oncall]
-  telemetry: [{name: rpc, cometbft: {port: rpc}}]
-  remediation: {failover: {group: val}, page: {}}
----
-apiVersion: v1
-kind: Service
-metadata: {name: val, namespace: validator}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true   # a node needs its DNS name to find peers before it is ready
-  selector: {app: val}
-  ports:
-  - {name: p2p, port: 26656, targetPort: p2p}
-  - {name: rpc, port: 26657, targetPort: rpc}
-  - {name: gate, port: 9464, targetPort: gate}
+  remediation: {restart: {}, failover: {cooldown: 10m, first: true, group: val}, page: {}}
+  role: Validator
+  selector: {matchLabels: {mainstay.dev/signer: val}}
+  telemetry: [{name: rpc, cometbft: {port: 26657}}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: {name: val, namespace: validator}
-spec: {maxUnavailable: 1, selector: {matchLabels: {mainstay.dev/signer: val}}}
+metadata: {name: val-members, namespace: validator}
+spec: {maxUnavailable: 1, selector: {matchLabels: {mainstay.dev/signer: val}}, unhealthyPodEvictionPolicy: AlwaysAllow}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: val-members, namespace: validator}
+spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {mainstay.dev/signer: val}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: val-a, namespace: validator}
+automountServiceAccountToken: false
+---
+# After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: val-a, namespace: validator}
+spec:
+  replicas: 1
+  selector: {matchLabels: {mainstay.dev/member: a, mainstay.dev/signer: val}}
+  serviceName: val-members
+  template:
+    metadata: {labels: {mainstay.dev/member: a, mainstay.dev/signer: val}}
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector: {matchLabels: {mainstay.dev/signer: val}}
+              topologyKey: topology.kubernetes.io/zone
+            weight: 100
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - {labelSelector: {matchLabels: {mainstay.dev/signer: val}}, topologyKey: kubernetes.io/hostname}
+      automountServiceAccountToken: false
+      containers:
+      - name: node
+        image: "cometbft/cometbft:v0.38.17"
+        command: [cometbft]
+        args:
+        - node
+        - "--home=/home/node"
+        - "--proxy_app=persistent_kvstore"
+        - "--rpc.laddr=tcp://0.0.0.0:26657"
+        - "--priv_validator_laddr=unix:///mainstay/socket/privval.sock"
+        - "--consensus.double_sign_check_height=0"
+        ports: [{name: p2p, containerPort: 26656}, {name: rpc, containerPort: 26657}]
+        volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
+      initContainers:
+      - name: home
+        image: "cometbft/cometbft:v0.38.17"
+        command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
+        volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
+      - name: signer
+        image: "mainstay:0.3.0"
+        args:
+        - signer
+        - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
+        - "--member=a"
+        - "--state=/mainstay/state"
+        - "--key=/mainstay/key/priv_validator_key.json"
+        - "--socket=/mainstay/socket/privval.sock"
+        - "--rpc=http://127.0.0.1:26657"
+        env:
+        - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+        - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+        ports: [{name: gate, containerPort: 9464}]
+        resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities: {drop: [ALL]}
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          runAsUser: 65532
+          seccompProfile: {type: RuntimeDefault}
+        volumeMounts:
+        - {name: mainstay-key, mountPath: "/mainstay/key", readOnly: true}
+        - {name: mainstay-socket, mountPath: "/mainstay/socket"}
+        - {name: mainstay-state, mountPath: "/mainstay/state"}
+        - {name: mainstay-token, mountPath: "/var/run/secrets/kubernetes.io/serviceaccount", readOnly: true}
+      securityContext: {fsGroup: 65532, runAsUser: 65532}
+      serviceAccountName: val-a
+      terminationGracePeriodSeconds: 120
+      volumes:
+      - {name: chain, configMap: {name: chain}}
+      - {name: mainstay-socket, emptyDir: {medium: Memory, sizeLimit: "1Mi"}}
+      - name: mainstay-key
+        secret:
+          defaultMode: 288
+          items: [{key: priv_validator_key.json, path: priv_validator_key.json}]
+          secretName: val-key
+      - name: mainstay-token
+        projected:
+          sources:
+          - {serviceAccountToken: {expirationSeconds: 3600, path: token}}
+          - {configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}}
+          - {downwardAPI: {items: [{fieldRef: {fieldPath: metadata.namespace}, path: namespace}]}}
+  updateStrategy: {type: OnDelete}
+  volumeClaimTemplates:
+  - {metadata: {name: home}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: "200Gi"}}}}
+  - {metadata: {name: mainstay-state}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: "1Gi"}}}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: val-b, namespace: validator}
+automountServiceAccountToken: false
+---
+# After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: val-b, namespace: validator}
+spec:
+  replicas: 1
+  selector: {matchLabels: {mainstay.dev/member: b, mainstay.dev/signer: val}}
+  serviceName: val-members
+  template:
+    metadata: {labels: {mainstay.dev/member: b, mainstay.dev/signer: val}}
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector: {matchLabels: {mainstay.dev/signer: val}}
+              topologyKey: topology.kubernetes.io/zone
+            weight: 100
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - {labelSelector: {matchLabels: {mainstay.dev/signer: val}}, topologyKey: kubernetes.io/hostname}
+      automountServiceAccountToken: false
+      containers:
+      - name: node
+        image: "cometbft/cometbft:v0.38.17"
+        command: [cometbft]
+        args:
+        - node
+        - "--home=/home/node"
+        - "--proxy_app=persistent_kvstore"
+        - "--rpc.laddr=tcp://0.0.0.0:26657"
+        - "--priv_validator_laddr=unix:///mainstay/socket/privval.sock"
+        - "--consensus.double_sign_check_height=0"
+        ports: [{name: p2p, containerPort: 26656}, {name: rpc, containerPort: 26657}]
+        volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
+      initContainers:
+      - name: home
+        image: "cometbft/cometbft:v0.38.17"
+        command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
+        volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
+      - name: signer
+        image: "mainstay:0.3.0"
+        args:
+        - signer
+        - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
+        - "--member=b"
+        - "--state=/mainstay/state"
+        - "--key=/mainstay/key/priv_validator_key.json"
+        - "--socket=/mainstay/socket/privval.sock"
+        - "--rpc=http://127.0.0.1:26657"
+        env:
+        - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+        - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+        ports: [{name: gate, containerPort: 9464}]
+        resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities: {drop: [ALL]}
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          runAsUser: 65532
+          seccompProfile: {type: RuntimeDefault}
+        volumeMounts:
+        - {name: mainstay-key, mountPath: "/mainstay/key", readOnly: true}
+        - {name: mainstay-socket, mountPath: "/mainstay/socket"}
+        - {name: mainstay-state, mountPath: "/mainstay/state"}
+        - {name: mainstay-token, mountPath: "/var/run/secrets/kubernetes.io/serviceaccount", readOnly: true}
+      securityContext: {fsGroup: 65532, runAsUser: 65532}
+      serviceAccountName: val-b
+      terminationGracePeriodSeconds: 120
+      volumes:
+      - {name: chain, configMap: {name: chain}}
+      - {name: mainstay-socket, emptyDir: {medium: Memory, sizeLimit: "1Mi"}}
+      - name: mainstay-key
+        secret:
+          defaultMode: 288
+          items: [{key: priv_validator_key.json, path: priv_validator_key.json}]
+          secretName: val-key
+      - name: mainstay-token
+        projected:
+          sources:
+          - {serviceAccountToken: {expirationSeconds: 3600, path: token}}
+          - {configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}}
+          - {downwardAPI: {items: [{fieldRef: {fieldPath: metadata.namespace}, path: namespace}]}}
+  updateStrategy: {type: OnDelete}
+  volumeClaimTemplates:
+  - {metadata: {name: home}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: "200Gi"}}}}
+  - {metadata: {name: mainstay-state}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: "1Gi"}}}}

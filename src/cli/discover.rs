@@ -1,8 +1,8 @@
 //! `mainstay discover`: finds blockchain software in a cluster or in manifests, and prints Networks and policies for it.
 
-mod connections;
-mod manifests;
-mod objects;
+pub(super) mod connections;
+pub(super) mod manifests;
+pub(super) mod objects;
 mod services;
 
 use std::process::ExitCode;
@@ -61,7 +61,7 @@ pub struct Args {
     output: Output,
 }
 
-fn parse_namespace(text: &str) -> Result<String, &'static str> {
+pub(super) fn parse_namespace(text: &str) -> Result<String, &'static str> {
     let is_name = (1..=63).contains(&text.len())
         && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
         && text.trim_matches('-') == text;

@@ -33,6 +33,9 @@ pub struct Args {
     /// or once for each --keystore
     #[arg(long, value_name = "PATH", requires = "keymanager")]
     keystore_password: Vec<PathBuf>,
+    /// For --keymanager: the history of the client that had the keys before (EIP-3076). No term is claimed without this file
+    #[arg(long, value_name = "FILE", requires = "keymanager")]
+    slashing_protection: Option<PathBuf>,
     /// For --keymanager: name of the client's program, which is stopped after its keys were removed. Without it, no signing
     /// term is sealed
     #[arg(long, value_name = "NAME", requires = "keymanager")]
@@ -51,6 +54,7 @@ impl Args {
             token: self.token.unwrap_or_default(),
             certificate: self.keymanager_certificate,
             keystores: self.keystore,
+            former_history: self.slashing_protection,
             passwords: self.keystore_password,
             state,
             client: self.client,

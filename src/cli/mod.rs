@@ -33,6 +33,7 @@ mod prepare;
 mod probe;
 mod program;
 mod progress;
+mod protect;
 mod recording;
 mod remediation;
 mod replay;
@@ -48,6 +49,7 @@ mod solana;
 mod spec;
 mod status;
 pub mod stop;
+mod store_history;
 mod terminal;
 mod version;
 mod wait;
@@ -134,6 +136,10 @@ enum Command {
     Identity(identity::Args),
     /// Copy a key to a file that only its owner can read, as the signer requires
     CopyKey(copy_key::Args),
+    /// Print a failover group for a running validator
+    Protect(protect::Args),
+    /// Store the slashing protection of a former validator client for the signers of its group
+    StoreHistory(store_history::Args),
     /// Sign for one member of a `FailoverGroup` while it is the active signer; runs beside its node
     #[command(alias = "gate")]
     Signer(Box<signer::Args>),
@@ -216,6 +222,8 @@ fn run_command(Cli { command, color, cluster }: Cli) -> Result<ExitCode, CliErro
         Command::Release(args) => order::release(&args),
         Command::Identity(args) => identity::run(&args),
         Command::CopyKey(args) => copy_key::run(&args),
+        Command::Protect(args) => protect::run(&args),
+        Command::StoreHistory(args) => store_history::run(&args),
         Command::Signer(args) => signer::run(*args),
         Command::Keep(args) => keep::run(args),
         Command::Stop(args) => stop::run_stop(&args),

@@ -18,6 +18,7 @@ mod pairs;
 mod policy;
 mod ports;
 mod proposal;
+pub mod protect;
 mod references;
 mod rehearsal;
 mod roles;

@@ -30,7 +30,8 @@ fn format_value(value: &Value) -> String {
             let is_word = text.starts_with(|first: char| first.is_ascii_alphabetic())
                 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./".contains(letter))
                 && !NOT_TEXT.contains(&text.to_ascii_lowercase().as_str());
-            let is_duration = text.parse::<mainstay_resources::Duration>().is_ok();
+            let is_duration =
+                text.ends_with(char::is_alphabetic) && text.parse::<mainstay_resources::Duration>().is_ok();
             if is_word || is_duration { text.clone() } else { value.to_string() }
         }
         Value::Array(all) => format!("[{}]", all.iter().map(format_value).collect::<Vec<_>>().join(", ")),
@@ -45,6 +46,44 @@ fn format_value(value: &Value) -> String {
         }
         other => other.to_string(),
     }
+}
+
+/// Any object, below a comment unless that is empty.
+pub(crate) fn format_document(about: &str, object: &Value) -> String {
+    let comment = (!about.is_empty()).then(|| format!("# {about}"));
+    comment.into_iter().chain(format_block(object, 0)).map(|line| line + "\n").collect()
+}
+
+/// The lines of a list or an object. What fits into one is in flow style.
+fn format_block(value: &Value, indent: usize) -> Vec<String> {
+    const WIDTH: usize = 120;
+    const FIRST: [&str; 7] = ["apiVersion", "kind", "metadata", "name", "image", "command", "args"];
+    let inline = |start: &str, value: &Value| {
+        let written = format!("{start} {}", format_value(value));
+        let has_parts = value.get(0).is_some() || value.as_object().is_some_and(|fields| !fields.is_empty());
+        (!has_parts || indent + written.len() <= WIDTH).then(|| vec![written])
+    };
+    let mut fields: Vec<_> = value.as_object().into_iter().flatten().collect();
+    fields.sort_by_key(|(name, _)| (FIRST.iter().position(|first| first == name).unwrap_or(FIRST.len()), *name));
+    let of_fields = fields.into_iter().flat_map(|(name, field)| {
+        let (start, inner) = (format_value(&json!(name)) + ":", if field.is_array() { "" } else { "  " });
+        inline(&start, field).unwrap_or_else(|| {
+            [start]
+                .into_iter()
+                .chain(format_block(field, indent + inner.len()).into_iter().map(|line| format!("{inner}{line}")))
+                .collect()
+        })
+    });
+    let of_items = value.as_array().into_iter().flatten().flat_map(|item| {
+        inline("-", item).unwrap_or_else(|| {
+            format_block(item, indent + 2)
+                .into_iter()
+                .enumerate()
+                .map(|(at, line)| format!("{} {line}", if at == 0 { '-' } else { ' ' }))
+                .collect()
+        })
+    });
+    of_fields.chain(of_items).collect()
 }
 
 impl Resource {

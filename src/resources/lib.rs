@@ -84,6 +84,9 @@ pub const IGNORE: &str = "mainstay.dev/ignore";
 /// Annotation of a pod. `false`: its replica is meant to be without the duties that it had.
 pub const EXPECT_DUTIES: &str = "mainstay.dev/expect-duties";
 
+/// Annotation of a `FailoverGroup`: the workload whose key it takes over, such as `statefulset/val`.
+pub const REPLACES: &str = "mainstay.dev/replaces";
+
 /// Label of a remediation: the id of the incident that has led to it.
 pub const INCIDENT: &str = "mainstay.dev/incident";
 

@@ -224,6 +224,7 @@ words! {
         Mismatch,
         Nothing,
         NotAsked,
+        NotOnChain,
         Frozen,
         NotTold,
         OnlyHere,

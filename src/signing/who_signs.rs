@@ -1,9 +1,15 @@
 //! The sentence that every message about a failover begins with: an operator who is woken by it needs to know that first.
 
-use super::{HandOver, Phase, Record, status::State};
+use super::{Phase, Record, status::State};
 
 /// Who signs now. `state` is `None` after an error, and `former` is the member that was the active signer last.
-pub fn who_signs(record: Option<&Record>, state: Option<State>, former: Option<&str>) -> String {
+/// `is_on_chain`: whether the chain shows recent signatures of this term.
+pub fn who_signs(
+    record: Option<&Record>,
+    state: Option<State>,
+    former: Option<&str>,
+    is_on_chain: Option<bool>,
+) -> String {
     const NO_SIGNER: &str = "No member signs.";
     let Some(record) = record else {
         return match (state, former) {
@@ -21,13 +27,11 @@ pub fn who_signs(record: Option<&Record>, state: Option<State>, former: Option<&
         return NO_SIGNER.into();
     }
     match (&record.phase, state) {
-        (Phase::Active(_), Some(State::Held))
-            if record.hand_over == HandOver::Gate && record.ceiling > record.floor =>
-        {
-            format!("Member {member} signs.")
-        }
-        // Only reserved heights show that signatures are requested.
-        (Phase::Active(_), Some(State::Held)) => format!("Member {member} is the active signer."),
+        (Phase::Active(_), Some(State::Held)) => match is_on_chain {
+            Some(true) => format!("Member {member} signs."),
+            Some(false) => NO_SIGNER.into(),
+            None => format!("Member {member} is the active signer."),
+        },
         (Phase::Active(_), Some(State::Passed | State::Ahead | State::Activating | State::NotActivated)) => {
             NO_SIGNER.into()
         }
@@ -45,6 +49,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use crate::HandOver;
     use crate::{Activation, Epoch, Event, Height, LaunchedSigner, Missing, Pod, Shut, Timing, step};
 
     #[test]
@@ -60,7 +65,7 @@ mod tests {
         let (no_signer, perhaps) = ("No member signs.", "Member a may still sign.");
         let (disabled, blocked) = (State::Disabled(Shut::Punished), State::Blocked(Missing::Proof));
         for (record, state, expected) in [
-            (&gate, State::Held, "Member a signs."),
+            (&gate, State::Held, "Member a is the active signer."),
             (&launcher, State::Held, "Member a is the active signer."),
             (&offered, State::NotClaimed, no_signer),
             (&gate, State::Passed, no_signer),
@@ -73,11 +78,14 @@ mod tests {
             (&punished, disabled, no_signer),
             (&Record { hand_over: HandOver::Label, ..punished.clone() }, disabled, perhaps),
         ] {
-            assert_eq!(who_signs(Some(record), Some(state), None), expected, "{state:?} of {record:?}");
+            assert_eq!(who_signs(Some(record), Some(state), None, None), expected, "{state:?} of {record:?}");
         }
-        assert_eq!(who_signs(Some(&gate), None, None), perhaps);
-        assert_eq!(who_signs(None, Some(State::NotBegun), None), no_signer);
-        assert_eq!(who_signs(None, Some(State::RecordGone), Some("a")), perhaps);
-        assert_eq!(who_signs(None, None, None), "It is unknown who signs.");
+        for (is_on_chain, expected) in [(true, "Member a signs."), (false, no_signer)] {
+            assert_eq!(who_signs(Some(&gate), Some(State::Held), None, Some(is_on_chain)), expected);
+        }
+        assert_eq!(who_signs(Some(&gate), None, None, None), perhaps);
+        assert_eq!(who_signs(None, Some(State::NotBegun), None, None), no_signer);
+        assert_eq!(who_signs(None, Some(State::RecordGone), Some("a"), None), perhaps);
+        assert_eq!(who_signs(None, None, None, None), "It is unknown who signs.");
     }
 }

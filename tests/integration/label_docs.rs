@@ -15,6 +15,13 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
         &[
             ["ignore", "label or annotation of a pod", "you", "`true`: the pod is observed, and never touched"],
             [
+                "replaces",
+                "annotation of a `FailoverGroup`",
+                "`mainstay protect`",
+                "the workload whose key it takes over: until `adopt`, its pod is no reason for a page",
+            ],
+            ["member", "label of a pod", "`mainstay protect`", "the member, for the selector of its StatefulSet"],
+            [
                 "expect-duties",
                 "annotation of a pod",
                 "you",

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::{
     FailoverGroup,
-    reported::{ConditionType, GroupPhase},
+    reported::{ConditionReason, ConditionType, GroupPhase},
 };
 
 /// What the status shows of the member that was the active signer last.
@@ -12,7 +12,7 @@ use mainstay_resources::{
 #[serde(rename_all = "camelCase")]
 pub enum Signing {
     Signs,
-    /// Its handover does not show signatures.
+    /// It is unknown whether the chain has its signatures.
     IsActive,
     /// Its signing term is being ended.
     MaySign,
@@ -23,13 +23,24 @@ pub enum Signing {
 pub fn find_signer(group: &FailoverGroup) -> Option<(&str, Signing)> {
     let status = group.status.as_ref()?;
     let is_active = status.phase.as_deref() == Some(GroupPhase::Active.name());
-    let signing = match ConditionType::Signing.find(&status.conditions).map(|of| of.status.as_str()) {
+    let condition = ConditionType::Signing.find(&status.conditions);
+    let signing = match condition.map(|of| of.status.as_str()) {
         Some("True") => Signing::Signs,
+        _ if condition.is_some_and(|signing| signing.reason == ConditionReason::NotOnChain.name()) => {
+            Signing::Stopped
+        }
         _ if is_active && ConditionType::Ready.find_true(&status.conditions).is_some() => Signing::IsActive,
         Some("False") => Signing::Stopped,
         _ => Signing::MaySign,
     };
     Some((status.holder.as_deref()?, signing))
+}
+
+/// What a group waits for before its first signing term.
+pub fn find_next_step(group: &FailoverGroup) -> Option<&str> {
+    let ready =
+        ConditionType::Ready.find(&group.status.as_ref().filter(|status| status.holder.is_none())?.conditions)?;
+    Some(ready.message.trim_start_matches("No member signs. ")).filter(|step| !step.is_empty())
 }
 
 /// Such as `member b signs, and no other can take over`.

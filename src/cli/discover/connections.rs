@@ -29,7 +29,7 @@ const MOST_BYTES: usize = 16 << 20;
 /// After so many failed port forwards without one that works, no further one is tried: each may take ten seconds.
 const MOST_FAILURES: u32 = 16;
 
-pub(super) struct Connections {
+pub struct Connections {
     /// `None`: directly.
     api_server: Option<Client>,
     has_worked: Cell<bool>,

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::cli::{files::read_manifests, terminal::CliError};
 
-pub(super) fn read_objects(paths: &[String]) -> Result<Vec<Value>, CliError> {
+pub fn read_objects(paths: &[String]) -> Result<Vec<Value>, CliError> {
     let mut objects = Vec::new();
     for (name, text) in read_manifests(paths)? {
         let (documents, error) = mainstay_manifests::rendered_documents(&text);

@@ -13,7 +13,7 @@ use crate::cli::{
 
 const PAGE: usize = 500;
 const REQUESTS_AT_ONCE: usize = 8;
-const OWN: &str = "/apis/mainstay.dev/v1alpha1";
+pub const OWN: &str = "/apis/mainstay.dev/v1alpha1";
 
 /// The kinds besides pods, each with its path, its plural, and what follows if it cannot be read.
 const KINDS: [(&str, &str, &str, &str); 8] = [
@@ -32,16 +32,16 @@ const KINDS: [(&str, &str, &str, &str); 8] = [
     ("Network", OWN, "networks", "applying the output may replace one: try `kubectl diff` first"),
 ];
 
-fn has_code(error: &kube::Error, code: u16) -> bool {
+pub fn has_code(error: &kube::Error, code: u16) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == code)
 }
 
-async fn get(client: &Client, path: &str) -> Result<Value, kube::Error> {
+pub async fn get(client: &Client, path: &str) -> Result<Value, kube::Error> {
     client.request(Request::get(path).body(Vec::new()).map_err(kube::Error::HttpError)?).await
 }
 
 /// In these namespaces, or without any in all.
-async fn list(
+pub async fn list(
     client: &Client,
     (kind, group, plural): (&str, &str, &str),
     namespaces: &[String],
@@ -49,7 +49,7 @@ async fn list(
     let mut paths: Vec<_> = namespaces.iter().map(|name| format!("{group}/namespaces/{name}/{plural}")).collect();
     paths.sort();
     paths.dedup();
-    if paths.is_empty() || kind == "Network" {
+    if paths.is_empty() || matches!(kind, "Network" | "SigningIdentity") {
         paths = vec![format!("{group}/{plural}")];
     }
     let mut objects = Vec::new();
@@ -75,7 +75,7 @@ async fn list(
 }
 
 /// Only pods are required. `needs_all`: whether it is an error that those of all namespaces cannot be listed.
-pub(super) async fn read_inventory(
+pub async fn read_inventory(
     cluster: &Cluster,
     namespaces: &[String],
     needs_all: bool,

@@ -303,6 +303,17 @@ pub const GROUPS: &[Group] = &[
                 exit_codes: ["it was printed", "", UNREADABLE_INPUT],
             },
             Topic {
+                name: "protect",
+                examples: &[
+                    ("For a CometBFT validator", "mainstay protect statefulset/val -n cosmos"),
+                    (
+                        "For Lodestar's validator client",
+                        "mainstay protect statefulset/client -n ethereum --public-keys keys.txt",
+                    ),
+                ],
+                exit_codes: ["the group was printed", "something is in the way, and nothing was printed", ERROR],
+            },
+            Topic {
                 name: "init",
                 examples: &[(
                     "For a key that was just made",
@@ -421,6 +432,14 @@ pub const GROUPS: &[Group] = &[
                     "",
                     "wrong usage, or an error; with a COMMAND, the code of that command is passed on",
                 ],
+            },
+            Topic {
+                name: "store-history",
+                examples: &[(
+                    "In the job that protect prints",
+                    "mainstay store-history interchange.json --config-map client-history",
+                )],
+                exit_codes: ["it was stored", "", ERROR],
             },
             Topic {
                 name: "copy-key",

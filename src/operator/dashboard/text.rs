@@ -1,7 +1,10 @@
 //! The first page as text, for a terminal.
 
 use jiff::Timestamp;
-use mainstay_analysis::incidents::{Account, signer::describe_signer};
+use mainstay_analysis::incidents::{
+    Account,
+    signer::{describe_signer, find_next_step},
+};
 use mainstay_core::signal::text::line;
 
 use super::facts::{
@@ -69,6 +72,9 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     for group in state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network) {
         let (namespace, name) = names(&group.metadata);
         say(None, &format!("failover group {namespace}/{name}: {}", describe_signer(group)));
+        if let Some(step) = find_next_step(group) {
+            say(None, &format!("  {step}"));
+        }
     }
     for text in format_networks(&overview.networks, state.now) {
         say(None, &text);

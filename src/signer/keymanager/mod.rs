@@ -14,6 +14,7 @@
 pub mod api;
 mod certificate;
 pub mod export;
+pub mod former_history;
 mod imports;
 pub mod keystores;
 mod leave;

@@ -15,6 +15,8 @@ pub struct Options {
     pub certificate: Option<PathBuf>,
     /// Key stores (EIP-2335), or folders of them.
     pub keystores: Vec<PathBuf>,
+    /// The history of the client that had the keys before the group.
+    pub former_history: Option<PathBuf>,
     /// Their passwords, or folders of them: one for all, or one for each of `keystores`.
     pub passwords: Vec<PathBuf>,
     /// The folder of the state that must survive a restart.

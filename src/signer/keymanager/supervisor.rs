@@ -9,6 +9,7 @@ pub use super::options::{KeymanagerError, Options};
 use super::{
     api::{ApiError, Imported, Keymanager, TIMEOUT},
     export::{Histories, recent},
+    former_history::FormerHistory,
     imports::Imports,
     keystores::{KeyFiles, find_keystores},
     leave::Removal,
@@ -36,6 +37,7 @@ pub struct Supervisor<'a> {
     pub(super) manager: Keymanager,
     pub(super) histories: Histories,
     keystores: BTreeMap<String, KeyFiles>,
+    has_former_history: bool,
     /// For which term the key stores were looked for last, and when (milliseconds).
     searched: Option<(Term, u64)>,
     /// What was logged last about them.
@@ -62,13 +64,17 @@ impl SigningBackend for Supervisor<'_> {
     fn follow(&mut self, record: &Record, now: u64) -> bool {
         self.term_keys = record.additional_keys.iter().chain([&self.histories.named_key]).cloned().collect();
         self.guarded.extend(self.term_keys.iter().cloned());
-        let is_complete = |this: &Self| this.term_keys.iter().all(|key| this.keystores.contains_key(key));
+        let is_complete = |this: &Self| {
+            this.has_former_history && this.term_keys.iter().all(|key| this.keystores.contains_key(key))
+        };
         let is_due = self.searched.is_none_or(|(term, at)| {
             term != record.term || !is_complete(self) && now.saturating_sub(at) >= SEARCH_EVERY
         });
         if is_due {
             self.searched = Some((record.term, now));
-            let warning = self.search_keystores().err().unwrap_or_else(|| self.difference(record));
+            let unread = self.read_former_history().err();
+            self.has_former_history = unread.is_none();
+            let warning = self.search_keystores().err().or(unread).unwrap_or_else(|| self.difference(record));
             if !warning.is_empty() && warning != self.warning {
                 warn!("{warning}");
             }
@@ -139,6 +145,7 @@ impl<'a> Supervisor<'a> {
             histories,
             keystores,
             searched: None,
+            has_former_history: false,
             warning: String::new(),
             term_keys: BTreeSet::new(),
             guarded,
@@ -153,6 +160,15 @@ impl<'a> Supervisor<'a> {
         self.keystores = found.map_err(|error| error.to_string())?;
         self.guarded.extend(self.keystores.keys().cloned());
         Ok(())
+    }
+
+    fn read_former_history(&self) -> Result<Option<FormerHistory>, String> {
+        let read = self.options.former_history.as_ref().map(|path| FormerHistory::read(&std::fs::read(path)?[..]));
+        read.transpose().map_err(|error| {
+            format!(
+                "this member cannot take over without --slashing-protection ({error}): run the job that exports it"
+            )
+        })
     }
 
     /// How the key stores differ from the keys of a term; empty if they do not.
@@ -193,6 +209,10 @@ impl<'a> Supervisor<'a> {
         let history = self.histories.open(key).and_then(|exports| exports.read());
         let history =
             history.map_err(|error| format!("failed to read its history on the state volume: {error}"))?;
+        let history = match self.read_former_history()? {
+            Some(former) => former.complete(key, history),
+            None => history,
+        };
         let read = |this: &Self| {
             let files = this.keystores.get(key).ok_or("--keystore does not have it")?;
             files.read(key).map_err(|error| error.to_string())

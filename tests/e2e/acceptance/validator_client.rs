@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 use super::scenario::{finish, start_empty};
 use crate::chains::process::http;
 
-const API: u16 = 5052;
-const SLOT_SECONDS: i64 = 3;
+pub const API: u16 = 5052;
+pub const SLOT_SECONDS: i64 = 3;
 /// Those of the client under test, of eight. The others run beside the second beacon node, so that the chain goes on.
 const INDICES: [&str; 2] = ["6", "7"];
 
 /// Arguments are separated by spaces.
-fn stateful_set(name: &str, app: &str, port: u16, args: &str) -> Value {
+pub fn stateful_set(name: &str, app: &str, port: u16, args: &str) -> Value {
     let args = format!(
         "/node_modules/@chainsafe/lodestar/lib/index.js {args} --network dev --dataDir /data \
          --params.SECONDS_PER_SLOT {SLOT_SECONDS}"
@@ -33,7 +33,7 @@ fn stateful_set(name: &str, app: &str, port: u16, args: &str) -> Value {
     }}}})
 }
 
-fn read(beacon: &str, path: &str) -> Value {
+pub fn read(beacon: &str, path: &str) -> Value {
     get_json((beacon, API), &format!("/eth/v1/{path}"))["data"].clone()
 }
 
@@ -70,12 +70,12 @@ fn follows_chain(beacon: &str) -> bool {
 }
 
 /// Waits until a block has an attestation of the client for a slot that has not begun yet.
-fn wait_for_attestation(beacon: &str, genesis: i64) {
+pub fn wait_for_attestation(beacon: &str, genesis: i64, indices: &[&str]) {
     let current = (now() / 1000 - genesis) / SLOT_SECONDS;
     // With eight validators, the committee of a slot has one member. This release mixes up their `slot` and `index`.
     let is_own = |slot: i64| {
         let committees = read(beacon, &format!("beacon/states/head/committees?epoch={}", slot / 8));
-        INDICES
+        indices
             .iter()
             .any(|index| committees[usize::try_from(slot % 8).expect("a slot")]["validators"] == json!([index]))
     };
@@ -114,7 +114,7 @@ fn validator_client_whose_beacon_node_dies_attests_through_another() {
         "telemetry": [{"name": "rpc", "scrape": {"port": 5064, "reads": "EthereumValidator"}}]});
     let policy = scenario.preset_policy("client", "Validator", &json!({"app": "client"}), spec);
     scenario.apply(vec![stateful_set("client", "client", 5064, &args), policy]);
-    wait_for_attestation(&second, genesis);
+    wait_for_attestation(&second, genesis, &INDICES);
     scenario.wait_until_healthy("client", 1);
     scenario.wait_until_healthy("beacons", 2);
     assert_eq!(scenario.journal("second-0"), Vec::<Value>::new());
@@ -122,7 +122,7 @@ fn validator_client_whose_beacon_node_dies_attests_through_another() {
     // The kubelet starts it again, but without a peer. So nothing that it gets reaches the chain.
     signal(pid(namespace, "first-0").expect("a process"), "KILL").expect("a signal");
     scenario.wait_for_success("second-0", "switchUpstream");
-    wait_for_attestation(&second, genesis);
+    wait_for_attestation(&second, genesis, &INDICES);
     scenario.wait_until_healthy("client", 1);
     assert_eq!(scenario.journal("client-0"), Vec::<Value>::new(), "the client is not at fault");
     finish(&scenario, &sink, &[], 0);

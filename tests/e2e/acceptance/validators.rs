@@ -23,7 +23,7 @@ pub fn read_key(scenario: &Scenario, pod: &str) -> String {
     })
 }
 
-fn wait_until_signing(key: &str, signs: bool) {
+pub fn wait_until_signing(key: &str, signs: bool) {
     wait_for(if signs { "its signature" } else { "a missed block" }, || {
         let block = get_json((&HUB.address(0), 26657), "/block");
         let votes = block["result"]["block"]["last_commit"]["signatures"].as_array()?;

@@ -13,7 +13,6 @@ mod definitions;
 mod duplicate_keys;
 mod emergency_stop;
 mod failover;
-mod failover_example;
 mod fencing_proofs;
 mod fixtures;
 mod foreign_objects;

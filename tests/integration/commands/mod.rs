@@ -15,6 +15,7 @@ mod orders;
 mod output;
 mod prepare;
 mod probe;
+mod protect;
 pub mod runner;
 mod simulate;
 mod status;

@@ -53,6 +53,7 @@ pub struct Watched {
     /// Whether the finalizer was removed from the active signer's pod.
     pub(super) finalizer_removed: bool,
     pub(super) missing_keys: MissingKeys,
+    pub(super) signatures: super::signatures::Signatures,
     /// Which former signer still waits for its restart, as a sentence.
     pub(super) not_restarted: Option<String>,
     /// The group as it was read last. It names the sinks of alerts after the group has become unreadable, or was deleted
@@ -68,6 +69,7 @@ impl Watched {
             self.revoking_since = None;
             (self.waits_since, self.not_up) = (None, None);
             self.missing_keys = MissingKeys::default();
+            self.signatures = super::signatures::Signatures::default();
             self.before.clone_from(&self.former);
         }
         if let Some(holder) = record.holder() {
@@ -118,7 +120,12 @@ impl Watched {
         record: Option<&Record>,
         status: &Result<Status, Failed>,
     ) -> String {
-        who_signs(record, status.as_ref().ok().map(|status| status.state), self.last_signer(group))
+        who_signs(
+            record,
+            status.as_ref().ok().map(|status| status.state),
+            self.last_signer(group),
+            self.signatures.are_on_chain,
+        )
     }
 
     /// Who signed last, by this process or by the status that an earlier one wrote.

@@ -8,10 +8,12 @@ mod former_signers;
 mod key_check;
 mod key_use;
 mod memory;
+mod migration;
 mod missing_keys;
 mod names;
 mod observe;
 mod orphans;
+mod signatures;
 mod state;
 mod status;
 mod triggers;
@@ -68,11 +70,20 @@ impl Controller {
         key_use::ask(ctx, &self.keys, &group, &mut memory, key_use::Occasion::Routine).await;
         let known = memory.key.clone();
         let mut seen = None;
-        let status = self.advance(&group, &mut memory, &mut seen).await;
+        let mut status = self.advance(&group, &mut memory, &mut seen).await;
+        if let (Ok(Status { state: State::NotBegun, message }), Some(seen)) = (&mut status, &seen)
+            && let Some(step) = migration::follow(&self, &group, seen, &mut memory).await
+        {
+            *message = step;
+        }
         let record = seen.as_ref().and_then(Observation::record);
         key_use::warn(ctx, &group, &known, &memory.key, &memory.who_signs(&group, record, &status)).await;
         // Only while no failover is in progress: nodes may take their time to answer.
         let is_held = status.as_ref().is_ok_and(|status| status.state == State::Held);
+        match seen.as_ref().zip(record).filter(|_| is_held) {
+            Some((seen, record)) => memory.signatures.ask(ctx, &group, seen, record).await,
+            None => memory.signatures = signatures::Signatures::default(),
+        }
         if group.spec.handover.gate.is_some() && is_held {
             observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
         }

@@ -27,7 +27,7 @@ mod shared_keys;
 mod stopped;
 
 use external::{Current, ExternalReads};
-pub use nodes::allowed_misses;
+pub use nodes::{allowed_misses, head as read_head};
 pub use orders::{is_open, open_order, request};
 use reads::{Reads, holder_pod};
 pub use reads::{read_group, update_memory};

@@ -47,7 +47,7 @@ pub async fn show(
     let record = seen.and_then(Observation::record);
     let known = group.status.clone().unwrap_or_default();
     let now = of.ctx.now();
-    let mut reported = of_group(group, record, status, &memory.key);
+    let mut reported = of_group(group, record, status, &memory.key, memory.signatures.are_on_chain);
     reported.push(of_key(group, record, &memory.key));
     if status.is_ok() {
         reported.push(wide_window(seen.and_then(|seen| window(seen.identity.as_ref())), memory.misses));
@@ -100,6 +100,7 @@ fn of_group(
     record: Option<&Record>,
     status: &Result<Status, Failed>,
     key: &KeyUse,
+    is_on_chain: Option<bool>,
 ) -> Vec<NewCondition> {
     let Status { state, message } = match status {
         Ok(status) => status,
@@ -125,7 +126,7 @@ fn of_group(
     };
     let (signs, how) = match record {
         _ if wrong.is_some() => (None, ConditionReason::Unreadable),
-        Some(record) => signing(record, *state),
+        Some(record) => signing(record, *state, is_on_chain),
         None => (Some(false), ConditionReason::NotBegun),
     };
     let blocked = record.and_then(|record| match record.phase {
@@ -151,18 +152,18 @@ fn of_group(
     ]
 }
 
-/// Whether a member signs, as far as the record shows: a remote signer reserves heights only when its node requests
-/// signatures.
-fn signing(record: &Record, state: State) -> (Option<bool>, ConditionReason) {
+/// The record can show that no member signs, and only the chain that one does.
+fn signing(record: &Record, state: State, is_on_chain: Option<bool>) -> (Option<bool>, ConditionReason) {
     let reason = state.reason();
     match &record.phase {
         _ if record.shut.is_some() => (Some(false), reason),
         Phase::Active(_) if matches!(state, State::HolderGone | State::HeadUnknown) => (None, reason),
         Phase::Active(_) if state != State::Held => (Some(false), reason),
-        // A launcher sees no signatures.
-        Phase::Active(_) if record.hand_over != HandOver::Gate => (None, reason),
-        Phase::Active(_) if record.ceiling == record.floor => (Some(false), ConditionReason::NotAsked),
-        Phase::Active(_) => (Some(true), reason),
+        Phase::Active(_) if record.hand_over == HandOver::Gate && record.ceiling == record.floor => {
+            (Some(false), ConditionReason::NotAsked)
+        }
+        Phase::Active(_) if is_on_chain == Some(false) => (is_on_chain, ConditionReason::NotOnChain),
+        Phase::Active(_) => (is_on_chain, reason),
         Phase::Revoking { .. } if record.is_tight() => (Some(false), ConditionReason::Changing),
         Phase::Revoking { .. } => (None, ConditionReason::Frozen),
         Phase::Fenced(_) => (Some(false), ConditionReason::Changing),
@@ -266,7 +267,7 @@ mod tests {
             format!("{}={:?} {}", reported.kind.name(), reported.holds, reported.reason.name())
         };
         let (group, status) = (group(&json!({"gate": {}})), Ok(Status::new(state, "why")));
-        let reported = of_group(&group, record, &status, key).into_iter().map(one);
+        let reported = of_group(&group, record, &status, key, Some(true)).into_iter().map(one);
         reported.collect::<Vec<_>>().join("; ").replace("Some(", "").replace(')', "")
     }
 
@@ -320,7 +321,7 @@ mod tests {
     #[test]
     fn error_leaves_other_conditions_as_they_were() {
         let error = Err(Failed { doing: "read", outcome: Outcome::Unknown(String::new()) });
-        let reported = of_group(&group(&json!({"gate": {}})), None, &error, &KeyUse::Unknown);
+        let reported = of_group(&group(&json!({"gate": {}})), None, &error, &KeyUse::Unknown, None);
         let reported: Vec<_> =
             reported.iter().map(|one| (one.kind.name(), one.holds, one.reason.name())).collect();
         assert_eq!(reported, [("Ready", None, "Unreadable"), ("Signing", None, "Unreadable")]);

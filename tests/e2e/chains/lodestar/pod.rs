@@ -54,6 +54,7 @@ impl<'a> Pod<'a> {
             keymanager: format!("http://127.0.0.1:{port}"),
             token: dir.path().join("data/validator-db/api-token.txt"),
             certificate: None,
+            former_history: None,
             keystores: vec![beacon.dir.path().join(format!("keys/keystores/0x{KEY}/voting-keystore.json"))],
             passwords: vec![beacon.dir.path().join(format!("keys/secrets/0x{KEY}"))],
             state: dir.path().into(),

@@ -11,7 +11,7 @@ pub mod frozen;
 mod group;
 mod keys;
 pub mod members;
-mod oracle;
+pub mod oracle;
 mod second_signer;
 mod shape;
 mod switch;

@@ -51,6 +51,7 @@ impl ClientPod {
             keymanager: serve(&client),
             token: file("token", &format!("{TOKEN}\n")),
             certificate: None,
+            former_history: None,
             keystores: vec![file("keystore.json", &json!({"version": 4, "pubkey": key()}).to_string())],
             passwords: vec![file("password", &format!("{PASSWORD}\n"))],
             state: folder.path().to_owned(),

@@ -1,0 +1,217 @@
+//! `mainstay protect`: prints a failover group for a validator. It changes nothing, and reads no Secret.
+
+use std::{collections::BTreeSet, process::ExitCode};
+
+use kube::Client;
+use mainstay_core::{
+    client::items,
+    encoding::{base64, to_hex},
+};
+use mainstay_discovery::protect::{Choices, Keys, Software, Validator, protect};
+use serde_json::{Value, json};
+
+use super::{
+    api_server,
+    discover::{
+        connections::Connections,
+        manifests,
+        objects::{self, OWN},
+        parse_namespace,
+    },
+    output::{self, Output},
+    terminal::{self, CliError, block_on, print, print_to_stderr, warn},
+};
+
+const KINDS: [(&str, &str, &str); 12] = [
+    ("StatefulSet", "/apis/apps/v1", "statefulsets"),
+    ("Deployment", "/apis/apps/v1", "deployments"),
+    ("Pod", "/api/v1", "pods"),
+    ("Service", "/api/v1", "services"),
+    ("ConfigMap", "/api/v1", "configmaps"),
+    ("PersistentVolumeClaim", "/api/v1", "persistentvolumeclaims"),
+    ("NetworkPolicy", "/apis/networking.k8s.io/v1", "networkpolicies"),
+    ("PodDisruptionBudget", "/apis/policy/v1", "poddisruptionbudgets"),
+    ("Network", OWN, "networks"),
+    ("NodeHealthPolicy", OWN, "nodehealthpolicies"),
+    ("FailoverGroup", OWN, "failovergroups"),
+    ("SigningIdentity", OWN, "signingidentities"),
+];
+
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The validator: statefulset/NAME or deployment/NAME; a name alone is that of a `StatefulSet`
+    #[arg(value_parser = parse_workload)]
+    workload: (&'static str, String),
+    /// Its namespace; defaults to that of the current context, or of its manifest
+    #[arg(long, short, value_parser = parse_namespace)]
+    namespace: Option<String>,
+    /// Read manifests instead of a cluster: the workload, its `ConfigMap`s and its Network. They do not show what a webhook adds to the pod
+    #[arg(long, short, value_name = "FILE", requires_all = ["image", "public_keys"])]
+    filename: Vec<String>,
+    /// For `CometBFT`: the Secret with `priv_validator_key.json`, unless the node mounts it as that file
+    #[arg(long, value_name = "NAME")]
+    key_secret: Option<String>,
+    /// Your confirmation that a Secret of the pod has no validator key, and gives access to none; repeatable
+    #[arg(long, value_name = "NAME")]
+    other_secret: Vec<String>,
+    /// A file with all public keys, or - for stdin: for Ethereum, and for a node that cannot be asked
+    #[arg(long, value_name = "FILE")]
+    public_keys: Option<String>,
+    /// The number of members
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(2..=8))]
+    members: u8,
+    /// Its Network, if several could be
+    #[arg(long, value_name = "NAME")]
+    network: Option<String>,
+    /// The image of the signer; defaults to that of the installed Mainstay
+    #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    image: Option<String>,
+    /// Connect to the address of the pod instead of through the API server
+    #[arg(long, conflicts_with = "filename")]
+    direct: bool,
+    /// What to print: manifests, or a List of the same
+    #[arg(long, short, value_parser = output::accept(&[Output::Yaml, Output::Json]), default_value = "yaml")]
+    output: Output,
+}
+
+fn parse_workload(text: &str) -> Result<(&'static str, String), &'static str> {
+    let (kind, name) = text.split_once('/').unwrap_or(("sts", text));
+    let kind = match kind.to_ascii_lowercase().trim_end_matches(".apps") {
+        "sts" | "statefulset" | "statefulsets" => "StatefulSet",
+        "deploy" | "deployment" | "deployments" => "Deployment",
+        _ => return Err("write statefulset/NAME or deployment/NAME"),
+    };
+    Ok((kind, parse_namespace(name)?))
+}
+
+/// Exit code 1: something is in the way.
+pub fn run(args: &Args) -> Result<ExitCode, CliError> {
+    block_on(async {
+        let (kind, name) = &args.workload;
+        let (objects, namespace, client) = read_objects(args).await?;
+        let validator = Validator::find(&objects, &namespace, kind, name)?;
+        let keys = find_keys(args, &validator, client.clone()).await?;
+        let image = match (&args.image, &client) {
+            (None, Some(client)) => find_installed_image(client).await?,
+            (image, _) => image.clone().unwrap_or_default(),
+        };
+        let choices = Choices {
+            image,
+            members: args.members,
+            network: args.network.clone(),
+            key_secret: args.key_secret.clone(),
+            other_secrets: args.other_secret.clone(),
+        };
+        let say = |title: &str, points: &[String]| {
+            let lines: Vec<_> =
+                points.iter().map(|point| format!("- {}\n", mainstay_core::signal::text::line(point))).collect();
+            print_to_stderr(&format!("{title}\n{}", lines.concat()));
+        };
+        let protection = match protect(&validator, &keys, &choices) {
+            Ok(protection) => protection,
+            Err(obstacles) => {
+                say(&format!("No group was printed for {name}. In the way:"), &obstacles);
+                return Ok(ExitCode::from(1));
+            }
+        };
+        let items: Vec<_> = protection.objects.iter().map(|(_, object)| object).collect();
+        print(&if args.output == Output::Json {
+            args.output.format(&json!({"apiVersion": "v1", "kind": "List", "items": items}))?
+        } else {
+            protection.format_yaml()
+        })?;
+        say(
+            &format!(
+                "Apply this while {name} goes on signing. `mainstay status -n {namespace}` then names each next step."
+            ),
+            &protection.notes,
+        );
+        Ok(ExitCode::SUCCESS)
+    })?
+}
+
+/// With the namespace, and the cluster if they are from one.
+async fn read_objects(args: &Args) -> Result<(Vec<Value>, String, Option<Client>), CliError> {
+    if !args.filename.is_empty() {
+        let all = manifests::read_objects(&args.filename)?;
+        let own = all
+            .iter()
+            .find(|object| object["kind"] == args.workload.0 && object["metadata"]["name"] == args.workload.1);
+        let namespace =
+            args.namespace.as_deref().or_else(|| own?["metadata"]["namespace"].as_str()).unwrap_or("default");
+        let namespace = parse_namespace(namespace).map_err(|why| format!("metadata.namespace: {why}"))?;
+        return Ok((all, namespace, None));
+    }
+    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
+    let cluster = api_server::connect(None).await.map_err(failed)?;
+    let (namespace, mut all) = (args.namespace.clone().unwrap_or(cluster.namespace), Vec::new());
+    for kind in KINDS {
+        match objects::list(&cluster.client, kind, std::slice::from_ref(&namespace)).await {
+            Err(error) if objects::has_code(&error, 404) => {}
+            listed => all.extend(listed.map_err(failed)?),
+        }
+    }
+    Ok((all, namespace, Some(cluster.client)))
+}
+
+async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client>) -> Result<Keys, CliError> {
+    if let Some(file) = &args.public_keys {
+        let public = parse_keys(&terminal::read(file)?, validator.software)
+            .map_err(|why| format!("--public-keys {file}: {why}"))?;
+        return Ok(Keys { public, chain_id: None });
+    }
+    if validator.software == Software::Lodestar {
+        return Err("name all its keys with --public-keys FILE: `jq -r .pubkey keystore*.json` prints them"
+            .to_owned()
+            .into());
+    }
+    let connections = Connections::new(client.filter(|_| !args.direct));
+    let keys = validator.ask_for_key(&connections).await;
+    Ok(keys.map_err(|why| {
+        format!("the key of {} is unknown: {why}; try --direct, or name it with --public-keys", validator.name)
+    })?)
+}
+
+/// In any list or JSON, as hexadecimal digits or in base64.
+fn parse_keys(text: &str, software: Software) -> Result<Vec<String>, String> {
+    let (digits, most) = if software == Software::CometBft { (64, 1) } else { (96, 1_000) };
+    let mut keys = BTreeSet::new();
+    for word in text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"+/=".contains(letter)) {
+        let mut bytes = [0; 32];
+        let word = if base64(word, &mut bytes) { to_hex(&bytes) } else { word.into() }.to_ascii_lowercase();
+        let word = word.trim_start_matches("0x");
+        // Hashes and signatures are much shorter or longer. A key that was skipped would never sign again.
+        if word.len() == digits && word.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            keys.insert(word.to_owned());
+        } else if word.len().abs_diff(digits) < 16 {
+            return Err(format!("key {} does not have {digits} hexadecimal digits", keys.len() + 1));
+        }
+    }
+    if !(1..=most).contains(&keys.len()) {
+        return Err(format!(
+            "it has {} keys of {digits} hexadecimal digits: write at least one, and at most {most}",
+            keys.len()
+        ));
+    }
+    Ok(keys.into_iter().collect())
+}
+
+async fn find_installed_image(client: &Client) -> Result<String, String> {
+    let listed = objects::get(client, "/apis/apps/v1/deployments?labelSelector=app.kubernetes.io/name%3Dmainstay")
+        .await
+        .unwrap_or_default();
+    let operators =
+        items(&listed["items"]).iter().map(|deployment| &deployment["spec"]["template"]["spec"]["containers"][0]);
+    // Anyone can label a Deployment, and this image gets the key: so all have to agree.
+    let images: BTreeSet<_> = operators.clone().filter_map(|container| container["image"].as_str()).collect();
+    let image = images
+        .first()
+        .filter(|_| images.len() == 1)
+        .ok_or("found no single image of an installed Mainstay: name that of the signer with --image")?;
+    if !operators.into_iter().any(|container| items(&container["args"]).contains(&json!("--failover"))) {
+        warn(
+            "Mainstay serves no failover groups: upgrade its chart with --set failover.enabled=true,failover.refuseUninstall=true",
+        );
+    }
+    Ok((*image).to_owned())
+}

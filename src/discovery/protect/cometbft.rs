@@ -1,0 +1,106 @@
+//! A node of `CometBFT` as a member. With `priv_validator_laddr` it uses no key file, whichever it finds (0.38, `node/node.go`).
+
+use mainstay_core::client::{items, text};
+use serde_json::{Value, json};
+
+use super::{Choices, Conversion, Validator, append, command::CommandLine, retain};
+
+pub(super) const KEY_FILE: &str = "priv_validator_key.json";
+pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
+/// Peers accept only one node with each.
+const NODE_KEY_FILE: &str = "node_key.json";
+const SOCKET: &str = "/mainstay/socket/privval.sock";
+
+pub(super) fn find_rpc_port(validator: &Validator<'_>) -> u16 {
+    let configured = validator
+        .read_setup(validator.container())
+        .settings
+        .find(&["rpc-laddr"])
+        .and_then(mainstay_core::client::Setting::port);
+    let named =
+        crate::container::list_ports(validator.container()).find(|(name, _)| name.as_deref() == Some("rpc"));
+    configured.or(named.map(|(_, number)| number)).unwrap_or(26657)
+}
+
+/// The Secret from which the node reads its key, and the entry of it.
+fn find_mounted_key<'a>(validator: &Validator<'a>, configured: &str) -> Option<(&'a str, String)> {
+    items(&validator.container()["volumeMounts"]).iter().find_map(|mount| {
+        let (secret, path) =
+            (&validator.find_volume(mount)["secret"], text(&mount["mountPath"]).trim_end_matches('/'));
+        let file = match mount["subPath"].as_str() {
+            Some(file) => (path.ends_with(KEY_FILE) || path == configured).then_some(file)?,
+            None => configured.strip_prefix(path)?.strip_prefix('/')?,
+        };
+        let renamed = items(&secret["items"]).iter().find(|item| item["path"] == file);
+        Some((secret["secretName"].as_str()?, renamed.map_or(file, |item| text(&item["key"])).to_owned()))
+    })
+}
+
+pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Conversion, String> {
+    let settings = validator.read_setup(validator.container()).settings;
+    if let Some(setting) = settings.find_enabled(&["priv-validator-laddr"]) {
+        return Err(format!(
+            "it has a remote signer ({}): keep that, and see docs/failover/label.md",
+            setting.describe()
+        ));
+    }
+    let configured = settings.find(&["priv-validator-key-file"]).map_or("", |setting| &setting.value);
+    let mounted = find_mounted_key(validator, configured);
+    let named = choices
+        .key_secret
+        .as_deref()
+        .filter(|name| mounted.as_ref().is_none_or(|(own, _)| own != name))
+        .map(|name| (name, KEY_FILE.to_owned()));
+    let key_secrets: Vec<_> = named.iter().chain(&mounted).map(|(name, _)| (*name).to_owned()).collect();
+    let (secret, entry) = named.or(mounted).ok_or_else(|| {
+        format!(
+            "no Secret is mounted as its {KEY_FILE}: put that file into a Secret, and name it with --key-secret"
+        )
+    })?;
+    let mut line = CommandLine::read(validator, &SUBCOMMANDS)?;
+    line.set("--priv_validator_laddr", &format!("unix://{SOCKET}"));
+    // A standby finds the signatures of the active signer, and would halt.
+    line.set("--consensus.double_sign_check_height", "0");
+
+    let (mut pod, port) = (validator.pod().clone(), find_rpc_port(validator));
+    let socket = json!({"name": "mainstay-socket", "mountPath": "/mainstay/socket"});
+    let has_key = |volume: &Value| key_secrets.iter().any(|name| volume["secret"]["secretName"] == *name);
+    let node = &mut pod["containers"][validator.node];
+    line.write(node);
+    retain(node, "env", |variable| {
+        !text(&variable["name"]).to_ascii_lowercase().ends_with("double_sign_check_height")
+    });
+    retain(node, "volumeMounts", |mount| {
+        let path = text(&mount["mountPath"]);
+        !(path.ends_with(KEY_FILE) || path.ends_with(NODE_KEY_FILE) || path == configured)
+    });
+    append(&mut node["volumeMounts"], [socket.clone()]);
+    // In place of a folder with the key, the node gets one in which it makes a key that it never uses.
+    let mut volumes =
+        vec![json!({"name": "mainstay-socket", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}})];
+    for mount in node["volumeMounts"].as_array_mut().into_iter().flatten() {
+        if has_key(validator.find_volume(mount)) && mount["subPath"].is_null() {
+            *mount = json!({"name": "mainstay-socket", "mountPath": mount["mountPath"], "subPath": "unused-key"});
+        }
+    }
+    if crate::container::list_ports(node).all(|(_, number)| number != port) {
+        append(&mut node["ports"], [json!({"name": "rpc", "containerPort": port})]);
+    }
+    volumes.push(json!({"name": "mainstay-key", "secret": {"secretName": secret, "defaultMode": 0o440, "items": [{"key": entry, "path": KEY_FILE}]}}));
+    Ok(Conversion {
+        pod,
+        key_secrets,
+        volumes,
+        signer_arguments: vec![
+            format!("--key=/mainstay/key/{KEY_FILE}"),
+            format!("--socket={SOCKET}"),
+            format!("--rpc=http://127.0.0.1:{port}"),
+        ],
+        signer_mounts: vec![
+            json!({"name": "mainstay-key", "mountPath": "/mainstay/key", "readOnly": true}),
+            socket,
+        ],
+        claims: Vec::new(),
+        source: json!({"name": "rpc", "cometbft": {"port": port}}),
+    })
+}

@@ -1,0 +1,293 @@
+//! What the members share: the identity, the group, its policy, and their rights.
+
+use mainstay_core::client::{items, text};
+use mainstay_resources::{Duration, REPLACES};
+use serde_json::{Value, json};
+
+use super::{Choices, Keys, Software, Validator, member::SIGNER};
+use crate::selector::{Labels, selects};
+
+const OWN: &str = "mainstay.dev/v1alpha1";
+const RBAC: &str = "rbac.authorization.k8s.io";
+/// A `StatefulSet` and a `CronJob` may have 52 characters, and the longest ending has eight.
+const LONGEST_NAME: usize = 44;
+/// The kinds that must not take members for pods of the former validator.
+const SELECTING: [&str; 3] = ["NodeHealthPolicy", "PodDisruptionBudget", "Service"];
+
+pub(super) struct Group<'a> {
+    pub validator: &'a Validator<'a>,
+    pub identity: String,
+    pub members: Vec<String>,
+    /// Those that all members have.
+    pub labels: Labels,
+    additional_keys: &'a [String],
+    network: &'a Value,
+}
+
+fn find_selector(object: &Value) -> Value {
+    match (text(&object["kind"]), &object["spec"]) {
+        ("NetworkPolicy", spec) => spec["podSelector"].clone(),
+        ("Service", spec) if spec["selector"].is_object() => json!({"matchLabels": spec["selector"]}),
+        (_, spec) => spec["selector"].clone(),
+    }
+}
+
+fn is_selected_by(object: &Value, labels: &Labels) -> bool {
+    let selector = find_selector(object);
+    selector.is_object() && selects(&selector, labels)
+}
+
+fn find_policy<'a>(validator: &Validator<'a>) -> Option<&'a Value> {
+    validator.list("NodeHealthPolicy").find(|policy| is_selected_by(policy, &validator.labels()))
+}
+
+fn find_network<'a>(validator: &Validator<'a>, keys: &Keys, named: Option<&str>) -> Result<&'a Value, String> {
+    let family = if validator.software == Software::CometBft { "CometBFT" } else { "EthereumConsensus" };
+    let (namespace, named) =
+        (validator.namespace, named.or_else(|| find_policy(validator)?["spec"]["network"].as_str()));
+    let fits = |network: &&Value| {
+        let spec = &network["spec"];
+        spec["family"] == family
+            && items(&spec["allowedNamespaces"]).contains(&json!(namespace))
+            && keys.chain_id.as_ref().is_none_or(|id| spec["chainId"] == *id)
+            && named.is_none_or(|name| network["metadata"]["name"] == name)
+    };
+    match validator.list("Network").filter(fits).collect::<Vec<_>>()[..] {
+        [network] => Ok(network),
+        [] => Err(format!(
+            "no Network{} of its chain allows namespace {namespace}: add that to its allowedNamespaces, or apply what `mainstay discover -n {namespace}` prints",
+            named.map(|name| format!(" {name}")).unwrap_or_default()
+        )),
+        _ => Err("several Networks could be its own: name one with --network".into()),
+    }
+}
+
+/// The validator's, without those by which something would select the members too.
+fn choose_labels(validator: &Validator<'_>) -> Result<Labels, String> {
+    let mut labels = validator.labels();
+    labels.retain(|name, _| !name.starts_with("mainstay.dev/"));
+    let selecting = SELECTING.into_iter().flat_map(|kind| validator.list(kind)).chain([validator.workload]);
+    for object in selecting.filter(|object| is_selected_by(object, &validator.labels())) {
+        let selector = find_selector(object);
+        labels.retain(|name, _| {
+            selector["matchLabels"][name].is_null()
+                && items(&selector["matchExpressions"]).iter().all(|rule| rule["key"] != *name)
+        });
+        if object["kind"] != "Service" && selects(&selector, &labels) {
+            return Err(format!(
+                "{} {} would select the members too: let it select by a label",
+                text(&object["kind"]),
+                text(&object["metadata"]["name"])
+            ));
+        }
+    }
+    labels.insert(SIGNER.into(), validator.name.into());
+    Ok(labels)
+}
+
+pub(super) fn describe_role(
+    validator: &Validator<'_>,
+    kind: &str,
+    name: &str,
+    rules: &Value,
+    accounts: &[String],
+) -> [Value; 2] {
+    let subjects: Vec<_> = accounts
+        .iter()
+        .map(|name| json!({"kind": "ServiceAccount", "name": name, "namespace": validator.namespace}))
+        .collect();
+    let binding = json!({"roleRef": {"apiGroup": RBAC, "kind": kind, "name": name}, "subjects": subjects});
+    [(kind, json!({"rules": rules})), (&format!("{kind}Binding"), binding)]
+        .map(|(kind, fields)| validator.describe(&format!("{RBAC}/v1"), kind, name, fields))
+}
+
+impl<'a> Group<'a> {
+    pub fn plan(validator: &'a Validator<'a>, keys: &'a Keys, choices: &Choices) -> Result<Self, String> {
+        let network = find_network(validator, keys, choices.network.as_deref())?;
+        let (key, additional_keys) = keys.public.split_first().ok_or("it has no key")?;
+        let identity = mainstay_signing::identity_name(text(&network["spec"]["chainId"]), key);
+        let members = ('a'..='z').take(choices.members.into()).map(String::from).collect();
+        let group =
+            Self { validator, identity, members, labels: choose_labels(validator)?, additional_keys, network };
+        group.check_names().map(|()| group)
+    }
+
+    /// Applying the result must replace nothing but an earlier result.
+    fn check_names(&self) -> Result<(), String> {
+        let Validator { name, namespace, .. } = *self.validator;
+        if name.len() > LONGEST_NAME {
+            return Err(format!(
+                "its name has more than {LONGEST_NAME} characters, and those of the members would be too long: rename it"
+            ));
+        }
+        let find = |kind: &str, name: &str| self.validator.get(kind, name);
+        let is_foreign = |object: &&Value| find_selector(object)["matchLabels"][SIGNER] != name;
+        let sets = self.members.iter().filter_map(|member| find("StatefulSet", &self.name_set(member)));
+        let taken = sets
+            .chain(SELECTING.into_iter().filter_map(|kind| find(kind, &self.name_shared_objects())))
+            .find(is_foreign)
+            .or(find("FailoverGroup", name).filter(|group| group["spec"]["identity"] != self.identity))
+            .or(find("SigningIdentity", &self.identity).filter(|identity| {
+                identity["spec"]["group"] != name || identity["spec"]["namespace"] != namespace
+            }));
+        taken.map_or(Ok(()), |object| {
+            Err(format!(
+                "{} {} exists for something else, and would be replaced: remove it if it is not in use",
+                text(&object["kind"]),
+                text(&object["metadata"]["name"])
+            ))
+        })
+    }
+
+    pub fn name_set(&self, member: &str) -> String {
+        format!("{}-{member}", self.validator.name)
+    }
+
+    pub fn name_shared_objects(&self) -> String {
+        self.name_set("members")
+    }
+
+    pub fn selector(&self) -> Value {
+        json!({"matchLabels": {SIGNER: self.validator.name}})
+    }
+
+    /// In milliseconds.
+    fn block_time(&self) -> u64 {
+        text(&self.network["spec"]["blockTime"]).parse().map_or(6_000, Duration::as_millis).max(1)
+    }
+
+    pub fn describe(&self, source: &Value) -> Vec<(&'static str, Value)> {
+        let (validator, network, shared) =
+            (self.validator, &self.network["metadata"]["name"], self.name_shared_objects());
+        let (&Validator { name, namespace, .. }, policy) = (validator, self.describe_policy(source));
+        let mut identity = json!({"network": network, "namespace": namespace, "group": name});
+        let members: Vec<_> = self
+            .members
+            .iter()
+            .map(|member| json!({"name": member, "statefulSet": self.name_set(member)}))
+            .collect();
+        let mut group =
+            json!({"network": network, "identity": self.identity, "members": members, "automatic": true});
+        if validator.software == Software::CometBft {
+            // Two minutes of blocks: the signer then outlasts a minute without the API server.
+            (identity["window"], group["handover"]) =
+                (json!((120_000 / self.block_time()).clamp(20, 200)), json!({"gate": {}}));
+        } else {
+            (identity["additionalKeys"], group["handover"]) =
+                (json!(self.additional_keys), json!({"keymanager": {}}));
+        }
+        if let Some(sinks) = policy.get("notify") {
+            group["notify"] = sinks.clone();
+        }
+        let replaces = format!("{}/{name}", text(&validator.workload["kind"]).to_ascii_lowercase());
+        let allow = |resource: &str, verb: &str| json!({"apiGroups": ["mainstay.dev"], "resources": [resource], "resourceNames": [self.identity], "verbs": [verb]});
+        let rules = json!([allow("signingidentities", "get"), allow("signingidentities/status", "update")]);
+        let accounts: Vec<_> = self.members.iter().map(|member| self.name_set(member)).collect();
+        let [role, binding] =
+            describe_role(validator, "ClusterRole", &format!("{namespace}.{name}.signer"), &rules, &accounts);
+        let with_spec = |version: &str, kind: &str, spec: Value| {
+            validator.describe(version, kind, &shared, json!({"spec": spec}))
+        };
+        let mut objects = vec![
+            (
+                "The key. No member signs before `mainstay adopt`.",
+                validator.describe(OWN, "SigningIdentity", &self.identity, json!({"spec": identity})),
+            ),
+            ("All that a signer may do.", role),
+            ("", binding),
+            (
+                "",
+                validator.describe(
+                    OWN,
+                    "FailoverGroup",
+                    name,
+                    json!({"metadata": {"annotations": {REPLACES: replaces}}, "spec": group}),
+                ),
+            ),
+            (
+                "A fault costs a failover and a restart. The budget allows three faults an hour, and five a day.",
+                with_spec(OWN, "NodeHealthPolicy", policy),
+            ),
+            (
+                "",
+                with_spec(
+                    "policy/v1",
+                    "PodDisruptionBudget",
+                    json!({"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow", "selector": self.selector()}),
+                ),
+            ),
+            (
+                "",
+                with_spec(
+                    "v1",
+                    "Service",
+                    json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": {SIGNER: name}}),
+                ),
+            ),
+        ];
+        for former in self.list_left_behind("NetworkPolicy") {
+            let (mut spec, name) =
+                (former["spec"].clone(), format!("{}-{shared}", text(&former["metadata"]["name"])));
+            spec["podSelector"] = self.selector();
+            objects.push((
+                "The members are as closed as the former validator.",
+                validator.describe("networking.k8s.io/v1", "NetworkPolicy", &name, json!({"spec": spec})),
+            ));
+        }
+        objects
+    }
+
+    /// The rules, sources, needs and sinks of the validator's own policy stay.
+    fn describe_policy(&self, source: &Value) -> Value {
+        let former = find_policy(self.validator).map_or(&Value::Null, |policy| &policy["spec"]);
+        let keep = |from: &Value| Value::Object(from.as_object().cloned().unwrap_or_default());
+        let (mut spec, mut steps, mut guard) =
+            (keep(former), keep(&former["remediation"]), keep(&former["guard"]));
+        // A handover of Ethereum keys pauses them for longer than a restart takes.
+        let is_quick = self.validator.software == Software::CometBft;
+        (steps["restart"], steps["page"]) = (keep(&steps["restart"]), keep(&steps["page"]));
+        steps["failover"] = json!({"group": self.validator.name, "first": is_quick, "cooldown": "10m"});
+        guard["budget"] = json!([{"actions": 6, "per": "1h"}, {"actions": 10, "per": "24h"}]);
+        (spec["remediation"], spec["guard"], spec["selector"]) = (steps, guard, self.selector());
+        (spec["network"], spec["role"], spec["mode"]) =
+            (self.network["metadata"]["name"].clone(), json!("Validator"), json!("Enforce"));
+        if items(&spec["telemetry"]).is_empty() {
+            spec["telemetry"] = json!([source]);
+        }
+        for source in spec["telemetry"].as_array_mut().into_iter().flatten() {
+            // A miss is seen only after a poll, which by default would skip blocks of a fast chain.
+            if source["cometbft"].is_object() && source["every"].is_null() && self.block_time() < 5_000 {
+                source["every"] = json!(Duration::from_millis(self.block_time().max(1_000)));
+            }
+        }
+        spec
+    }
+
+    /// The objects that select the validator and no member.
+    fn list_left_behind(&self, kind: &'static str) -> impl Iterator<Item = &'a Value> {
+        self.validator.list(kind).filter(|object| {
+            is_selected_by(object, &self.validator.labels()) && !is_selected_by(object, &self.labels)
+        })
+    }
+
+    pub fn list_notes(&self) -> Vec<String> {
+        let label = format!("{SIGNER}={}", self.validator.name);
+        let services = self.list_left_behind("Service").map(|service| {
+            format!(
+                "Service {} will lead to no member: if it should, let it select {label}",
+                text(&service["metadata"]["name"])
+            )
+        });
+        let mut notes: Vec<_> = services.collect();
+        if self.validator.list("NetworkPolicy").next().is_some() {
+            notes.push(format!(
+                "NetworkPolicies have to let pods with {label} reach their peers and the API server"
+            ));
+        }
+        if self.validator.software == Software::CometBft {
+            notes.push("members start with empty volumes: genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());
+            notes.push("each member makes its own node id: add it to private_peer_ids of your sentries".into());
+        }
+        notes
+    }
+}

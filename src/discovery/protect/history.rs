@@ -1,0 +1,74 @@
+//! The job that carries the slashing protection of the former validator client to the members.
+
+use mainstay_core::client::{items, text};
+use serde_json::{Value, json};
+
+use super::{Validator, append, group::describe_role, lodestar, member, retain};
+
+const FILE: &str = "/mainstay/export/interchange.json";
+
+/// Of each of its objects.
+pub(super) fn name(validator: &Validator<'_>) -> String {
+    format!("{}-history", validator.name)
+}
+
+pub(super) fn describe_export(
+    validator: &Validator<'_>,
+    image: &str,
+) -> Result<Vec<(&'static str, Value)>, String> {
+    let (name, mut line) = (name(validator), lodestar::read_command(validator)?);
+    let database = ["--validatorsDbDir", "--dataDir"].into_iter().find_map(|flag| line.clone().take(flag).pop());
+    let volume = database.and_then(|path| validator.find_mount(&path)).map(|mount| validator.find_volume(mount));
+    if !volume.is_some_and(|volume| volume.is_null() || volume["persistentVolumeClaim"].is_object()) {
+        return Err(
+            "its slashing protection would end with its pod: put its --dataDir on a PersistentVolumeClaim".into(),
+        );
+    }
+    let is_needed = |flag: &String| {
+        ["network", "datadir", "validatorsdbdir", "beaconnodes", "server", "params", "preset"]
+            .iter()
+            .any(|known| flag.starts_with(known))
+    };
+    for flag in line.clone().list_flags().filter(|flag| !is_needed(flag)) {
+        line.take(&format!("--{flag}"));
+    }
+    let at = line.words.iter().position(|word| word == "validator").unwrap_or_default();
+    line.words.splice(at..=at, ["validator", "slashing-protection", "export"].map(String::from));
+    line.set("--file", FILE);
+
+    let (mut pod, mut export) = (validator.pod().clone(), validator.container().clone());
+    let shared = json!({"name": "mainstay-export", "mountPath": "/mainstay/export"});
+    line.write(&mut export);
+    member::remove_fields(&mut export, &["ports", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"]);
+    retain(&mut export, "volumeMounts", |mount| validator.find_volume(mount)["secret"].is_null());
+    append(&mut export["volumeMounts"], [shared.clone()]);
+    let arguments = ["store-history".into(), FILE.into(), format!("--config-map={name}")];
+    let store = member::describe_own_container(validator, "store", image, &arguments, vec![shared])?;
+    let spec = &validator.workload["spec"];
+    let claims = items(&spec["volumeClaimTemplates"]).iter().map(|claim| {
+  let (volume, ordinal) = (text(&claim["metadata"]["name"]), spec["ordinals"]["start"].as_u64().unwrap_or(0));
+  json!({"name": volume, "persistentVolumeClaim": {"claimName": format!("{volume}-{}-{ordinal}", validator.name)}})
+ });
+    append(&mut pod["volumes"], claims.chain([json!({"name": "mainstay-export", "emptyDir": {}})]));
+    (pod["initContainers"], pod["containers"], pod["restartPolicy"]) =
+        (json!([export]), json!([store]), json!("OnFailure"));
+    member::remove_unused_volumes(&mut pod);
+    let account = member::give_account(validator, &mut pod, &name);
+    let job = json!({"spec": {"suspend": true, "schedule": "@yearly", "jobTemplate": {"spec": {"template": {"spec": pod}}}}});
+    let rules =
+        json!([{"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [name], "verbs": ["patch"]}]);
+    let [role, binding] = describe_role(validator, "Role", &name, &rules, std::slice::from_ref(&name));
+    Ok(vec![
+        (
+            "The job below fills it. No member signs before that.",
+            validator.describe("v1", "ConfigMap", &name, json!({})),
+        ),
+        ("", account),
+        ("", role),
+        ("", binding),
+        (
+            "Run once by hand, after the former client has stopped: it exports the slashing protection.",
+            validator.describe("batch/v1", "CronJob", &name, job),
+        ),
+    ])
+}

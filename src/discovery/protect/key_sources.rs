@@ -1,0 +1,143 @@
+//! Every way by which a key could reach a copy of the pod. What is not known to be empty or harmless is in the way.
+
+use mainstay_core::client::{items, list_config_maps, text};
+use serde_json::Value;
+
+use super::{Choices, Conversion, Validator, cometbft, command::list_words, validator::list_all_containers};
+
+/// Fields by which a new claim gets data that exist.
+const CLONING_FIELDS: [&str; 4] = ["dataSource", "dataSourceRef", "volumeName", "selector"];
+/// In the annotations and labels by which a webhook adds secrets to a pod.
+const INJECTOR_WORDS: [&str; 6] = ["vault", "openbao", "conjur", "akeyless", "infisical", "1password"];
+/// What service meshes add.
+const PROXIES: [&str; 5] = ["istio-proxy", "istio-init", "istio-validation", "linkerd-proxy", "linkerd-init"];
+
+/// Without a conversion it is unknown which Secret has the key, so Secrets are not judged.
+pub(super) fn list_obstacles(
+    validator: &Validator<'_>,
+    conversion: Option<&Conversion>,
+    choices: &Choices,
+) -> Vec<String> {
+    let mut obstacles: Vec<_> = find_injection(validator).into_iter().collect();
+    obstacles.extend(items(&validator.pod()["volumes"]).iter().filter_map(check_volume));
+    obstacles.extend(
+        items(&validator.workload["spec"]["volumeClaimTemplates"])
+            .iter()
+            .filter_map(|claim| check_claim(text(&claim["metadata"]["name"]), claim)),
+    );
+    obstacles.extend(
+        list_all_containers(validator.pod()).filter_map(|container| check_container(validator, container)),
+    );
+    if let Some(conversion) = conversion {
+        for container in list_all_containers(&conversion.pod) {
+            let name = text(&container["name"]);
+            for secret in list_secrets(validator, container) {
+                if conversion.key_secrets.iter().any(|known| known == secret) {
+                    obstacles.push(format!("container {name} needs Secret {secret}, which has the key: only the signer may have that. Give the key a Secret of its own, and mount it directly into the node"));
+                } else if !choices.other_secrets.iter().any(|known| known == secret) {
+                    obstacles.push(format!("container {name} has Secret {secret}, which is not read: if it has no validator key and gives access to none, say so with --other-secret {secret}"));
+                }
+            }
+        }
+    }
+    if validator.pod()["hostNetwork"] == true || validator.pod()["hostPID"] == true {
+        obstacles
+            .push("with hostNetwork or hostPID, a signer could reach the former validator: leave them out".into());
+    }
+    obstacles.dedup();
+    obstacles
+}
+
+fn find_injection(validator: &Validator<'_>) -> Option<String> {
+    let metadata = &validator.workload["spec"]["template"]["metadata"];
+    let mut names = ["annotations", "labels"]
+        .into_iter()
+        .filter_map(|field| metadata[field].as_object())
+        .flat_map(serde_json::Map::keys);
+    let asked = names.find(|name| INJECTOR_WORDS.iter().any(|word| name.contains(word))).cloned();
+    let is_own = |container: &Value| {
+        list_all_containers(validator.pod())
+            .any(|own| own["name"] == container["name"] && list_words(own) == list_words(container))
+    };
+    let added = validator.list_pods().find_map(|pod| {
+        let container = list_all_containers(&pod["spec"])
+            .find(|container| !is_own(container) && !PROXIES.contains(&text(&container["name"])));
+        let volume = items(&pod["spec"]["volumes"]).iter().find(|volume| {
+            validator.find_volume(volume).is_null()
+                && (volume["secret"].is_object() || check_volume(volume).is_some())
+        });
+        Some(format!("its pod has {} otherwise than its template", text(&container.or(volume)?["name"])))
+    });
+    Some(format!(
+        "an injected agent could give every copy the key ({}): mount the key from a Secret instead, and let the pod be replaced",
+        asked.or(added)?
+    ))
+}
+
+/// A claim of the pod is not shared: each member gets an empty one.
+fn check_volume(volume: &Value) -> Option<String> {
+    let (name, kind) = (text(&volume["name"]), volume.as_object()?.keys().find(|field| *field != "name")?);
+    match kind.as_str() {
+        "emptyDir" | "configMap" | "secret" | "projected" | "downwardAPI" | "persistentVolumeClaim" => None,
+        "ephemeral" => check_claim(name, &volume[kind]["volumeClaimTemplate"]),
+        _ => Some(format!(
+            "volume {name} ({kind}) would show every copy the same files, and perhaps the key: use a claim or a Secret instead"
+        )),
+    }
+}
+
+fn check_claim(name: &str, claim: &Value) -> Option<String> {
+    let field = CLONING_FIELDS.into_iter().find(|field| !claim["spec"][field].is_null())?;
+    Some(format!(
+        "claim {name} is filled by its {field}, and a cloned volume may have the key: leave that out, and let the members sync"
+    ))
+}
+
+fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<String> {
+    let (name, (mounted, with_variables)) =
+        (text(&container["name"]), list_config_maps(container, validator.pod()));
+    let mut scripts = [list_words(container).join(" "), container["lifecycle"].to_string()].join(" ");
+    let has_key = |content: &str| {
+        content.contains("PrivKeyEd25519") || (content.contains("kdf") && content.contains("cipher"))
+    };
+    for map in mounted.into_iter().chain(with_variables) {
+        let Some(object) = validator.get("ConfigMap", map) else {
+            return Some(format!(
+                "ConfigMap {map} of container {name} was not found, and may have the key: create it, or add it to the files"
+            ));
+        };
+        for (file, content) in
+            ["data", "binaryData"].into_iter().filter_map(|field| object[field].as_object()).flatten()
+        {
+            if file == cometbft::KEY_FILE || has_key(text(content)) {
+                return Some(format!("ConfigMap {map} has a private key: move that to a Secret"));
+            }
+            if file.rsplit('.').next() == Some("sh") || text(content).starts_with("#!") {
+                scripts.extend([" ", text(content)]);
+            }
+        }
+    }
+    if scripts.contains("priv_validator_key") || has_key(&container.to_string()) {
+        return Some(format!(
+            "container {name} handles a key file, and would do so in every copy: mount the key from a Secret directly into the node"
+        ));
+    }
+    let node = validator.container();
+    let starts_a_node = container["image"] == node["image"]
+        && scripts.split_whitespace().any(|word| word == "validator" || cometbft::SUBCOMMANDS.contains(&word));
+    (container != node && (starts_a_node || validator.read_setup(container).find_signing().is_some()))
+        .then(|| format!("container {name} may sign too, or has the key: remove it from the pod"))
+}
+
+fn list_secrets<'a>(validator: &Validator<'a>, container: &'a Value) -> impl Iterator<Item = &'a str> {
+    let mounted =
+        items(&container["volumeMounts"]).iter().map(|mount| validator.find_volume(mount)).flat_map(|volume| {
+            items(&volume["projected"]["sources"])
+                .iter()
+                .map(|source| &source["secret"]["name"])
+                .chain([&volume["secret"]["secretName"]])
+        });
+    let single = items(&container["env"]).iter().map(|variable| &variable["valueFrom"]["secretKeyRef"]["name"]);
+    let whole = items(&container["envFrom"]).iter().map(|source| &source["secretRef"]["name"]);
+    mounted.chain(single).chain(whole).filter_map(Value::as_str)
+}

@@ -1,0 +1,122 @@
+//! Lodestar's validator client as a member (1.5.1, `cmds/validator`). It starts without keys, in a folder that no other
+//! container writes to.
+
+use mainstay_core::client::{items, text};
+use serde_json::{Value, json};
+
+use super::{Conversion, Validator, append, command::CommandLine, history, retain};
+
+/// The beginnings of flags that give it keys in other ways, or may.
+const OTHER_KEY_FLAGS: [&str; 5] =
+    ["interopindexes", "frommnemonic", "externalsigner", "remotekeysdir", "rcconfig"];
+const DATABASE: &str = "/mainstay/client";
+const KEYMANAGER_PORT: &str = "5062";
+
+pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, String> {
+    let (line, container) = (CommandLine::read(validator, &["validator"])?, validator.container());
+    let flag = line
+        .list_flags()
+        .find(|flag| OTHER_KEY_FLAGS.iter().any(|known| flag.starts_with(known)))
+        .map(|flag| format!("the flag {flag}"));
+    let has_variables = !items(&container["envFrom"]).is_empty()
+        || ["env", "command", "args"]
+            .iter()
+            .any(|field| container[field].to_string().replace("LODESTAR_PRESET", "").contains("LODESTAR_"))
+        || line
+            .words
+            .iter()
+            .any(|word| word.trim_start_matches('"').starts_with(['$', '\'']) || word.starts_with("\"-"));
+    match flag.or(has_variables.then(|| "a variable".into())) {
+        Some(place) => Err(format!(
+            "{place} may give every copy of the client keys: write its settings as --flag=VALUE, and its keys with --importKeystores"
+        )),
+        None => Ok(line),
+    }
+}
+
+pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
+    let mut line = read_command(validator)?;
+    let pairs = [["--importKeystores", "--importKeystoresPassword"], ["--keystoresDir", "--secretsDir"]]
+        .map(|flags| flags.map(|flag| line.take(flag)));
+    let (mut signer_arguments, mut signer_mounts, mut volumes) =
+        (Vec::new(), Vec::<Value>::new(), Vec::<Value>::new());
+    for [keystores, passwords] in &pairs {
+        for (flag, path) in keystores
+            .iter()
+            .flat_map(|keystore| [("keystore", Some(keystore)), ("keystore-password", passwords.last())])
+        {
+            let found = path
+                .and_then(|path| validator.find_mount(path))
+                .filter(|mount| validator.find_volume(mount)["secret"].is_object());
+            let (mount, path) = found.zip(path).ok_or("its key stores or their passwords are not mounted from a Secret: mount them so, and name them with --importKeystores and --importKeystoresPassword")?;
+            signer_arguments.push(format!("--{flag}={path}"));
+            for (list, item) in [(&mut signer_mounts, mount), (&mut volumes, validator.find_volume(mount))] {
+                if !list.contains(item) {
+                    list.push(item.clone());
+                }
+            }
+        }
+    }
+    if volumes.is_empty() {
+        return Err("its keys are in no Secret: mount one, and name it with --importKeystores and --importKeystoresPassword".into());
+    }
+    let key_secrets = volumes.iter().map(|volume| text(&volume["secret"]["secretName"]).to_owned()).collect();
+    let metrics_port = line.take("--metrics.port").pop().and_then(|port| port.parse::<u16>().ok()).unwrap_or(5064);
+    line.take("--keymanager.authEnabled");
+    line.take("--keymanager.tokenFile");
+    for (flag, value) in [
+        ("--dataDir", "/mainstay/imported"),
+        ("--validatorsDbDir", &format!("{DATABASE}/db")),
+        ("--keymanager", "true"),
+        ("--keymanager.address", "127.0.0.1"),
+        ("--keymanager.port", KEYMANAGER_PORT),
+        ("--metrics", "true"),
+        ("--metrics.address", "0.0.0.0"),
+        ("--metrics.port", &metrics_port.to_string()),
+        // The lock file of a killed process would keep the next one from starting.
+        ("--force", "true"),
+    ] {
+        line.set(flag, value);
+    }
+
+    let mut pod = validator.pod().clone();
+    // The signer ends the client after it has deleted the keys.
+    pod["shareProcessNamespace"] = json!(true);
+    let node = &mut pod["containers"][validator.node];
+    line.write(node);
+    retain(node, "volumeMounts", |mount| !signer_mounts.contains(mount));
+    append(
+        &mut node["volumeMounts"],
+        [
+            json!({"name": "mainstay-client", "mountPath": DATABASE}),
+            json!({"name": "mainstay-imported", "mountPath": "/mainstay/imported"}),
+        ],
+    );
+    if crate::container::list_ports(node).all(|(_, number)| number != metrics_port) {
+        append(&mut node["ports"], [json!({"containerPort": metrics_port})]);
+    }
+    signer_arguments.extend([
+        format!("--keymanager=http://127.0.0.1:{KEYMANAGER_PORT}"),
+        format!("--token={DATABASE}/db/api-token.txt"),
+        "--client=node".into(),
+        "--slashing-protection=/mainstay/history/interchange.json".into(),
+    ]);
+    signer_mounts.extend([
+        json!({"name": "mainstay-client", "mountPath": DATABASE, "readOnly": true}),
+        json!({"name": "mainstay-history", "mountPath": "/mainstay/history", "readOnly": true}),
+    ]);
+    volumes.extend([
+        json!({"name": "mainstay-imported", "emptyDir": {}}),
+        json!({"name": "mainstay-history", "configMap": {"name": history::name(validator)}}),
+    ]);
+    let source = json!({"name": "rpc", "scrape": {"port": metrics_port, "reads": "EthereumValidator"}});
+    Ok(Conversion {
+        pod,
+        key_secrets,
+        signer_arguments,
+        signer_mounts,
+        volumes,
+        claims: vec!["mainstay-client"],
+        source,
+    })
+}

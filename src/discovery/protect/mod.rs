@@ -1,0 +1,88 @@
+//! From the workload of one validator to a failover group. A copy of a validator's pod is dangerous, so there is no result
+//! unless no copy can sign outside its signer.
+
+mod cometbft;
+mod command;
+mod group;
+mod history;
+mod key_sources;
+mod lodestar;
+mod member;
+mod validator;
+
+use serde_json::Value;
+
+pub use validator::{Keys, Software, Validator};
+
+/// What only the user or the installation knows.
+#[derive(Clone, Debug, Default)]
+pub struct Choices {
+    /// That of Mainstay.
+    pub image: String,
+    pub members: u8,
+    pub network: Option<String>,
+    pub key_secret: Option<String>,
+    /// Those that have no key, and give access to none.
+    pub other_secrets: Vec<String>,
+}
+
+#[derive(Debug)]
+pub struct Protection {
+    /// In the order in which they can be applied, each with its comment.
+    pub objects: Vec<(&'static str, Value)>,
+    /// What the user has to see to.
+    pub notes: Vec<String>,
+}
+
+/// The pod of the validator, changed so that it signs only through a signer, and what that signer needs.
+struct Conversion {
+    pod: Value,
+    /// The Secrets that only the signer may have.
+    key_secrets: Vec<String>,
+    signer_arguments: Vec<String>,
+    signer_mounts: Vec<Value>,
+    /// Only for the signer, or between it and the node.
+    volumes: Vec<Value>,
+    /// The names of further small claims.
+    claims: Vec<&'static str>,
+    /// For a validator without a policy.
+    source: Value,
+}
+
+/// The error lists what is in the way.
+pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Result<Protection, Vec<String>> {
+    let conversion = match validator.software {
+        Software::CometBft => cometbft::convert(validator, choices),
+        Software::Lodestar => lodestar::convert(validator),
+    };
+    let mut obstacles = key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices);
+    let conversion = conversion.map_err(|why| obstacles.push(why));
+    let group = group::Group::plan(validator, keys, choices).map_err(|why| obstacles.push(why));
+    let (Ok(conversion), Ok(group), []) = (conversion, group, &obstacles[..]) else { return Err(obstacles) };
+    let mut objects = group.describe(&conversion.source);
+    if validator.software == Software::Lodestar {
+        objects.extend(history::describe_export(validator, &choices.image).map_err(|why| vec![why])?);
+    }
+    for name in &group.members {
+        objects.extend(member::describe(&group, name, &conversion, &choices.image).map_err(|why| vec![why])?);
+    }
+    Ok(Protection { objects, notes: group.list_notes() })
+}
+
+impl Protection {
+    pub fn format_yaml(&self) -> String {
+        let documents = self.objects.iter().map(|(about, object)| crate::yaml::format_document(about, object));
+        documents.collect::<Vec<_>>().join("---\n")
+    }
+}
+
+/// To a list that may be absent.
+fn append(list: &mut Value, more: impl IntoIterator<Item = Value>) {
+    *list = mainstay_core::client::items(list).iter().cloned().chain(more).collect();
+}
+
+fn retain(object: &mut Value, list: &str, keeps: impl Fn(&Value) -> bool) {
+    if let Some(items) = object.get_mut(list).and_then(Value::as_array_mut) {
+        items.retain(keeps);
+    }
+}

@@ -1,0 +1,202 @@
+//! The workload of a validator among the objects of its namespace.
+
+use mainstay_core::{
+    client::{ContainerSetup, items, text},
+    encoding::{base64, to_hex},
+};
+use serde_json::{Value, json};
+
+use super::command::list_words;
+use crate::{
+    Pod, Ports, Question,
+    selector::{Labels, read_labels, selects},
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Software {
+    CometBft,
+    Lodestar,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Keys {
+    /// In lower-case hexadecimal digits.
+    pub public: Vec<String>,
+    /// If the node has reported it.
+    pub chain_id: Option<String>,
+}
+
+#[derive(Debug)]
+pub struct Validator<'a> {
+    pub software: Software,
+    pub name: &'a str,
+    pub namespace: &'a str,
+    pub(super) workload: &'a Value,
+    /// The index of the container that signs.
+    pub(super) node: usize,
+    objects: &'a [Value],
+}
+
+impl<'a> Validator<'a> {
+    /// `namespace` is also that of objects without one.
+    pub fn find(objects: &'a [Value], namespace: &'a str, kind: &str, name: &'a str) -> Result<Self, String> {
+        let mut validator =
+            Self { software: Software::CometBft, name, namespace, workload: &Value::Null, node: 0, objects };
+        validator.workload = validator
+            .get(kind, name)
+            .ok_or_else(|| format!("there is no {kind} {name} in namespace {namespace}: check the name and -n"))?;
+        if !has_shape_of_a_pod(validator.pod()) {
+            return Err(format!("{name} has no valid pod template: try `kubectl apply --dry-run=server`"));
+        }
+        if validator.labels().contains_key(super::member::SIGNER) {
+            return Err(format!("{name} is a member of a failover group already"));
+        }
+        if !matches!(validator.workload["spec"]["replicas"].to_string().as_str(), "null" | "0" | "1") {
+            return Err(format!(
+                "{name} has several replicas, and a group has the keys of one: give each validator a workload of its own"
+            ));
+        }
+        let containers = items(&validator.pod()["containers"]).iter().enumerate();
+        let nodes: Vec<_> =
+            containers.filter_map(|(index, container)| Some((index, recognise(container)?))).collect();
+        match nodes[..] {
+            [(node, software)] => Ok(Self { software, node, ..validator }),
+            [] => Err(format!(
+                "no container of {name} is a CometBFT node (with port 26656 or 26657) or runs `lodestar validator`: for other software, see docs/failover/handovers.md"
+            )),
+            _ => Err(format!(
+                "several containers of {name} could be the validator: move the others to a workload of their own"
+            )),
+        }
+    }
+
+    /// Asks a node of `CometBFT`.
+    pub async fn ask_for_key(&self, ports: &impl Ports) -> Result<Keys, String> {
+        let pod = self.list_pods().find(|pod| pod["status"]["phase"] == "Running").ok_or("no pod of it runs")?;
+        let pod = Pod {
+            namespace: self.namespace.into(),
+            name: text(&pod["metadata"]["name"]).into(),
+            ip: pod["status"]["podIP"].as_str().map(Into::into),
+            ports: Vec::new(),
+        };
+        let port = super::cometbft::find_rpc_port(self);
+        let reply = ports
+            .ask(&pod, port, Question { path: "/status".into(), body: None })
+            .await
+            .map_err(|_| format!("port {port} of {} does not answer", pod.name))?;
+        let status = &serde_json::from_str::<Value>(&reply.body).unwrap_or_default()["result"];
+        let (info, mut key) = (&status["validator_info"], [0; 32]);
+        if !text(&info["pub_key"]["type"]).ends_with("Ed25519")
+            || !base64(text(&info["pub_key"]["value"]), &mut key)
+        {
+            return Err(format!("{} reports no ed25519 key", pod.name));
+        }
+        if info["voting_power"] == "0" {
+            return Err(format!("the key of {} has no voting power, and may not be the validator's", pod.name));
+        }
+        Ok(Keys {
+            public: vec![to_hex(&key).to_ascii_lowercase()],
+            chain_id: status["node_info"]["network"].as_str().map(Into::into),
+        })
+    }
+
+    pub(super) fn list(&self, kind: &str) -> impl Iterator<Item = &'a Value> {
+        self.objects.iter().filter(move |object| {
+            object["kind"] == kind
+                && object["metadata"]["namespace"].as_str().is_none_or(|own| own == self.namespace)
+        })
+    }
+
+    pub(super) fn get(&self, kind: &str, name: &str) -> Option<&'a Value> {
+        self.list(kind).find(|object| object["metadata"]["name"] == name)
+    }
+
+    /// The spec of its template.
+    pub(super) fn pod(&self) -> &'a Value {
+        &self.workload["spec"]["template"]["spec"]
+    }
+
+    pub(super) fn container(&self) -> &'a Value {
+        &self.pod()["containers"][self.node]
+    }
+
+    pub(super) fn read_setup(&self, container: &'a Value) -> ContainerSetup {
+        ContainerSetup::read(container, self.pod(), &|name| Some(&self.get("ConfigMap", name)?["data"]))
+    }
+
+    /// Null for a claim from the templates of a `StatefulSet`.
+    pub(super) fn find_volume(&self, mount: &Value) -> &'a Value {
+        items(&self.pod()["volumes"]).iter().find(|volume| volume["name"] == mount["name"]).unwrap_or(&Value::Null)
+    }
+
+    /// The innermost mount of the node that has this path.
+    pub(super) fn find_mount(&self, path: &str) -> Option<&'a Value> {
+        let mounts = items(&self.container()["volumeMounts"]).iter();
+        mounts
+            .filter(|mount| std::path::Path::new(path).starts_with(text(&mount["mountPath"])))
+            .max_by_key(|mount| text(&mount["mountPath"]).len())
+    }
+
+    pub(super) fn labels(&self) -> Labels {
+        read_labels(&self.workload["spec"]["template"]["metadata"]["labels"])
+    }
+
+    pub(super) fn list_pods(&self) -> impl Iterator<Item = &'a Value> {
+        self.list("Pod").filter(|pod| {
+            let owner = &pod["metadata"]["ownerReferences"][0];
+            let name = text(&owner["name"]);
+            let workload = name
+                .rsplit_once('-')
+                .filter(|_| owner["kind"] == "ReplicaSet")
+                .map_or(name, |(deployment, _)| deployment);
+            workload == self.name
+                && selects(&self.workload["spec"]["selector"], &read_labels(&pod["metadata"]["labels"]))
+        })
+    }
+
+    /// An object of its namespace, with these further fields.
+    pub(super) fn describe(&self, version: &str, kind: &str, name: &str, mut fields: Value) -> Value {
+        (fields["apiVersion"], fields["kind"]) = (json!(version), json!(kind));
+        fields["metadata"]["name"] = json!(name);
+        if !kind.starts_with("Cluster") && kind != "SigningIdentity" {
+            fields["metadata"]["namespace"] = json!(self.namespace);
+        }
+        fields
+    }
+}
+
+pub(super) fn list_all_containers(pod: &Value) -> impl Iterator<Item = &Value> {
+    items(&pod["initContainers"]).iter().chain(items(&pod["containers"]))
+}
+
+/// As far as it is changed. A file may have anything.
+fn has_shape_of_a_pod(pod: &Value) -> bool {
+    let is_list = |list: &Value, of_items: fn(&Value) -> bool| {
+        list.is_null() || list.as_array().is_some_and(|all| all.iter().all(of_items))
+    };
+    let maps = [&pod["securityContext"], &pod["affinity"], &pod["affinity"]["podAntiAffinity"]];
+    pod.is_object()
+        && maps.iter().all(|map| map.is_null() || map.is_object())
+        && ["containers", "initContainers", "volumes"].iter().all(|field| is_list(&pod[field], Value::is_object))
+        && list_all_containers(pod).all(|container| {
+            ["command", "args"].iter().all(|field| is_list(&container[field], Value::is_string))
+                && ["ports", "env", "volumeMounts"]
+                    .iter()
+                    .all(|field| is_list(&container[field], Value::is_object))
+        })
+}
+
+fn recognise(container: &Value) -> Option<Software> {
+    let words = list_words(container).join(" ");
+    let mentions = |name: &str| words.contains(name) || text(&container["image"]).contains(name);
+    if mentions("lodestar") {
+        return words.split_whitespace().any(|word| word == "validator").then_some(Software::Lodestar);
+    }
+    let has_port = items(&container["ports"])
+        .iter()
+        .any(|port| matches!(port["containerPort"].as_u64(), Some(26656 | 26657)));
+    (has_port
+        || mentions("--rpc.laddr")
+        || container["volumeMounts"].to_string().contains(super::cometbft::KEY_FILE))
+    .then_some(Software::CometBft)
+}

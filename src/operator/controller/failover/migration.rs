@@ -1,0 +1,76 @@
+//! The next step on the way from a single validator to its group, until the key is adopted.
+
+use std::collections::BTreeSet;
+
+use kube::ResourceExt;
+use mainstay_resources::{FailoverGroup, REPLACES};
+
+use super::{
+    key_use,
+    memory::Watched,
+    names::own_name,
+    observe::{self, Observation},
+    state::Controller,
+};
+
+/// The former validator may have voted for blocks that no node has reported yet.
+const BLOCKS_IN_FLIGHT: u64 = 3;
+
+/// For a group without a record; `None` unless it replaces a workload. That this still has the key is then no alarm. Orders are
+/// decided before, and refused because of it.
+pub async fn follow(
+    controller: &Controller,
+    group: &FailoverGroup,
+    seen: &Observation,
+    memory: &mut Watched,
+) -> Option<String> {
+    let (ctx, (namespace, name)) = (&controller.ctx, own_name(group));
+    // It becomes part of a command.
+    let workload = group.annotations().get(REPLACES).filter(|text| {
+        text.len() < 80 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-./".contains(letter))
+    })?;
+    let (_, owner) = workload.split_once('/')?;
+    let pods = ctx.stores.pods.list().into_iter().filter(|pod| pod.namespace == namespace && !pod.finished);
+    let former: BTreeSet<_> = pods
+        .filter(|pod| pod.workload().as_deref().or(pod.owner.as_ref().map(|set| set.name.as_str())) == Some(owner))
+        .map(|pod| format!("{namespace}/{}", pod.name))
+        .collect();
+    if !former.is_empty() {
+        if memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere() {
+            memory.key = key_use::of(ctx, &controller.keys, group, None, &seen.facts.next_keys, &former);
+        }
+        return Some(find_unready_member(group, seen).unwrap_or_else(|| format!(
+   "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone")));
+    }
+    let polled = ctx
+        .fleet()
+        .network(&group.spec.network, ctx.clock.mono())
+        .and_then(|network| network.head)
+        .map(|head| head.height);
+    let head = observe::read_head(ctx, &seen.pods).await.map(|head| head.0).max(polled);
+    let head = head.map_or_else(|| "HEIGHT".into(), |head| head.saturating_add(BLOCKS_IN_FLIGHT).to_string());
+    let export = group.spec.handover.keymanager.as_ref().map(|_| format!("carry the slashing protection over, once: `kubectl -n {namespace} create job {owner}-history --from=cronjob/{owner}-history`. Then, "));
+    Some(format!(
+        "Next: {}if nothing can start the former validator again: `mainstay adopt {name} -n {namespace} --head {head} --assert '{workload} has stopped for good'`",
+        export.unwrap_or_default()
+    ))
+}
+
+fn find_unready_member(group: &FailoverGroup, seen: &Observation) -> Option<String> {
+    group.spec.members.iter().find_map(|member| {
+        let why = match seen
+            .facts
+            .members
+            .iter()
+            .find(|candidate| candidate.member() == member.name)
+            .map(|candidate| &candidate.rank)
+        {
+            None => "it has no pod",
+            Some(Err(why)) => why,
+            // A validator client without keys shows no work.
+            Some(Ok(1..)) if group.spec.handover.gate.is_some() => "it is not known to follow the chain",
+            Some(Ok(_)) => return None,
+        };
+        Some(format!("Next: let the former validator sign until member {} is ready: {why}", member.name))
+    })
+}
