@@ -1,22 +1,25 @@
 //! A node of `CometBFT` as a member. With `priv_validator_laddr` it uses no key file, whichever it finds (0.38, `node/node.go`).
 
-use mainstay_core::client::{items, text};
+use mainstay_core::client::{Setting, items, text};
 use serde_json::{Value, json};
 
 use super::{Choices, Conversion, Validator, append, command::CommandLine, retain};
 
 pub(super) const KEY_FILE: &str = "priv_validator_key.json";
-pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
+const SUBCOMMANDS: [&str; 2] = ["start", "node"];
 /// Peers accept only one node with each.
 const NODE_KEY_FILE: &str = "node_key.json";
 const SOCKET: &str = "/mainstay/socket/privval.sock";
 
+/// An init container may copy the configuration for the node.
+fn find_rpc_address(validator: &Validator<'_>) -> Option<Setting> {
+    let mut containers = [validator.container()].into_iter().chain(items(&validator.pod()["initContainers"]));
+    containers
+        .find_map(|container| validator.read_setup(container).settings.find_all(&["rpc-laddr"]).next().cloned())
+}
+
 pub(super) fn find_rpc_port(validator: &Validator<'_>) -> u16 {
-    let configured = validator
-        .read_setup(validator.container())
-        .settings
-        .find(&["rpc-laddr"])
-        .and_then(mainstay_core::client::Setting::port);
+    let configured = find_rpc_address(validator).as_ref().and_then(Setting::port);
     let named =
         crate::container::list_ports(validator.container()).find(|(name, _)| name.as_deref() == Some("rpc"));
     configured.or(named.map(|(_, number)| number)).unwrap_or(26657)
@@ -66,6 +69,10 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
     let socket = json!({"name": "mainstay-socket", "mountPath": "/mainstay/socket"});
     let has_key = |volume: &Value| key_secrets.iter().any(|name| volume["secret"]["secretName"] == *name);
     let node = &mut pod["containers"][validator.node];
+    // The signer asks on loopback, and Mainstay at the address of the pod. An RPC that is only on loopback is not opened.
+    if find_rpc_address(validator).is_some_and(|address| address.port().is_some() && address.value.contains('$')) {
+        line.set("--rpc.laddr", &format!("tcp://0.0.0.0:{port}"));
+    }
     line.write(node);
     retain(node, "env", |variable| {
         !text(&variable["name"]).to_ascii_lowercase().ends_with("double_sign_check_height")

@@ -3,9 +3,16 @@
 use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
-use super::Validator;
+use super::{
+    Validator,
+    script::{may_start_a_node, split_commands},
+};
 
 const SHELLS: [&str; 5] = ["sh", "bash", "ash", "dash", "zsh"];
+
+fn is_shell(word: &str) -> bool {
+    SHELLS.contains(&word.rsplit('/').next().unwrap_or(word))
+}
 
 pub(super) fn list_words(container: &Value) -> Vec<&str> {
     items(&container["command"]).iter().chain(items(&container["args"])).map(text).collect()
@@ -21,7 +28,7 @@ fn name_flag(word: &str) -> Option<String> {
 pub(super) struct CommandLine {
     /// What stays as it is: the container's `command` up to the subcommand, or a shell with its options.
     command: Vec<String>,
-    /// The lines of a script before the one that starts the node.
+    /// The part of a script before the command that starts the node.
     script: Option<String>,
     /// In a script, as they are written there.
     pub words: Vec<String>,
@@ -31,47 +38,63 @@ impl CommandLine {
     pub fn read(validator: &Validator<'_>, subcommands: &[&str]) -> Result<Self, String> {
         let container = validator.container();
         let mut words: Vec<_> = list_words(container).into_iter().map(str::to_owned).collect();
-        let is_shell = |word: &str| SHELLS.contains(&word.rsplit('/').next().unwrap_or(word));
+        let refuse = |why: &str| {
+            format!(
+                "it is not certain that new flags reach the program of container {}, because {why}: start that with args: [{}, …], or by the last command of an inline script",
+                text(&container["name"]),
+                subcommands[0]
+            )
+        };
         let line = match &words[..] {
             [shell, .., option, script] if is_shell(shell) && option.starts_with('-') && option.contains('c') => {
-                let script = script.replace("\\\n", " ");
-                let (before, last) = script.split_at(script.trim_end().rfind('\n').map_or(0, |at| at + 1));
-                let is_one_command = !last.contains([';', '&', '|', '<', '>', '#', '`'])
-                    && last
-                        .split_whitespace()
-                        .all(|word| ['"', '\''].iter().all(|quote| word.matches(*quote).count() % 2 == 0))
-                    && !before.split_whitespace().any(|word| word == "exec" || subcommands.contains(&word));
-                is_one_command.then(|| Self {
+                let last = split_commands(script).pop().unwrap_or_default();
+                Self {
                     command: words[..words.len() - 1].to_vec(),
-                    script: Some(before.into()),
-                    words: last.split_whitespace().map(Into::into).collect(),
-                })
+                    script: Some(script[..last.at].into()),
+                    words: last.words.into_iter().map(Into::into).collect(),
+                }
             }
-            _ => {
-                let command = words.drain(..items(&container["command"]).len().min(1)).collect();
-                Some(Self { command, script: None, words })
-            }
+            _ => Self {
+                command: words.drain(..items(&container["command"]).len().min(1)).collect(),
+                script: None,
+                words,
+            },
         };
-        let passes_flags = |line: &Self| {
-            let Some(at) = line.words.iter().position(|word| subcommands.contains(&word.as_str())) else {
-                return false;
-            };
-            let is_script = |word: &String| {
-                is_shell(word)
-                    || word.rsplit('.').next() == Some("sh")
-                    || validator
-                        .find_mount(word)
-                        .is_some_and(|mount| validator.find_volume(mount)["configMap"].is_object())
-            };
-            !line.command.iter().filter(|_| line.script.is_none()).chain(&line.words[..at]).any(is_script)
-                && !line.words[at..].iter().any(|word| word == "--")
+        let at = line
+            .words
+            .iter()
+            .position(|word| subcommands.contains(&word.as_str()))
+            .ok_or_else(|| refuse("its last command lacks that word"))?;
+        let before = line.script.as_deref().unwrap_or_default();
+        let is_wrapper = |word: &&String| {
+            let is_defined =
+                [format!("{word}()"), format!("{word} ()"), format!("function {word}"), format!("alias {word}=")]
+                    .iter()
+                    .any(|definition| before.contains(definition));
+            is_defined
+                || is_shell(word)
+                || word.rsplit('.').next() == Some("sh")
+                || !validator.read_called_files(container, word).is_empty()
         };
-        line.filter(passes_flags).ok_or_else(|| format!(
-   "it is not certain that new flags reach the program of container {}: start that with args: [{}, …], or by the last line of an inline script and nothing else", text(&container["name"]), subcommands[0]))
+        if let Some(wrapper) =
+            line.command.iter().filter(|_| line.script.is_none()).chain(&line.words[..at]).find(is_wrapper)
+        {
+            return Err(refuse(&format!("{wrapper} is a script")));
+        }
+        if may_start_a_node(before)
+            || validator.read_called_files(container, before).into_iter().any(may_start_a_node)
+        {
+            return Err(refuse("an earlier command or script may start it too"));
+        }
+        if line.words[at..].iter().any(|word| word == "--") {
+            return Err(refuse("its arguments have --"));
+        }
+        Ok(line)
     }
 
-    pub fn list_flags(&self) -> impl Iterator<Item = String> {
-        self.words.iter().filter_map(|word| name_flag(word))
+    /// Each as it is written, and as [`name_flag`] has it.
+    pub fn list_flags(&self) -> impl Iterator<Item = (&str, String)> {
+        self.words.iter().filter_map(|word| Some((word.split('=').next()?, name_flag(word)?)))
     }
 
     /// Removes a flag wherever it is, and returns its values.
@@ -79,6 +102,7 @@ impl CommandLine {
         let (wanted, mut values, mut is_inside) = (name_flag(flag), Vec::new(), false);
         self.words.retain(|word| {
             let mut value = Some(word.as_str());
+            is_inside &= !word.trim_start_matches(['1', '2']).starts_with('>');
             if word.starts_with('-') {
                 (is_inside, value) = (name_flag(word) == wanted, word.split_once('=').map(|(_, value)| value));
             }

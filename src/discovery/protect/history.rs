@@ -19,9 +19,10 @@ pub(super) fn describe_export(
     let (name, mut line) = (name(validator), lodestar::read_command(validator)?);
     let database = ["--validatorsDbDir", "--dataDir"].into_iter().find_map(|flag| line.clone().take(flag).pop());
     let volume = database.and_then(|path| validator.find_mount(&path)).map(|mount| validator.find_volume(mount));
-    if !volume.is_some_and(|volume| volume.is_null() || volume["persistentVolumeClaim"].is_object()) {
+    let is_claim = |volume: &Value| volume.is_null() || volume["persistentVolumeClaim"].is_object();
+    if !volume.is_some_and(is_claim) {
         return Err(
-            "its slashing protection would end with its pod: put its --dataDir on a PersistentVolumeClaim".into(),
+            "its slashing protection may end with its pod: write a --dataDir on a PersistentVolumeClaim, without variables".into(),
         );
     }
     let is_needed = |flag: &String| {
@@ -29,8 +30,8 @@ pub(super) fn describe_export(
             .iter()
             .any(|known| flag.starts_with(known))
     };
-    for flag in line.clone().list_flags().filter(|flag| !is_needed(flag)) {
-        line.take(&format!("--{flag}"));
+    for (flag, _) in line.clone().list_flags().filter(|(_, name)| !is_needed(name)) {
+        line.take(flag);
     }
     let at = line.words.iter().position(|word| word == "validator").unwrap_or_default();
     line.words.splice(at..=at, ["validator", "slashing-protection", "export"].map(String::from));
@@ -50,8 +51,13 @@ pub(super) fn describe_export(
   json!({"name": volume, "persistentVolumeClaim": {"claimName": format!("{volume}-{}-{ordinal}", validator.name)}})
  });
     append(&mut pod["volumes"], claims.chain([json!({"name": "mainstay-export", "emptyDir": {}})]));
-    (pod["initContainers"], pod["containers"], pod["restartPolicy"]) =
-        (json!([export]), json!([store]), json!("OnFailure"));
+    // They may fetch the parameters of the chain. Those that touch its data do not run again.
+    retain(&mut pod, "initContainers", |init| {
+        init["restartPolicy"].is_null()
+            && !items(&init["volumeMounts"]).iter().any(|mount| is_claim(validator.find_volume(mount)))
+    });
+    append(&mut pod["initContainers"], [export]);
+    (pod["containers"], pod["restartPolicy"]) = (json!([store]), json!("OnFailure"));
     member::remove_unused_volumes(&mut pod);
     let account = member::give_account(validator, &mut pod, &name);
     let job = json!({"spec": {"suspend": true, "schedule": "@yearly", "jobTemplate": {"spec": {"template": {"spec": pod}}}}});

@@ -3,7 +3,10 @@
 use mainstay_core::client::{items, list_config_maps, text};
 use serde_json::Value;
 
-use super::{Choices, Conversion, Validator, cometbft, command::list_words, validator::list_all_containers};
+use super::{
+    Choices, Conversion, Validator, cometbft, command::list_words, script::may_start_a_node,
+    validator::list_all_containers,
+};
 
 /// Fields by which a new claim gets data that exist.
 const CLONING_FIELDS: [&str; 4] = ["dataSource", "dataSourceRef", "volumeName", "selector"];
@@ -96,7 +99,15 @@ fn check_claim(name: &str, claim: &Value) -> Option<String> {
 fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<String> {
     let (name, (mounted, with_variables)) =
         (text(&container["name"]), list_config_maps(container, validator.pod()));
-    let mut scripts = [list_words(container).join(" "), container["lifecycle"].to_string()].join(" ");
+    let hook = list_words(&container["lifecycle"]["postStart"]["exec"]);
+    // An inline script begins with a command of its own.
+    let inline = [list_words(container), hook]
+        .concat()
+        .iter()
+        .flat_map(|word| [if word.contains(' ') { "\n" } else { " " }, word])
+        .collect::<String>();
+    let mut scripts = validator.read_called_files(container, &inline);
+    scripts.push(&inline);
     let has_key = |content: &str| {
         content.contains("PrivKeyEd25519") || (content.contains("kdf") && content.contains("cipher"))
     };
@@ -112,21 +123,22 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             if file == cometbft::KEY_FILE || has_key(text(content)) {
                 return Some(format!("ConfigMap {map} has a private key: move that to a Secret"));
             }
-            if file.rsplit('.').next() == Some("sh") || text(content).starts_with("#!") {
-                scripts.extend([" ", text(content)]);
-            }
         }
     }
-    if scripts.contains("priv_validator_key") || has_key(&container.to_string()) {
+    if scripts.iter().any(|script| script.contains("priv_validator_key")) || has_key(&container.to_string()) {
         return Some(format!(
             "container {name} handles a key file, and would do so in every copy: mount the key from a Secret directly into the node"
         ));
     }
     let node = validator.container();
-    let starts_a_node = container["image"] == node["image"]
-        && scripts.split_whitespace().any(|word| word == "validator" || cometbft::SUBCOMMANDS.contains(&word));
-    (container != node && (starts_a_node || validator.read_setup(container).find_signing().is_some()))
-        .then(|| format!("container {name} may sign too, or has the key: remove it from the pod"))
+    let shares_files = container["image"] == node["image"]
+        || items(&container["volumeMounts"])
+            .iter()
+            .any(|mount| items(&node["volumeMounts"]).iter().any(|own| own["name"] == mount["name"]));
+    let starts_a_node = shares_files && scripts.into_iter().any(may_start_a_node);
+    (container != node && (starts_a_node || validator.read_setup(container).find_signing().is_some())).then(|| {
+        format!("container {name} starts a node or has a key, and so may sign too: remove it from the pod")
+    })
 }
 
 fn list_secrets<'a>(validator: &Validator<'a>, container: &'a Value) -> impl Iterator<Item = &'a str> {

@@ -16,17 +16,17 @@ pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, Str
     let (line, container) = (CommandLine::read(validator, &["validator"])?, validator.container());
     let flag = line
         .list_flags()
-        .find(|flag| OTHER_KEY_FLAGS.iter().any(|known| flag.starts_with(known)))
-        .map(|flag| format!("the flag {flag}"));
-    let has_variables = !items(&container["envFrom"]).is_empty()
-        || ["env", "command", "args"]
-            .iter()
-            .any(|field| container[field].to_string().replace("LODESTAR_PRESET", "").contains("LODESTAR_"))
-        || line
-            .words
-            .iter()
-            .any(|word| word.trim_start_matches('"').starts_with(['$', '\'']) || word.starts_with("\"-"));
-    match flag.or(has_variables.then(|| "a variable".into())) {
+        .find(|(_, name)| OTHER_KEY_FLAGS.iter().any(|known| name.starts_with(known)))
+        .map(|(flag, _)| flag);
+    let written = ["env", "command", "args"].map(|field| container[field].to_string()).concat();
+    let variable = written
+        .split(|letter: char| !letter.is_ascii_uppercase() && letter != '_')
+        .find(|name| name.starts_with("LODESTAR_") && *name != "LODESTAR_PRESET");
+    let hidden = line.words.iter().find(|word| {
+        word.starts_with('$') || (word.starts_with(['"', '\'']) && word[1..].starts_with(['$', '-']))
+    });
+    let whole = (!items(&container["envFrom"]).is_empty()).then_some("envFrom");
+    match flag.or(variable).or(whole).or(hidden.map(String::as_str)) {
         Some(place) => Err(format!(
             "{place} may give every copy of the client keys: write its settings as --flag=VALUE, and its keys with --importKeystores"
         )),
@@ -84,6 +84,24 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
     pod["shareProcessNamespace"] = json!(true);
     let node = &mut pod["containers"][validator.node];
     line.write(node);
+    let paths = node["args"].to_string();
+    if let Some(mount) = signer_mounts.iter().find(|mount| {
+        paths.split([' ', '=', '"', '\'', '\\']).any(|word| validator.find_mount(word) == Some(mount))
+    }) {
+        return Err(format!(
+            "the client uses {} for more than its keys, and only the signer may have that: move the other files to a volume of their own",
+            text(&mount["mountPath"])
+        ));
+    }
+    // The key manager now listens only on loopback.
+    for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+        if let Some(probe) =
+            node.get_mut(probe).filter(|probe| probe["tcpSocket"].is_object() || probe["httpGet"].is_object())
+        {
+            super::member::remove_fields(probe, &["httpGet"]);
+            probe["tcpSocket"] = json!({"port": metrics_port});
+        }
+    }
     retain(node, "volumeMounts", |mount| !signer_mounts.contains(mount));
     append(
         &mut node["volumeMounts"],

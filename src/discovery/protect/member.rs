@@ -20,6 +20,7 @@ pub(super) fn describe(
     let (validator, name) = (group.validator, group.name_set(member));
     let mut pod = conversion.pod.clone();
     remove_unused_volumes(&mut pod);
+    keep_label_values(&mut pod, &validator.labels());
     let claims = list_claims(validator, &pod, &conversion.claims)?;
     retain(&mut pod, "volumes", |volume| volume["persistentVolumeClaim"].is_null());
     append(&mut pod["volumes"], conversion.volumes.clone());
@@ -53,17 +54,36 @@ pub(super) fn describe(
     Ok([("", account), (about, validator.describe("apps/v1", "StatefulSet", &name, json!({"spec": spec})))])
 }
 
+/// Members lack some labels of the validator, from which variables may get their values.
+fn keep_label_values(pod: &mut Value, labels: &crate::selector::Labels) {
+    let lists = pod.as_object_mut().into_iter().flatten().filter_map(|(_, list)| list.as_array_mut());
+    for variable in lists.flatten().filter_map(|container| container.get_mut("env")?.as_array_mut()).flatten() {
+        let path = text(&variable["valueFrom"]["fieldRef"]["fieldPath"]);
+        if let Some(value) =
+            path.strip_prefix("metadata.labels['").and_then(|name| labels.get(name.trim_end_matches("']")))
+        {
+            *variable = json!({"name": variable["name"], "value": value});
+        }
+    }
+}
+
 fn describe_signer(
     group: &Group<'_>,
     member: &str,
     conversion: &Conversion,
     image: &str,
 ) -> Result<Value, String> {
+    let used: Vec<_> = list_all_containers(&conversion.pod)
+        .flat_map(crate::container::list_ports)
+        .map(|(_, number)| number)
+        .collect();
+    let port = (9464..u16::MAX).find(|port| !used.contains(port)).unwrap_or_default();
     let own = [
         "signer".into(),
         format!("--identity={}", group.identity),
         format!("--member={member}"),
         "--state=/mainstay/state".into(),
+        format!("--listen=:{port}"),
     ];
     let mounts =
         [&conversion.signer_mounts[..], &[json!({"name": "mainstay-state", "mountPath": "/mainstay/state"})]]
@@ -79,7 +99,7 @@ fn describe_signer(
         |(name, path): (&str, &str)| json!({"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}});
     signer["env"] = json!([("POD_UID", "metadata.uid"), ("NODE_NAME", "spec.nodeName")].map(variable));
     (signer["restartPolicy"], signer["ports"]) =
-        (json!("Always"), json!([{"name": "gate", "containerPort": 9464}]));
+        (json!("Always"), json!([{"name": "gate", "containerPort": port}]));
     Ok(signer)
 }
 

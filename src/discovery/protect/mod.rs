@@ -8,6 +8,7 @@ mod history;
 mod key_sources;
 mod lodestar;
 mod member;
+mod script;
 mod validator;
 
 use serde_json::Value;

@@ -124,6 +124,39 @@ impl<'a> Validator<'a> {
         ContainerSetup::read(container, self.pod(), &|name| Some(&self.get("ConfigMap", name)?["data"]))
     }
 
+    /// The files of a container's `ConfigMap`s that a script names, and those that these name. Settings are no scripts.
+    pub(super) fn read_called_files(&self, container: &'a Value, script: &str) -> Vec<&'a str> {
+        let maps = mainstay_core::client::list_config_maps(container, self.pod()).0;
+        let files = maps.into_iter().filter_map(|name| self.get("ConfigMap", name)?["data"].as_object()).flatten();
+        let mut left: Vec<_> = files
+            .filter(|(name, _)| !matches!(name.rsplit('.').next(), Some("toml" | "json" | "yaml" | "yml")))
+            .collect();
+        // A file may be mounted under another name.
+        let mounts =
+            items(&container["volumeMounts"]).iter().filter(|mount| script.contains(text(&mount["mountPath"])));
+        let renamed: Vec<_> = mounts
+            .flat_map(|mount| {
+                items(&self.find_volume(mount)["configMap"]["items"])
+                    .iter()
+                    .map(|item| &item["key"])
+                    .chain([&mount["subPath"]])
+            })
+            .map(text)
+            .collect();
+        let mut called: Vec<&str> = Vec::new();
+        let names = |caller: &str, file: &str| {
+            caller
+                .split(|letter: char| !letter.is_alphanumeric() && !"._-".contains(letter))
+                .any(|word| word == file)
+        };
+        while let Some(at) = left.iter().position(|(file, _)| {
+            renamed.contains(&file.as_str()) || called.iter().chain([&script]).any(|caller| names(caller, file))
+        }) {
+            called.push(text(left.swap_remove(at).1));
+        }
+        called
+    }
+
     /// Null for a claim from the templates of a `StatefulSet`.
     pub(super) fn find_volume(&self, mount: &Value) -> &'a Value {
         items(&self.pod()["volumes"]).iter().find(|volume| volume["name"] == mount["name"]).unwrap_or(&Value::Null)

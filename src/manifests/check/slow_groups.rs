@@ -1,7 +1,7 @@
 //! Failover groups that end a fault later than a plain restart would.
 
 use mainstay_core::policy::Policy;
-use mainstay_resources::FailoverGroup;
+use mainstay_resources::{Duration, FailoverGroup};
 
 /// The field of the policy, and what is wrong with it.
 pub fn find_delay<'a>(
@@ -37,4 +37,10 @@ pub fn find_delay<'a>(
     } else {
         None
     }
+}
+
+/// For `spec.window` of an identity. A restart ends a hang in about three minutes.
+pub fn find_long_window(window: i64, block_time: Option<Duration>) -> Option<String> {
+    let minutes = block_time?.as_millis().saturating_mul(window.try_into().ok()?) / 60_000;
+    (minutes >= 5).then(|| format!("a failover away from a signer that hangs takes up to {minutes} minutes, which is slower than a restart: lower it, unless the API server may be away for that long"))
 }

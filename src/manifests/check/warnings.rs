@@ -49,6 +49,14 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
         }
         if let Some(identity) = &object.identity {
             chain(identity, &networks, &mut warn);
+            let network =
+                networks.iter().find(|network| network.metadata.name.as_ref() == Some(&identity.spec.network));
+            if let Some(message) = super::slow_groups::find_long_window(
+                identity.spec.window,
+                network.map(|network| network.spec.block_time),
+            ) {
+                warn("spec.window", message);
+            }
         }
         if let Some(network) = &object.network {
             let twin = |other: &&Network| {

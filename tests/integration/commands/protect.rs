@@ -71,6 +71,7 @@ async fn check_warns_of_each_change_that_makes_the_group_slower() {
     for (from, to, warning) in [
         ("first: true", "first: false", "slower than a restart"),
         ("restart: {}, ", "", "hangs stays so"),
+        ("window: 20", "window: 200", "up to 20 minutes"),
         ("actions: 6", "actions: 2", "fit standby would wait"),
     ] {
         check(&printed.replace(from, to)).await.assert_prints(0, warning);
@@ -102,6 +103,12 @@ async fn every_other_way_to_the_key_is_refused() {
         (NODE, "command", json!(["/entrypoint.sh"]), "flags reach the program"),
         (NODE, "args", json!(["sh", "-c", "cometbft node | tee log"]), "flags reach the program"),
         (NODE, "args", json!(["node", "--priv_validator_laddr", "tcp://:1234"]), "has a remote signer"),
+        (
+            POD,
+            "initContainers",
+            json!([{"name": "old", "image": "other", "args": ["start"], "volumeMounts": [{"name": "home", "mountPath": "/h"}]}]),
+            "may sign too",
+        ),
         (NODE, "volumeMounts", json!([]), "--key-secret"),
     ] {
         assert_eq!(
@@ -167,4 +174,31 @@ async fn copy_of_lodestar_has_no_keys_and_waits_for_the_history() {
         run(flag, &first).await.assert_complains(1, "may give every copy");
     }
     run("", &format!("{first}\n{}", &second[1..])).await.assert_complains(2, "key 2");
+}
+
+#[tokio::test]
+async fn script_is_accepted_only_if_its_last_command_alone_starts_the_node() {
+    for (script, code) in [
+        ("ulimit -n 9999 && exec gaiad start --moniker \"My Val\" 2>&1; # it's the end", 0),
+        (
+            "echo waiting for node to start\ngaiad config node x\ngaiad start --p2p.external-address $(hostname -i | head -1)",
+            0,
+        ),
+        ("/chain/run\nexec gaiad start", 1),
+        ("./run start", 1),
+        ("go(){ gaiad \"$1\"; }\ngo start", 1),
+        ("sh -c 'gaiad start' || gaiad start", 1),
+        ("echo $(gaiad start); gaiad start", 1),
+        ("while true; do gaiad start; done", 1),
+    ] {
+        let mounts = json!([{"name": "chain", "mountPath": "/chain"}]);
+        let mut objects = change_example(&[
+            (NODE, "command", json!(["sh", "-c"])),
+            (NODE, "args", json!([script])),
+            (NODE, "volumeMounts", mounts),
+        ]);
+        objects[2]["data"]["run"] = json!("exec gaiad start");
+        let output = protect(&objects, "--key-secret val-key").await;
+        assert_eq!(output.code, Some(code), "{script}: {}", output.stderr);
+    }
 }

@@ -51,13 +51,15 @@ fn start_client(scenario: &Scenario, genesis: i64) -> String {
     let root =
         wait_for("the Beacon API", || read(&beacon, "beacon/genesis").get("genesis_validators_root").cloned());
     let args = format!(
-        "validator --importKeystores /keys/voting-keystore.json --importKeystoresPassword /keys/password --beaconNodes http://{beacon}:{API}"
+        "validator --importKeystores /data/voting-keystore.json --importKeystoresPassword /data/password --beaconNodes http://{beacon}:{API}"
     );
     let mut set = stateful_set("single", "client", 5064, &args);
     let pod = &mut set["spec"]["template"]["spec"];
     pod["volumes"] = json!([{"name": "keys", "secret": {"secretName": "keys"}}]);
+    // Lodestar writes a lock file beside each key store.
+    let mount = |file: &str| json!({"name": "keys", "mountPath": format!("/data/{file}"), "subPath": file});
     pod["containers"][0]["volumeMounts"] =
-        json!([{"name": "data", "mountPath": "/data"}, {"name": "keys", "mountPath": "/keys"}]);
+        json!([{"name": "data", "mountPath": "/data"}, mount("voting-keystore.json"), mount("password")]);
     let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
     set["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}, "spec": claim}]);
     allow_both_machines(&mut set);
