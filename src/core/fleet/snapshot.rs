@@ -310,12 +310,17 @@ fn target_facts(
     // Agave reports that it is behind, whether or not it catches up.
     let has_stopped = matches!(values.heads.progress(), Progress::Stands { .. })
         && values.heads.was_near_the_head() == Some(true);
-    let syncing = syncing && !(policy.family == Family::Solana && has_stopped);
+    let falls_behind = matches!(values.heads.trend(), Progress::Loses { .. });
+    let syncing = syncing && !(policy.family == Family::Solana && (has_stopped || falls_behind));
     let head = || values.read(Signal::Head, now).whole();
     let heavy = chain.heavy_heights().is_some_and(|heights| head().is_some_and(|head| heights.contains(&head)));
     let pace = if heavy {
         Some(Pace::HeavyBlock)
-    } else if let Some(pace) = entry.signatures.pace(target, fleet.block_time(policy), now) {
+    } else if let Some(pace) = entry
+        .signatures
+        .pace(target, fleet.block_time(policy), now)
+        .filter(|pace| !(falls_behind && matches!(pace, Pace::CatchesUp(_))))
+    {
         Some(pace)
     } else if fleet.fails_only_to_answer(entry, target, now) {
         Some(Pace::Signs)

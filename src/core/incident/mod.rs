@@ -79,6 +79,8 @@ pub struct Outages {
 /// What is known beside the snapshot.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
+    /// The workloads whose keys failover groups take over, so that the end of their pods is no loss.
+    pub replaced_by_groups: BTreeSet<String>,
     /// By uid, for the targets that are not healthy or are terminating.
     pub symptoms: BTreeMap<String, Symptoms>,
     pub any_answered: bool,
@@ -173,7 +175,11 @@ impl Outages {
         let working = snapshot.targets.iter().filter(|target| works(policy, target)).count();
         self.working = working;
         self.has_worked |= working > 0;
-        self.had_pods |= !snapshot.targets.is_empty();
+        let has_moved = |replica: &String| {
+            [replica, replica.trim_end_matches("-0")].iter().any(|name| seen.replaced_by_groups.contains(*name))
+        };
+        self.had_pods = !snapshot.targets.is_empty()
+            || (self.had_pods && (self.replicas.is_empty() || !self.replicas.keys().all(has_moved)));
         (self.chain_alert, self.observed_at) = (seen.chain_alert, now.mono);
         self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
@@ -193,6 +199,7 @@ impl Outages {
         self.replicas.retain(|replica, _| {
             chosen.contains_key(replica.as_str()) || !policy.is_idle_workload(replica, pods())
         });
+        self.follow_left_over_pods(snapshot, &replaced);
         self.note_absent(|replica| chosen.contains_key(replica), seen, now.mono);
         let mut diagnosed_targets = Vec::new();
         for (index, target) in snapshot.targets.iter().enumerate() {
@@ -268,6 +275,23 @@ impl Outages {
             snapshot.targets.iter_mut().filter(|target| !tried.is_empty() && !target.facts.restart_has_failed)
         {
             target.facts.outage.restarted_in_vain = group(target).and_then(|group| tried.get(&group).cloned());
+        }
+    }
+
+    /// The new pod of a Deployment takes over the replica. A pod with a key that cannot end keeps its page under its new name.
+    fn follow_left_over_pods(&mut self, snapshot: &PolicySnapshot, replaced: &BTreeSet<&str>) {
+        for TargetSnapshot { facts, .. } in snapshot
+            .targets
+            .iter()
+            .filter(|target| is_terminating(target) && !replaced.contains(target.facts.slot.as_str()))
+        {
+            let paged = self
+                .all()
+                .map(|(_, outage)| outage)
+                .find(|outage| outage.pod == facts.pod && outage.shared_page.is_some());
+            if let Some(outage) = paged.cloned() {
+                self.replicas.entry(facts.slot.clone()).or_insert(Some(Box::new(outage)));
+            }
         }
     }
 

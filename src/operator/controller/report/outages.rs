@@ -91,6 +91,16 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
         }
     }
     seen.of_other_policies = list_incidents_of_others(ctx, snapshot);
+    let groups =
+        ctx.stores.failover.iter().filter(|_| snapshot.targets.is_empty()).flat_map(|stores| stores.groups.list());
+    for group in groups.filter(|group| group.metadata.namespace.as_ref() == Some(&key.namespace)) {
+        let replaced = group
+            .metadata
+            .annotations
+            .as_ref()
+            .and_then(|all| all.get(mainstay_resources::REPLACES)?.split_once('/'));
+        seen.replaced_by_groups.extend(replaced.map(|(_, workload)| workload.to_owned()));
+    }
     if let Some((_, outages)) = ctx.known.outages().get_mut(&key) {
         outages.observe(snapshot, &seen, now);
     }
