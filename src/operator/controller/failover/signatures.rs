@@ -58,6 +58,8 @@ impl Signatures {
             (self.are_on_chain, self.since) = (None, None);
             return;
         };
+        // Ethereum shows whole epochs, and only twice its length is sure to hold one.
+        let span = span.saturating_mul(2);
         if self.since.is_none() {
             self.since = Some(head);
         } else if signature.is_some() || (is_complete && head > since.saturating_add(span)) {

@@ -76,7 +76,7 @@ fn group_misses_at_most_ten_blocks_when_each_node_hangs_in_turn() {
     start_example(&scenario);
     wait_until_signing(&key, true);
 
-    let commands = migrate(&scenario, "", || {
+    let commands = migrate(&scenario, ["", ""], || {
         let stopped_at = HUB.head() + 1;
         HUB.wait_for_blocks(6);
         assert!(count_missed_blocks(&key, stopped_at) >= 5 && read_signatures().is_empty(), "a copy signs");

@@ -1,6 +1,6 @@
 //! A validator client of Lodestar 1.5.1, with the real pause of 15 minutes before each term.
 
-use std::{fs, process::Command};
+use std::{fs, process::Command, thread, time::Duration};
 
 use mainstay_test_support::cluster::{
     control::{get, now, run, wait_for},
@@ -80,10 +80,16 @@ fn keys_move_to_the_group_with_their_history_and_on_to_the_standby() {
     let beacon = start_client(&scenario, genesis);
     wait_for_attestation(&beacon, genesis, &["0"]);
 
-    let commands = migrate(&scenario, &format!("--public-keys - <<<{key}"), || ());
+    let wait_until_attesting = |member: &str| {
+        wait_for_status(&scenario, &format!("member {member} is the active signer"), 5);
+        thread::sleep(Duration::from_secs(890));
+        wait_for_attestation(&beacon, genesis, &["0"]);
+    };
+
+    // The beacon node of this release lacks the standard route for liveness, so Mainstay sees no signatures.
+    let commands = migrate(&scenario, [&format!("--public-keys - <<<{key}"), "--skip-chain-check"], || ());
     assert!(commands <= 6, "{commands}");
-    wait_for_status(&scenario, "member a signs", 25);
-    wait_for_attestation(&beacon, genesis, &["0"]);
+    wait_until_attesting("a");
     type_command(&format!("mainstay failover single -n {namespace} --to b")).expect("a handover");
 
     let oldest_vote = |history: &str| {
@@ -102,8 +108,7 @@ fn keys_move_to_the_group_with_their_history_and_on_to_the_standby() {
         former.is_string() && oldest_vote(&exported) == former,
         "the client of a has not got {former}: {exported}"
     );
-    wait_for_status(&scenario, "member b signs", 20);
-    wait_for_attestation(&beacon, genesis, &["0"]);
+    wait_until_attesting("b");
     assert_eq!(read(&beacon, "beacon/states/head/validators/0")["validator"]["slashed"], false);
     finish(&scenario, &sink, &[], 0);
 }

@@ -65,12 +65,12 @@ fn wait_for_status(scenario: &Scenario, words: &str, minutes: u64) -> String {
 }
 
 /// Returns the number of commands that it took. `before_adoption` runs when the former validator has stopped.
-fn migrate(scenario: &Scenario, flags: &str, before_adoption: impl FnOnce()) -> usize {
+fn migrate(scenario: &Scenario, [flags, flags_of_adopt]: [&str; 2], before_adoption: impl FnOnce()) -> usize {
     let namespace = &scenario.namespace;
     type_command(&format!("mainstay protect statefulset/single -n {namespace} {flags} | kubectl apply -f -"))
         .expect("a group");
     let follow = |words| {
-        let step = wait_for_status(scenario, words, 6);
+        let step = wait_for_status(scenario, words, 6).replace("--assert", &format!("{flags_of_adopt} --assert"));
         step.split('`').skip(1).step_by(2).inspect(|command| drop(type_command(command).expect(command))).count()
     };
     let to_stop = follow("stop the former validator");
