@@ -222,11 +222,13 @@ impl Outage {
         {
             self.diagnosis = diagnosis.clone();
         }
-        // Catching up is the end of the fault that was paged, and no new cause.
-        if self.is_paged()
-            && diagnosis.cause == Cause::Behind
-            && matches!(case.symptoms.trend, Progress::Gains | Progress::Unknown)
-        {
+        // Catching up is the end of the fault that was paged, and a later partition does not explain a stall.
+        let is_no_new_cause = match diagnosis.cause {
+            Cause::Behind => matches!(case.symptoms.trend, Progress::Gains | Progress::Unknown),
+            Cause::Configuration => case.shared_fault.is_some() && self.diagnosis.cause == Cause::Stalled,
+            _ => false,
+        };
+        if self.is_paged() && is_no_new_cause {
             self.current_since = case.now.mono;
         }
         self.note_diagnosis(diagnosis, case.now.mono);

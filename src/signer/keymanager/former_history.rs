@@ -90,7 +90,9 @@ impl FormerHistory {
             let known = keys.entry(pubkey.to_ascii_lowercase().trim_start_matches("0x").to_owned()).or_default();
             *known = known.merge(signed_blocks).merge(signed_attestations);
         }
-        if keys.values().all(|highest| *highest == Highest::default()) {
+        // It also lists two names of its database as keys without signatures.
+        keys.retain(|_, highest| *highest != Highest::default());
+        if keys.is_empty() {
             return Err(io::Error::other(
                 "it has no signature: check that it is from the database of the former client",
             ));

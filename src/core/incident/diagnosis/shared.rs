@@ -12,7 +12,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SharedFault {
     Overload,
-    /// All pods answered before and are ready, and none accepts Mainstay's connections.
+    /// Most pods answered before, all are ready, and none accepts Mainstay's connections.
     Unreachable,
 }
 
@@ -21,13 +21,14 @@ impl SharedFault {
     pub fn find(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> Option<Self> {
         let is_unreachable = |target: &TargetSnapshot| {
             let symptoms = symptoms.get(&target.facts.uid);
-            symptoms.is_some_and(|of| {
-                of.has_answered && of.pod.ready && of.silent_since.is_some() && of.fault.is_none()
-            })
+            symptoms.is_some_and(|of| of.pod.ready && of.silent_since.is_some() && of.fault.is_none())
         };
         // A firewall may refuse connections too, but in a lone pod that is more likely a process that has closed its port.
         let is_unusual = snapshot.targets.len() > 1 || snapshot.targets.iter().any(|target| target.facts.cut_off);
-        if is_unusual && snapshot.targets.iter().all(is_unreachable) {
+        // A pod that was just replaced has had no chance to answer.
+        let most_have_answered =
+            2 * symptoms.values().filter(|pod| pod.has_answered).count() > snapshot.targets.len();
+        if is_unusual && most_have_answered && snapshot.targets.iter().all(is_unreachable) {
             return Some(Self::Unreachable);
         }
         snapshot.is_overloaded(now.mono).then_some(Self::Overload)

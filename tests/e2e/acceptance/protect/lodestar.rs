@@ -111,4 +111,7 @@ fn keys_move_to_the_group_with_their_history_and_on_to_the_standby() {
     wait_until_attesting("b");
     assert_eq!(read(&beacon, "beacon/states/head/validators/0")["validator"]["slashed"], false);
     finish(&scenario, &sink, &[], 0);
+    // Their finalizers are removed only while the Network exists.
+    scenario.kubectl(&["delete", "nhp", "--all"]);
+    scenario.kubectl(&["delete", "statefulset", "single-a", "single-b", "--cascade=foreground"]);
 }
