@@ -165,7 +165,13 @@ impl<'a> Node<'a> {
     }
 
     pub fn has_bad_data(&self) -> bool {
-        self.faults.iter().any(|active| active.event.is_of_the_data())
+        self.is_months_behind() || self.faults.iter().any(|active| active.event.is_of_the_data())
+    }
+
+    /// It would catch up, but no person would wait for that.
+    pub fn is_months_behind(&self) -> bool {
+        self.faults.is_empty()
+            && self.last.tip.saturating_sub(self.height()) * self.last.block_time > 90 * 24 * 60 * MINUTE
     }
 
     pub fn is_scheduled(&self) -> bool {

@@ -90,7 +90,10 @@ impl Pages {
             let has_own_cause = incident.causes.iter().any(|own| !matches!(own, Cause::Upstream | Cause::Partner));
             let is_new = *subject != Subject::Chain && !incident.is_paged;
             is_of_another |= is_new && is_of_any && has_own_cause && !incident.has(cause);
-            is_first |= !std::mem::replace(&mut incident.is_paged, true);
+            // An update with the cause of some replicas says nothing of a later fault that all share.
+            if !is_update || *subject != Subject::Chain || incident.has(cause) {
+                is_first |= !std::mem::replace(&mut incident.is_paged, true);
+            }
             is_proven |= incident.has(cause);
         }
         self.firing.insert(key.to_owned(), subjects);

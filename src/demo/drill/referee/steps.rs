@@ -73,6 +73,7 @@ impl Referee<'_> {
         let harm = match repair {
             Repair::Image => None,
             _ if signs => Some("although it signs"),
+            Repair::Restore if node.is_months_behind() => None,
             _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
                 Some("although it worked, started or synced")
             }
