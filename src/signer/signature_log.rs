@@ -189,7 +189,7 @@ pub(super) mod tests {
     #[test]
     fn log_files_fit_into_the_volume_of_the_example() {
         let members = include_str!("../../examples/validator-failover/group.yaml");
-        assert!(members.contains("resources: {requests: {storage: 1Gi}}"));
+        assert!(members.contains(r#"resources: {requests: {storage: "1Gi"}}"#));
         assert!((1 + KEPT as u64) * MOST < 3 * (1 << 30) / 4, "three quarters of 1 GiB");
     }
 

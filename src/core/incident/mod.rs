@@ -164,7 +164,10 @@ impl Outages {
     /// The Kubernetes nodes for [`Observations::lost_machines`], and the replicas for [`Observations::wanted`].
     pub fn open_questions(&self, now: Mono) -> (BTreeSet<String>, Vec<String>) {
         let lasting = || self.all().filter(|(_, outage)| outage.in_state(now) >= LOOK_UP_AFTER);
-        let absent = lasting().filter(|(_, outage)| matches!(outage.state, State::Absent | State::Missing));
+        // Between two pods, a StatefulSet may still count the former one, as if the policy no longer selected it.
+        let absent = self
+            .all()
+            .filter(|(_, outage)| outage.absent_since.is_some_and(|since| now.since(since) >= LOOK_UP_AFTER));
         let machines = lasting().filter_map(|(_, outage)| outage.silent_on.clone());
         (machines.collect(), absent.map(|(replica, _)| replica.to_owned()).collect())
     }

@@ -29,7 +29,7 @@ async fn member_with_another_key_is_reported_and_does_not_take_over() {
         "{why}"
     );
     group.wait_for_condition("Ready", "False DuplicateKey").await;
-    group.wait_for_condition("Signing", "Unknown Held").await;
+    group.wait_for_condition("Signing", "True Held").await;
     group.assert_refused(&["failover"], "another key than the group's").await;
     let events = format!("/apis/events.k8s.io/v1/namespaces/{NAMESPACE}/events");
     let events = get(&group.server.client, &events).await.unwrap();

@@ -31,7 +31,7 @@ async fn orders_move_signing_between_members() {
     let (first, _) = group.wait_until_signing("a", 1).await;
     assert_eq!((first.floor, first.adopted.0), (Height(0), 0));
     group.wait_for_condition("Ready", "True Held").await;
-    group.wait_for_condition("Signing", "Unknown Held").await;
+    group.wait_for_condition("Signing", "True Held").await;
     // The warning about the window blocks nothing.
     let wide = group.wait_for_condition("WideWindow", "True NearJail").await;
     assert!(wide.contains("jails after 100 missed blocks") && wide.contains("to 10 at most"), "{wide}");

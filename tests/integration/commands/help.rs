@@ -74,7 +74,7 @@ fn plugin_of_kubectl_names_itself_and_completes() {
         help.contains("Usage: kubectl mainstay check") && help.contains("| kubectl mainstay check -"),
         "{help}"
     );
-    assert_eq!(completer(&["st"]), "status\nstop\n:4\n");
+    assert_eq!(completer(&["st"]), "status\nstore-history\nstop\n:4\n");
     assert_eq!(completer(&["status", "--w"]), "--watch\n:4\n");
     assert_eq!(completer(&["status", "-o", ""]), "text\njson\nyaml\n:4\n");
     assert_eq!(completer(&["request", "res"]), "restart\n:4\n");
