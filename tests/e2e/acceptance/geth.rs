@@ -126,6 +126,10 @@ fn read_head(folder: &Path) -> Option<Value> {
 /// Each block is kept in a file that is named after its parent.
 fn build_block(folder: &Path) -> Option<()> {
     let head = read_head(folder)?;
+    // If its own import has timed out, the others may have that block: a second one would leave them on a fork.
+    if folder.join(head.as_str()?).exists() {
+        return import_next_block(folder, folder);
+    }
     let next = json!({"timestamp": format!("{:#x}", now() / 1000), "prevRandao": head, "suggestedFeeRecipient": format!("{:#042x}", 1)});
     let payload = call(folder, "engine_getPayloadV1", &json!([choose_head(folder, &head, &next)?["payloadId"]]))?;
     fs::write(folder.join(head.as_str()?), payload.to_string()).ok()?;

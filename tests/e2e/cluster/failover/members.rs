@@ -155,7 +155,10 @@ impl Members {
             }));
         }
         apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()).expect("objects");
-        self.policy("Observe", "{page: {}}");
+        // The short waits of this policy would page a slow start beside other scenarios. Those bring their own.
+        if self.scenario.system != "mainstay-system" {
+            self.policy("Observe", "{page: {}}");
+        }
     }
 
     /// The policy of the members.
