@@ -155,8 +155,14 @@ impl Members {
             }));
         }
         apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()).expect("objects");
-        // The short waits of this policy would page a slow start beside other scenarios. Those bring their own.
-        if self.scenario.system != "mainstay-system" {
+        // Only a member that a policy watches is known to be fit. The preset does not page a slow start on a busy machine.
+
+        if self.scenario.system == "mainstay-system" {
+            let mut policy =
+                self.scenario.preset_policy("members", "Validator", &json!({"app": "gated"}), json!({}));
+            policy["spec"]["mode"] = json!("Observe");
+            self.scenario.apply(vec![policy]);
+        } else {
             self.policy("Observe", "{page: {}}");
         }
     }
