@@ -152,7 +152,9 @@ impl WorkRecord {
             // One failed poll does not bring back a fault that has ended.
             let is_current = lately >= RECOVERY * percent / divisor;
             let (failures, least) = (self.list_failures(ago(span), Downtime::adds_up), span * percent / divisor);
-            if is_current && sum(&failures) >= least && sum_beside_longest(&failures) >= least / 2 {
+            // A long failure does not make an unreliable pod reliable.
+            let is_repeated = episode.unreliable_until.is_some() || sum_beside_longest(&failures) >= least / 2;
+            if is_current && sum(&failures) >= least && is_repeated {
                 let first = failures.iter().find(|(from, lost)| *lost >= PAUSE / 2 || *from >= ago(RECOVERY));
                 if episode.unreliable_until.replace(now.plus(RECOVERY)).is_none() {
                     episode.since = first.map_or(episode.since, |(from, _)| episode.since.min(*from));

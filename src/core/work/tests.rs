@@ -49,6 +49,12 @@ fn repeated_failures_add_up_and_need_two_good_minutes() {
 }
 
 #[test]
+fn unreliable_node_needs_two_good_minutes_also_after_a_long_failure() {
+    let course = poll(1_500, SILENCE, |second| second < 1_200 && (second > 200 || second % 70 < 40));
+    assert_eq!(course.recovered, Some(1_315));
+}
+
+#[test]
 fn failures_that_may_not_be_its_own_never_fire() {
     let course = poll(3_600, Downtime { is_proven: false, ..SILENCE }, |second| second % 70 < 40);
     assert_eq!((course.unreliable, course.fired), (vec![80], None));
