@@ -70,7 +70,7 @@ impl Fleet {
         targets.filter_map(|target| self.punished(network, &target, now)).max()
     }
 
-    fn watching(&self, uid: &str) -> Vec<Key> {
+    pub fn watching(&self, uid: &str) -> Vec<Key> {
         let all = self.policies.iter().filter(|(_, entry)| entry.targets.contains_key(uid));
         all.map(|(key, _)| key.clone()).collect()
     }

@@ -21,6 +21,8 @@ use crate::{
 
 /// An alert fires after so long without a member that signs (milliseconds): a whole failover takes less.
 const SILENT: u64 = 60_000;
+/// The same where a person may still be at work, as between the stop of a validator and `adopt`.
+const UNNOTICED: u64 = 300_000;
 /// An alert fires after so long without a standby (milliseconds): a restart takes less.
 const ALONE: u64 = 3_600_000;
 /// What it means that the finalizer of the active signer's pod is missing.
@@ -178,9 +180,13 @@ fn firing(
         title: "it is reported for a double signature",
         text: condition.message.clone(),
     });
+    let unnoticed =
+        memory.unnoticed.clone().filter(|(since, _)| now.mono.since(*since) >= UNNOTICED).map(|(_, text)| {
+            FailoverAlert { kind: FailoverAlertKind::Silent, title: "signing is interrupted", text }
+        });
     let matters = [
         double_signed,
-        matter(group, record, status, silent, memory.finalizer_removed),
+        matter(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
         key,
         missing_key,
         not_restarted,
@@ -284,6 +290,20 @@ mod tests {
             notices.iter().any(|of| of.severity == Severity::Notify && of.text.starts_with("b: it has no pod"))
         });
         assert_eq!(texts, [false, false, true]);
+    }
+
+    #[test]
+    fn validator_that_was_stopped_and_not_adopted_is_paged_after_five_minutes() {
+        let mut memory = Watched::default();
+        memory.unnoticed = Some((Mono(0), "Next: adopt".into()));
+        let pages = [UNNOTICED - 1, UNNOTICED].map(|at| {
+            let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
+            let notices = firing(&group(), None, &Ok(Status::new(State::NotBegun, "")), &mut memory, now).unwrap();
+            notices
+                .iter()
+                .any(|notice| notice.severity == Severity::Page && notice.text.starts_with("Next: adopt"))
+        });
+        assert_eq!(pages, [false, true]);
     }
 
     fn keys(notices: Option<Vec<Notice>>) -> Option<Vec<String>> {

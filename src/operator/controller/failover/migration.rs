@@ -16,6 +16,12 @@ use super::{
 /// The former validator may have voted for blocks that no node has reported yet.
 const BLOCKS_IN_FLIGHT: u64 = 3;
 
+pub struct NextStep {
+    pub text: String,
+    /// Whether the former validator has.
+    pub has_stopped: bool,
+}
+
 /// For a group without a record; `None` unless it replaces a workload. That this still has the key is then no alarm. Orders are
 /// decided before, and refused because of it.
 pub async fn follow(
@@ -23,7 +29,7 @@ pub async fn follow(
     group: &FailoverGroup,
     seen: &Observation,
     memory: &mut Watched,
-) -> Option<String> {
+) -> Option<NextStep> {
     let (ctx, (namespace, name)) = (&controller.ctx, own_name(group));
     // It becomes part of a command.
     let workload = group.annotations().get(REPLACES).filter(|text| {
@@ -39,8 +45,10 @@ pub async fn follow(
         if memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere() {
             memory.key = key_use::of(ctx, &controller.keys, group, None, &seen.facts.next_keys, &former);
         }
-        return Some(find_unready_member(group, seen).unwrap_or_else(|| format!(
-   "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone")));
+        let text = find_unready_member(group, seen).unwrap_or_else(|| format!(
+            "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone"
+        ));
+        return Some(NextStep { text, has_stopped: false });
     }
     let polled = ctx
         .fleet()
@@ -50,10 +58,11 @@ pub async fn follow(
     let head = observe::read_head(ctx, &seen.pods).await.map(|head| head.0).max(polled);
     let head = head.map_or_else(|| "HEIGHT".into(), |head| head.saturating_add(BLOCKS_IN_FLIGHT).to_string());
     let export = group.spec.handover.keymanager.as_ref().map(|_| format!("carry the slashing protection over, once: `kubectl -n {namespace} create job {owner}-history --from=cronjob/{owner}-history`. Then, "));
-    Some(format!(
+    let text = format!(
         "Next: {}if nothing can start the former validator again: `mainstay adopt {name} -n {namespace} --head {head} --assert '{workload} has stopped for good'`",
         export.unwrap_or_default()
-    ))
+    );
+    Some(NextStep { text, has_stopped: true })
 }
 
 fn find_unready_member(group: &FailoverGroup, seen: &Observation) -> Option<String> {

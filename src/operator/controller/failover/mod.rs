@@ -71,10 +71,12 @@ impl Controller {
         let known = memory.key.clone();
         let mut seen = None;
         let mut status = self.advance(&group, &mut memory, &mut seen).await;
+        let mut unnoticed = None;
         if let (Ok(Status { state: State::NotBegun, message }), Some(seen)) = (&mut status, &seen)
             && let Some(step) = migration::follow(&self, &group, seen, &mut memory).await
         {
-            *message = step;
+            unnoticed = step.has_stopped.then(|| format!("the former validator has stopped. {}", step.text));
+            *message = step.text;
         }
         let record = seen.as_ref().and_then(Observation::record);
         key_use::warn(ctx, &group, &known, &memory.key, &memory.who_signs(&group, record, &status)).await;
@@ -84,6 +86,15 @@ impl Controller {
             Some((seen, record)) => memory.signatures.ask(ctx, &group, seen, record).await,
             None => memory.signatures = signatures::Signatures::default(),
         }
+        let is_unwatched = record
+            .and_then(mainstay_signing::Record::holder)
+            .is_some_and(|holder| ctx.fleet().watching(&holder.pod.uid).is_empty());
+        if is_unwatched && memory.signatures.are_on_chain == Some(false) {
+            unnoticed =
+                Some("the chain shows no signatures of its key: read the logs of the active member".into());
+        }
+        let since = memory.unnoticed.as_ref().map_or_else(|| ctx.clock.mono(), |(since, _)| *since);
+        memory.unnoticed = unnoticed.map(|text| (since, text));
         if group.spec.handover.gate.is_some() && is_held {
             observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
         }
