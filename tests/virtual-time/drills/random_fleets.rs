@@ -37,10 +37,10 @@ fn promises_hold_on_messy_fleets_with_rare_coincidences() {
 }
 
 /// Solana nodes that fall ever further behind, validators of a Deployment on lost machines, a partition during a restart,
-/// and a look at a replica between two of its pods.
+/// a look at a replica between two of its pods, and a partition during a halt.
 #[test]
 fn promises_hold_on_plain_fleets_with_rare_coincidences() {
-    check_drills([481, 509, 516, 652, 780].map(random_drill).into());
+    check_drills([481, 509, 516, 652, 780, 940].map(random_drill).into());
 }
 
 /// The outcome is not judged: the generators do not know which symptom a page should name.

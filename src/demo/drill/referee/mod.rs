@@ -91,6 +91,7 @@ pub(super) struct Referee<'a> {
     pages: Pages,
     /// The last time at which the chain, a reference or the way to all pods had a fault.
     last_shared_fault: u64,
+    was_cut_off: bool,
     /// The health state and the blocking guard that each pod had last.
     statuses: BTreeMap<String, String>,
     has_repaired: bool,
@@ -139,6 +140,7 @@ impl<'a> Referee<'a> {
             upstreams: BTreeMap::new(),
             pages: Pages::default(),
             last_shared_fault: 0,
+            was_cut_off: false,
             statuses: BTreeMap::new(),
             has_repaired: false,
             has_harmed: false,

@@ -39,6 +39,10 @@ impl Referee<'_> {
             || fleet.nodes.iter().filter(|node| node.workload.is_none()).flat_map(|node| &node.faults);
         let has_faulty_reference = of_references().next().is_some();
         let is_cut_off = fleet.has_shared_fault(&Fault::OperatorCutOff {});
+        // That Mainstay reaches no pod is news also to a person who knows of a halt.
+        if !std::mem::replace(&mut self.was_cut_off, is_cut_off) && is_cut_off && self.halted_since.is_some() {
+            self.pages.end_incident(Subject::Chain);
+        }
         let has_upgrade = fleet.upgrade.is_some() || !self.drill.network.upgrades.is_empty();
         if self.halted_since.is_some() || has_upgrade || has_faulty_reference || is_cut_off {
             self.last_shared_fault = now;
