@@ -15,6 +15,11 @@ pub(crate) fn find_repair(node: &Node, path: &str, body: &[u8]) -> Option<(Repai
                 (Repair::Peers, json!({"jsonrpc": "2.0", "id": call["id"], "result": {"log": "dialing"}}))
             })
         }
+        (Software::Geth, "/") => {
+            let call: Value = serde_json::from_slice(body).ok()?;
+            (call["method"] == "debug_setHead")
+                .then(|| (Repair::Truncate, json!({"jsonrpc": "2.0", "id": call["id"], "result": null})))
+        }
         (Software::Hermes, "/clear_packets") => {
             Some((Repair::Clear, json!({"status": "success", "result": null})))
         }

@@ -12,7 +12,7 @@ use super::{
     format::{Drill, Event, Owner, Repair},
     manifests::{machine_of, spare_machine_of},
     node::{ActiveFault, Moment, Node, Pod},
-    pairs::{Pair, find_pairs},
+    pairs::{LostBlocks, Pair, find_pairs},
     upgrade::{ChainUpgrade, FIRST_IMAGE},
 };
 
@@ -171,6 +171,9 @@ impl<'a> Fleet<'a> {
 
     /// Returns whether the repair ends a fault. Those do not return.
     pub fn repair(&mut self, node: usize, repair: Repair) -> bool {
+        if let (Repair::Truncate | Repair::Restore, Some(blocks)) = (repair, &mut self.nodes[node].lost_blocks) {
+            *blocks = LostBlocks::Dropped;
+        }
         let before = self.nodes[node].faults.len();
         for occurrence in self.occurrences.iter_mut().filter(|of| of.node == Some(node) && of.has_begun) {
             let event = &self.drill.events[occurrence.event];
@@ -212,7 +215,10 @@ impl<'a> Fleet<'a> {
         };
         self.occurrences.iter().any(|of| of.needs_restarts.contains(&node) && is_present(of))
             || connections::is_outdated(&self.nodes, node)
-            || self.pairs.iter().any(|pair| pair.beacon == node && self.nodes[pair.execution].is_rewound)
+            || self
+                .pairs
+                .iter()
+                .any(|pair| pair.beacon == node && self.nodes[pair.execution].lost_blocks.is_some())
     }
 
     /// Whether a restart has ended a fault of this node that will return.
@@ -395,7 +401,9 @@ impl<'a> Fleet<'a> {
         for pair in
             self.pairs.iter().filter(|pair| pair.beacon == node || (pair.shares_pod && pair.execution == node))
         {
-            self.nodes[pair.execution].is_rewound = false;
+            self.nodes[pair.execution]
+                .lost_blocks
+                .take_if(|blocks| *blocks == LostBlocks::Dropped || pair.shares_pod);
         }
         let last_begin = self.last_begin();
         for occurrence in &mut self.occurrences {

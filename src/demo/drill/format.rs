@@ -176,6 +176,8 @@ pub(crate) enum Repair {
     Upstream,
     Peers,
     Clear,
+    /// Of the blocks above the head of an execution client.
+    Truncate,
     Resize,
     Failover,
     Configuration,

@@ -11,6 +11,7 @@ use super::{
     MINUTE, SECOND,
     fault::{Crash, Fault},
     format::Event,
+    pairs::LostBlocks,
     process::Process,
     resources::Resources,
     upgrade::FIRST_IMAGE,
@@ -102,7 +103,7 @@ pub(super) struct Node<'a> {
     /// Whether it is the execution client of an op-node.
     pub is_op_geth: bool,
     /// Whether it has lost blocks that its op-node has, which notices that only when it starts.
-    pub is_rewound: bool,
+    pub lost_blocks: Option<LostBlocks>,
     /// Whether it is the active sequencer, unless it stalls.
     pub is_sequencer: bool,
     /// For an oracle with a feed, when that is late without a further update; else 0.
@@ -143,7 +144,7 @@ impl<'a> Node<'a> {
             connection: None,
             is_optimistic: false,
             is_op_geth: false,
-            is_rewound: false,
+            lost_blocks: None,
             is_sequencer: false,
             feed_is_late_at: 0,
             resources: Resources::default(),
@@ -231,7 +232,8 @@ impl<'a> Node<'a> {
                 .iter()
                 .any(|active| active.event.fault == Fault::Hung {} && active.event.requests.is_none())
         {
-            (self.head, self.is_rewound) = (Some(self.height().saturating_sub(UNFLUSHED_BLOCKS)), true);
+            (self.head, self.lost_blocks) =
+                (Some(self.height().saturating_sub(UNFLUSHED_BLOCKS)), Some(LostBlocks::KeptWithoutState));
         }
     }
 

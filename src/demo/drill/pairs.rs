@@ -17,6 +17,15 @@ const NO_ENGINE: usize = usize::MAX - 2;
 static STALL: Event = stall(None);
 static OFFLINE: Event = Event::induced(Fault::Unready {});
 
+/// The newest blocks of an op-geth that was killed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LostBlocks {
+    /// It does not execute them again.
+    KeptWithoutState,
+    /// An op-node that starts sends them again.
+    Dropped,
+}
+
 /// Indexes of nodes.
 #[derive(Clone, Copy)]
 pub(super) struct Pair {
@@ -40,11 +49,11 @@ impl Pair {
     pub fn follow(self, nodes: &mut [Node<'_>], at: Moment) {
         let (beacon, execution) = (&nodes[self.beacon], &nodes[self.execution]);
         let (is_offline, is_behind) = (!execution.answers(at.now), has_own_lag(execution));
-        let sends_blocks = !execution.is_rewound
+        let sends_blocks = execution.lost_blocks.is_none()
             && beacon.answers(at.now)
             && !has_own_lag(beacon)
             && !own_faults(beacon).any(|fault| *fault == Fault::Unready {});
-        let stands = (is_offline || execution.is_rewound) && !has_own_lag(beacon);
+        let stands = (is_offline || execution.lost_blocks.is_some()) && !has_own_lag(beacon);
         nodes[self.beacon].is_optimistic = is_behind;
         induce(&mut nodes[self.beacon], NO_ENGINE, is_offline.then_some(&OFFLINE), at);
         induce(&mut nodes[self.beacon], NO_BLOCKS, stands.then_some(&STALL), at);

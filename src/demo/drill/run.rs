@@ -215,9 +215,7 @@ impl<'a> Run<'a> {
         self.fleet.follow_services(&listed);
         // Before the fleet advances: a new pod may have ended the fault by then.
         let before: Vec<_> = (0..self.fleet.nodes.len()).map(|node| self.fleet.needs_restart(node)).collect();
-        for change in self.fleet.advance(&listed, at) {
-            self.apply(change, &pods, &before, now)?;
-        }
+        // A request may prepare the restart that follows it.
         for (name, repair) in self.cluster.machines.take_requests() {
             let Some(node) = self.fleet.nodes.iter().position(|node| node.name == name) else { continue };
             let ended_a_fault = self.fleet.repair(node, repair);
@@ -226,6 +224,9 @@ impl<'a> Run<'a> {
                 format!("Mainstay asks {name} for the repair {repair:?}"),
                 ended_a_fault,
             );
+        }
+        for change in self.fleet.advance(&listed, at) {
+            self.apply(change, &pods, &before, now)?;
         }
         for client in self.fleet.list_switched_clients() {
             if self.fleet.repair(client, Repair::Upstream) {

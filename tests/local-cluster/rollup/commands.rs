@@ -3,7 +3,7 @@
 pub const L1: &str = "op-geth --dev --dev.period=6 --cache=16 --ipcdisable --http --http.addr=0.0.0.0";
 
 pub const OP_GETH: &str = "op-geth --nodiscover --maxpeers=0 --nat=none --cache=16 --syncmode=full --ipcdisable --http \
-                           --http.addr=0.0.0.0 --authrpc.addr=0.0.0.0 --authrpc.jwtsecret=jwt";
+                           --http.api=eth,net,web3,debug --http.addr=0.0.0.0 --authrpc.addr=0.0.0.0 --authrpc.jwtsecret=jwt";
 
 pub const OP_NODE: &str = "op-node --rollup.config=rollup.json --rollup.l1-chain-config=l1-chain.json --l1.beacon.ignore \
                            --l1.trustrpc --l2.enginekind=geth --l2.jwt-secret=jwt --rpc.addr=0.0.0.0 --rpc.port=9545 \

@@ -1,17 +1,20 @@
 //! What is tried on a pod that looks well, because of a pod that works with it.
 
+use std::sync::Arc;
+
 use mainstay_resources::{
     NodeRemediation, Phase,
-    policy::{Matching, Role},
+    policy::{Matching, Mode, Role},
 };
 
 use super::{Link, Member, PAUSE, Partners};
 use crate::{
     cause::Cause,
-    fleet::TargetEntry,
+    fleet::{Fleet, TargetEntry},
     health::HealthState,
-    pod::Place,
-    signal::{Server, Signal},
+    pod::{Place, PodView},
+    policy::{Key, Policy},
+    signal::{Now, Server, Signal},
 };
 
 /// For this long (milliseconds) after the restart of a client has failed, a trial of what it needs is due.
@@ -83,7 +86,7 @@ impl<'a> Partners<'a> {
         let mut links = self.links.iter().filter(|link| link.is_reverse && link.matching == Matching::Serving);
         let reason = links.find_map(|link| {
             // The switch to this one may have been the trial.
-            let has_led_here = |step: &std::sync::Arc<NodeRemediation>| {
+            let has_led_here = |step: &Arc<NodeRemediation>| {
                 step.serves(&link.other.policy.id)
                     && step.phase() == Phase::Failed
                     && crate::plan::steps::changed_at(step).is_some_and(|at| {
@@ -98,6 +101,13 @@ impl<'a> Partners<'a> {
     /// The execution client that has come back with fewer blocks than this op-node has, and gets none. op-node 1.16.11 goes
     /// on offering the block after its own head, and looks for a common one only when it starts.
     pub fn find_rewound_partner(&self, target: &TargetEntry) -> Option<&'a TargetEntry> {
+        let execution = self.find_partner_below(target)?;
+        let started = |member: Member<'_>| member.entry.policy.node_container(&member.target.pod)?.running_since;
+        (started(execution)? > started(Member { entry: self.entry, target })?).then_some(execution.target)
+    }
+
+    /// The execution client of this op-node, if both stand and its head is the lower one.
+    fn find_partner_below(&self, target: &TargetEntry) -> Option<Member<'a>> {
         let policy = &self.entry.policy;
         let link = self
             .links
@@ -113,10 +123,26 @@ impl<'a> Partners<'a> {
         };
         let own_head = head(target)?;
         let [execution] = link.partners_of(target)[..] else { return None };
-        let started = |member: Member<'_>| member.entry.policy.node_container(&member.target.pod)?.running_since;
         let syncs = execution.target.state.latest_values.read(Signal::Syncing, self.now.mono).whole() == Some(1);
-        let is_rewound = head(execution.target)?.micros < own_head.micros
-            && started(execution)? > started(Member { entry: self.entry, target })?;
-        (is_rewound && execution.answers(self.now.mono) && !syncs).then_some(execution.target)
+        let is_below = head(execution.target)?.micros < own_head.micros;
+        (is_below && execution.answers(self.now.mono) && !syncs).then_some(execution)
+    }
+}
+
+impl Fleet {
+    /// The execution client that drops the blocks above its head before this op-node is restarted, with its policy.
+    pub fn find_partner_to_truncate(
+        &self,
+        policy: &Key,
+        uid: &str,
+        now: Now,
+    ) -> Option<(Arc<Policy>, Arc<PodView>)> {
+        let entry = self.policies.get(policy)?;
+        // Those of a sequencer may exist nowhere else.
+        let target = entry.targets.get(uid).filter(|target| !target.is_sequencer())?;
+        let Member { entry, target } = self.partners(entry, &[], now).find_partner_below(target)?;
+        let may_restart = entry.policy.mode == Mode::Enforce && entry.policy.escalation.restart.is_some();
+        (may_restart && !target.state.health().quarantined())
+            .then(|| (Arc::clone(&entry.policy), Arc::clone(&target.pod)))
     }
 }

@@ -1,6 +1,9 @@
 //! Removes the pod, or restarts only its container if the pod has data that would end with it.
 
-use mainstay_core::remediation::{Observation, Outcome};
+use mainstay_core::{
+    policy::SourceKind,
+    remediation::{Observation, Outcome},
+};
 use mainstay_resources::{RestartMethod, policy::Matching};
 
 use super::{Perform, RunningRemediation, no_action};
@@ -11,6 +14,7 @@ pub(super) struct Restart;
 impl Perform for Restart {
     async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
         let Some(action) = &running.object.spec.action.restart else { return no_action() };
+        truncate_execution_client(running).await;
         // A request, and an entry of an earlier release, name no container.
         match action.container.clone().map_or_else(|| choose_container(running), |name| Ok(Some(name))) {
             Ok(Some(name)) => {
@@ -37,6 +41,27 @@ impl Perform for Restart {
             }
             _ => running.observe_health(false),
         }
+    }
+}
+
+/// The restart follows in any case: it is enough if the client has no such blocks.
+async fn truncate_execution_client(running: &RunningRemediation<'_>) {
+    let ctx = running.ctx;
+    let Some((policy, pod)) =
+        ctx.fleet().find_partner_to_truncate(&running.policy_key(), &running.order.uid, ctx.now())
+    else {
+        return;
+    };
+    let url = policy.sources.iter().find_map(|source| match &source.kind {
+        SourceKind::Execution(port) => Some(ctx.pod_url(&pod, port).ok()? + &source.options.path),
+        _ => None,
+    });
+    let Some(url) = url else { return };
+    match mainstay_telemetry::drop_blocks_above_head(&ctx.probes, &url).await {
+        Ok(head) => {
+            tracing::info!(pod = pod.name, head, "the execution client has dropped the blocks above its head")
+        }
+        Err(why) => tracing::info!(pod = pod.name, why, "the execution client has dropped no blocks"),
     }
 }
 
