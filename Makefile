@@ -75,7 +75,7 @@ bench: ## Runs a measurement: NAME=signer. `make suites` lists them.
 
 lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and workflows.
 	cargo fmt --all --check
-	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* $$(git ls-files 'tests/*.sh')
+	scripts/with shellcheck -- shellcheck --external-sources .ci/run scripts/* examples/validator-failover/copy-token $$(git ls-files 'tests/*.sh')
 	scripts/with actionlint -- actionlint
 	scripts/with cargo-deny -- cargo deny check bans licenses sources
 	cargo clippy --quiet --workspace --all-targets --keep-going -- -D warnings

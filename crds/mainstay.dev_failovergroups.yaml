@@ -173,6 +173,14 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       type: string
+                    site:
+                      description: |-
+                        The cluster that it runs in, by the chart's `failover.site`. Each site then has the same group, and only the arbiter has
+                        the `SigningIdentity`.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
                     statefulSet:
                       description: The `StatefulSet` whose first pod is the member.
                       maxLength: 63
@@ -237,9 +245,33 @@ spec:
             - fieldPath: .members
               message: 'launcher, keymanager and solanaIdentity prove the end of a signer by a finalizer on its pod, which another operator may omit or remove: write statefulSet for each member'
               rule: '!(has(self.handover.launcher) || has(self.handover.keymanager) || has(self.handover.solanaIdentity)) || self.members.all(member, !has(member.pod))'
+            - fieldPath: .members
+              message: write site for all members, or for none
+              rule: self.members.all(member, !has(member.site)) || self.members.all(member, has(member.site))
+            - fieldPath: .members
+              message: 'only handover.gate works across sites: the others need a proof from the lost site that its signer has stopped'
+              rule: has(self.handover.gate) || self.members.all(member, !has(member.site))
           status:
             description: 'Observed state of a group. For display only: decisions depend on the record of its identity.'
             properties:
+              arbiter:
+                description: For members at several sites; absent while the arbiter cannot be read.
+                properties:
+                  identity:
+                    description: The name of the `SigningIdentity`.
+                    type: string
+                  record:
+                    description: Its status. No signer reads this copy.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  window:
+                    description: Its window.
+                    format: int64
+                    type: integer
+                required:
+                - identity
+                - window
+                type: object
               conditions:
                 description: '`Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `WideWindow`, `Unlabelled`, `Unlatched`.'
                 items:

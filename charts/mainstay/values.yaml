@@ -183,6 +183,14 @@ failover:
   # Whether an uninstall fails, before it changes anything, while a group may sign (docs/install.md). Without Mainstay, a group
   # stops signing when the pod of its active signer is replaced.
   refuseUninstall: false
+  # The name of this cluster in groups with members at several sites (docs/failover/regions.md).
+  site: ""
+  # With a site: the Secret whose entry `kubeconfig` leads to the arbiter.
+  arbiter: mainstay-arbiter
+
+arbiter:
+  # Installs the arbiter of these sites instead of an operator: definitions, admission policies and an account for each site.
+  sites: []
 
 rotation:
   # Whether pods can be re-routed by a readiness gate instead of the label (docs/rerouting.md). Grants Mainstay the

@@ -195,9 +195,9 @@ pub async fn submit(
     let namespace = whose.namespace.clone().unwrap_or(namespace);
     let group = parse_name::<FailoverGroup>(&whose.group)?;
     let groups: Api<FailoverGroup> = Api::namespaced(client.clone(), &namespace);
-    let identity = groups.get(&group).await?.spec.identity;
-    let identities: Api<SigningIdentity> = Api::all(client.clone());
-    let object = identities.get(&identity).await?;
+    let found = groups.get(&group).await?;
+    let object = read_identity(&client, &found).await?.ok_or_else(|| OrderError::Refused(format!("this site cannot read the signing record at the arbiter: see `kubectl describe fog {group} -n {namespace}`, or give the order at another site")))?;
+    let identity = found.spec.identity;
     let by = who_am_i(&client).await?.ok_or(OrderError::Unidentified)?;
     let spec = spec(what, &object, identity, by)?;
     say(&format!("{}\n", describe(&spec)));
@@ -227,6 +227,17 @@ pub async fn submit(
         ));
     }
     Ok(ExitCode::from(u8::from(end != End::Succeeded)))
+}
+
+/// `None` if it is at an arbiter that this site does not reach.
+pub(super) async fn read_identity(
+    client: &Client,
+    group: &FailoverGroup,
+) -> Result<Option<SigningIdentity>, kube::Error> {
+    if group.has_sites() {
+        return Ok(group.find_identity_at_arbiter());
+    }
+    Api::all(client.clone()).get(&group.spec.identity).await.map(Some)
 }
 
 fn assess(order: SigningOrder) -> (Stage, Option<String>) {

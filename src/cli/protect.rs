@@ -7,7 +7,7 @@ use mainstay_core::{
     client::items,
     encoding::{base64, to_hex},
 };
-use mainstay_discovery::protect::{Choices, Keys, Software, Validator, protect};
+use mainstay_discovery::protect::{Choices, Keys, Sites, Software, Validator, protect};
 use serde_json::{Value, json};
 
 use super::{
@@ -60,6 +60,12 @@ pub struct Args {
     /// The number of members
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(2..=8))]
     members: u8,
+    /// For `CometBFT`: one member in each of these clusters, by their failover.site; the validator runs in the first
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_namespace, requires = "part", conflicts_with = "members")]
+    sites: Vec<String>,
+    /// Whose objects to print: those of one site, or of the `arbiter`
+    #[arg(long = "for", value_name = "SITE", requires = "sites")]
+    part: Option<String>,
     /// Its Network, if several could be
     #[arg(long, value_name = "NAME")]
     network: Option<String>,
@@ -98,6 +104,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         let choices = Choices {
             image,
             members: args.members,
+            sites: args.part.clone().map(|part| Sites { names: args.sites.clone(), part }),
             network: args.network.clone(),
             key_secret: args.key_secret.clone(),
             other_secrets: args.other_secret.clone(),

@@ -16,8 +16,7 @@ use mainstay_core::{
     remediation::entry::action,
 };
 use mainstay_resources::{
-    FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, NodeRemediationSpec, SigningIdentity,
-    TargetIdentity,
+    FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, NodeRemediationSpec, TargetIdentity,
 };
 
 use super::{
@@ -192,9 +191,9 @@ async fn about(client: &Client, namespace: &str, policy: &Policy, what: What) ->
         }
         (What::Failover, _, Some(step)) => {
             let group = Api::<FailoverGroup>::namespaced(client.clone(), namespace).get(&step.group).await?;
+            let identity = super::order::read_identity(client, &group).await?;
+            about.epoch = identity.and_then(|identity| identity.status).map_or(0, |record| record.epoch);
             about.identity = group.spec.identity;
-            let identity = Api::<SigningIdentity>::all(client.clone()).get(&about.identity).await?;
-            about.epoch = identity.status.map_or(0, |record| record.epoch);
         }
         _ => {}
     }

@@ -39,6 +39,12 @@ pub struct Args {
     /// Accept the taint node.kubernetes.io/out-of-service as proof that a signer's machine is off: failover.nodeOff
     #[arg(long, env = "MAINSTAY_NODE_OFF", requires = "failover")]
     node_off: bool,
+    /// The name of this cluster in failover groups with members at several sites: failover.site
+    #[arg(long, value_name = "NAME", requires_all = ["failover", "arbiter"])]
+    site: Option<String>,
+    /// The kubeconfig of the arbiter, which has the signing records of those groups: failover.arbiter
+    #[arg(long, value_name = "FILE", requires = "site")]
+    arbiter: Option<PathBuf>,
     /// The permissions beyond the usual ones that the chart has granted, separated by commas: logs, grow, memory, move,
     /// resync, snapshots, upgrade, `containerRestart`
     #[arg(long, value_delimiter = ',', value_name = "RIGHTS", value_parser = right, env = "MAINSTAY_GRANTED")]
@@ -81,7 +87,15 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
     }
     // Unique per process, not only per pod: a restarted container must not take over the lease of its predecessor.
     let identity = format!("{}_{}", args.identity, std::process::id());
+    let arbiter = args
+        .arbiter
+        .as_deref()
+        .map(|path| block_on(mainstay_signer::arbiter::read_kubeconfig(path)))
+        .transpose()?
+        .transpose()
+        .map_err(|error| error.to_string())?;
     let options = Options {
+        site: args.site.zip(arbiter),
         config: args.config,
         namespaces: args.namespaces.into_iter().filter(|namespace| !namespace.is_empty()).collect(),
         listen: args.listen,

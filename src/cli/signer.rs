@@ -36,6 +36,9 @@ pub struct Args {
     /// The RPC of this member's own node, where signatures of the key by other signers are searched for
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:26657")]
     rpc: String,
+    /// For a member with a site: the kubeconfig of the arbiter, which has the signing record
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["command", "keymanager", "solana"])]
+    arbiter: Option<PathBuf>,
     /// Address for health and metrics; a port alone means all IPv6 and IPv4 addresses
     #[arg(long, default_value = ":9464")]
     listen: String,
@@ -111,7 +114,7 @@ impl Args {
         // The parser requires both if there is no command.
         let state = self.lasting()?;
         let (member, key) = (self.member(u64::MAX), self.key.unwrap_or_default());
-        Ok(Options { member, key, state, socket: self.socket, rpc: self.rpc })
+        Ok(Options { member, key, state, socket: self.socket, rpc: self.rpc, arbiter: self.arbiter })
     }
 
     /// The folder of the signing state, if it is on a persistent volume.

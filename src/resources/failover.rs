@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::Handover;
+use super::{Handover, SigningIdentity, SigningIdentitySpec, SigningIdentityStatus};
 
 /// A validator and its standbys: at every height one of them signs with the key of its `SigningIdentity`.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +36,8 @@ use super::Handover;
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.automatic) || !self.automatic || self.members.size() > 1").message("automatic: a group with one member cannot fail over: name another one in members, or write automatic: false").field_path(".automatic"))]
 #[x_kube(validation = Rule::new("!(has(self.handover.launcher) || has(self.handover.keymanager) || has(self.handover.solanaIdentity)) || self.members.all(member, !has(member.pod))").message("launcher, keymanager and solanaIdentity prove the end of a signer by a finalizer on its pod, which another operator may omit or remove: write statefulSet for each member").field_path(".members"))]
+#[x_kube(validation = Rule::new("self.members.all(member, !has(member.site)) || self.members.all(member, has(member.site))").message("write site for all members, or for none").field_path(".members"))]
+#[x_kube(validation = Rule::new("has(self.handover.gate) || self.members.all(member, !has(member.site))").message("only handover.gate works across sites: the others need a proof from the lost site that its signer has stopped").field_path(".members"))]
 pub struct FailoverGroupSpec {
     /// The `Network` of the members.
     #[schemars(length(min = 1, max = 63))]
@@ -79,6 +81,32 @@ pub struct FailoverMember {
     /// `job`.
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub pod: Option<String>,
+    /// The cluster that it runs in, by the chart's `failover.site`. Each site then has the same group, and only the arbiter has
+    /// the `SigningIdentity`.
+    #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
+    pub site: Option<String>,
+}
+
+impl FailoverGroup {
+    #[must_use]
+    pub fn has_sites(&self) -> bool {
+        self.spec.members.iter().any(|member| member.site.is_some())
+    }
+
+    /// The identity as this site has last read it at the arbiter, unless that fails now. It is enough to word an order, which is
+    /// then checked against the record itself.
+    #[must_use]
+    pub fn find_identity_at_arbiter(&self) -> Option<SigningIdentity> {
+        let seen = self.status.as_ref()?.arbiter.as_ref().filter(|seen| seen.identity == self.spec.identity)?;
+        let spec = SigningIdentitySpec {
+            network: self.spec.network.clone(),
+            namespace: self.metadata.namespace.clone()?,
+            group: self.metadata.name.clone()?,
+            window: seen.window,
+            additional_keys: Vec::new(),
+        };
+        Some(SigningIdentity { status: seen.record.clone(), ..SigningIdentity::new(&seen.identity, spec) })
+    }
 }
 
 impl FailoverMember {
@@ -142,6 +170,26 @@ pub struct FailoverGroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub members: Vec<MemberStatus>,
+    /// For members at several sites; absent while the arbiter cannot be read.
+    pub arbiter: Option<ArbiterStatus>,
+}
+
+/// What a site has last read at the arbiter.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ArbiterStatus {
+    /// The name of the `SigningIdentity`.
+    pub identity: String,
+    /// Its window.
+    pub window: i64,
+    /// Its status. No signer reads this copy.
+    #[serde(default)]
+    #[schemars(schema_with = "any_object")]
+    pub record: Option<SigningIdentityStatus>,
+}
+
+fn any_object(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
 }
 
 /// State of a member.

@@ -34,8 +34,9 @@ mod witnesses;
 pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
 pub use duration::{Duration, DurationError};
 pub use failover::{
-    AdoptOrder, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder, MemberStatus,
-    OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec, SigningOrderStatus, Standby, SwitchOrder,
+    AdoptOrder, ArbiterStatus, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder,
+    MemberStatus, OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec, SigningOrderStatus, Standby,
+    SwitchOrder,
 };
 pub use governance::{Governance, UpgradeImage};
 pub use handover::{

@@ -225,6 +225,7 @@ words! {
         Nothing,
         NotAsked,
         NotOnChain,
+        ArbiterUnreachable,
         Frozen,
         NotTold,
         OnlyHere,
@@ -362,6 +363,8 @@ words! {
         KeyMissing,
         NotRestarted,
         NoStandby,
+        ArbiterUnreachable,
+        SiteLost,
         DoubleSigned,
         Uninstalled,
     }

@@ -50,6 +50,7 @@ pub struct Counts {
     pub window_left: Gauge,
     pub locked_out: Gauge,
     pub api_errors: Counter,
+    pub record_unreadable: Gauge,
     pub rpc_errors: Counter,
     waiting: Gauge,
     waits_for: Arc<Mutex<Option<String>>>,
@@ -80,6 +81,11 @@ impl Counts {
         all.register("latched", "Whether signing is blocked until an operator acts", self.locked_out.clone());
         all.register("rpc_errors", "Failed reads of the node's chain", self.rpc_errors.clone());
         all.register("api_errors", "Failed requests to the API server", self.api_errors.clone());
+        all.register(
+            "record_unreadable",
+            "Whether the last request for the record failed",
+            self.record_unreadable.clone(),
+        );
         all.register("waiting_for_operator", "Whether the next signing term is overdue", self.waiting.clone());
         all
     }

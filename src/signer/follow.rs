@@ -36,6 +36,7 @@ pub async fn follow<M: Medium, R: Registry>(
     while !stop.is_cancelled() {
         // A cancelled write may still arrive; the version check then rejects the next one.
         let Some(seen) = stop.run_until_cancelled(look(guard, registry)).await else { break };
+        counts.record_unreadable.set(seen.is_err().into());
         if let Err(error) = seen {
             counts.api_errors.inc();
             let words = error.to_string();

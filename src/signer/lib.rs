@@ -19,6 +19,7 @@
 pub mod adoption_floor;
 #[deny(clippy::disallowed_methods)]
 pub mod answer;
+pub mod arbiter;
 pub mod backend;
 mod boot_clock;
 pub mod chain;

@@ -16,6 +16,7 @@ use tracing::{info, warn};
 
 use super::{
     answer::Signer,
+    arbiter::{ArbiterError, PinFile, read_kubeconfig},
     chain::Chain,
     counts::Counts,
     dial::dial,
@@ -37,12 +38,16 @@ pub struct Options {
     /// The socket that the node listens on.
     pub socket: PathBuf,
     pub rpc: String,
+    /// The kubeconfig of the cluster with the signing record, unless that is the own one.
+    pub arbiter: Option<PathBuf>,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub enum SignerError {
     #[error(transparent)]
     Key(#[from] KeyError),
+    #[error(transparent)]
+    Arbiter(#[from] ArbiterError),
     #[error(
         "the identity {0} is not of the form CHAIN_ID.PUBLIC_KEY, with 64 hexadecimal digits in lower case: use the name of \
          this key's SigningIdentity, which `mainstay identity` prints"
@@ -86,7 +91,11 @@ pub async fn run(options: Options) -> Result<(), SignerError> {
     let guard = DurableGuard::open(me, slots, signature_log, counts.clone(), wall).map_err(unusable)?;
     let guard = Arc::new(Mutex::new(guard));
 
-    let (registry, listener) = member.connect().await?;
+    let (registry, listener) = match &options.arbiter {
+        Some(path) => member.connect_to(read_kubeconfig(path).await?).await?,
+        None => member.connect().await?,
+    };
+    let registry = registry.with_pin(PinFile::open(&options.state, options.arbiter.is_some()).map_err(unusable)?);
     info!(identity = member.identity, boot = format!("{:032x}", boot.0), "the remote signer is running");
 
     let (stop, over) = (CancellationToken::new(), CancellationToken::new());

@@ -1,11 +1,14 @@
 //! The signing record, stored in the status of a `SigningIdentity`. Read from a quorum, written with the version that was
 //! read.
 
+use std::sync::{Mutex, PoisonError};
 use std::{future::Future, time::Duration};
 
 use kube::{Api, Client, api::PostParams, core::ObjectMeta};
 use mainstay_resources::{SigningIdentity, SigningIdentitySpec, SigningIdentityStatus};
 use mainstay_signing::{ANSWER, Record, Unreadable};
+
+use crate::arbiter::PinFile;
 
 /// Timeout of a request. The node is answered meanwhile.
 const DEADLINE: Duration = Duration::from_millis(ANSWER);
@@ -46,6 +49,12 @@ pub enum RegistryError {
     Forbidden(String),
     #[error("failed to reach the API server: {0}")]
     Failed(String),
+    #[error(
+        "this is another SigningIdentity than the one that this signer has followed: check --arbiter. If the former one is deleted, run `mainstay adopt --term {0}`"
+    )]
+    OtherRecord(u64),
+    #[error("failed to store which SigningIdentity this signer follows: {0}")]
+    Unpinned(std::io::Error),
 }
 
 /// Access to the signing record: the API server, or a substitute in tests.
@@ -60,15 +69,26 @@ pub trait Registry: Sync {
 pub struct Identity {
     api: Api<SigningIdentity>,
     name: String,
+    pin: Option<Mutex<PinFile>>,
 }
 
 impl Identity {
     pub fn new(client: Client, name: impl Into<String>) -> Self {
-        Self { api: Api::all(client), name: name.into() }
+        Self { api: Api::all(client), name: name.into(), pin: None }
+    }
+
+    #[must_use]
+    pub fn with_pin(self, pin: Option<PinFile>) -> Self {
+        Self { pin: pin.map(Mutex::new), ..self }
     }
 
     fn seen(&self, object: SigningIdentity) -> Result<Seen, RegistryError> {
         let record = object.status.as_ref().map(Record::try_from).transpose()?;
+        if let Some((pin, record)) = self.pin.as_ref().zip(record.as_ref()) {
+            pin.lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .follow(&object.metadata.uid.unwrap_or_default(), record)?;
+        }
         let version = object.metadata.resource_version;
         let version =
             version.ok_or_else(|| RegistryError::Failed(format!("{} has no resourceVersion", self.name)))?;

@@ -10,6 +10,7 @@ use super::{
     key_check::KeyCheck,
     key_set::pending_change,
     orders::queue::{self, Answer, Request},
+    sites::{self, OtherSites},
     status::{self, State, Status, Surroundings},
     step,
 };
@@ -69,6 +70,8 @@ pub struct Observed {
     pub namespace_ends: bool,
     /// Drawn for the next signing term.
     pub activation: Activation,
+    /// For a group with members at several sites.
+    pub sites: Option<OtherSites>,
 }
 
 /// The pod of the active signer.
@@ -144,6 +147,8 @@ pub enum Next {
     Lead(Option<String>),
     /// Run the owner's job, and observe again.
     Run(Part),
+    /// Order a failover for this reason: the active signer is at another site, which does not replace it.
+    TakeOver(String),
     Wait(Status),
 }
 
@@ -178,6 +183,7 @@ impl Default for Observed {
             external: External::None,
             namespace_ends: false,
             activation: Activation::default(),
+            sites: None,
         }
     }
 }
@@ -247,6 +253,9 @@ fn wait(state: State, why: impl Into<String>) -> Next {
 /// Checks that the active signer works. One whose pod is gone is replaced.
 fn follow(seen: &Observed, record: &Record, holder: &Holder) -> Next {
     let member = &holder.pod.member;
+    if let Some(why) = sites::find_reason_to_take_over(seen, member) {
+        return Next::TakeOver(why);
+    }
     let how = match &seen.holder {
         HolderPod::Running { waiting } => {
             let around = Surroundings { head: seen.head, window: seen.window, waiting };
@@ -362,7 +371,11 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     if seen.hands_over_memory {
         require_signing_state(record, &mut members);
     }
-    let choice = match (queue::wanted(&seen.orders, record.term.epoch), seen.last_signer.clone()) {
+    let wanted = seen
+        .sites
+        .as_ref()
+        .map_or_else(|| queue::wanted(&seen.orders, record.term.epoch), |sites| sites.wanted.clone());
+    let mut choice = match (wanted, seen.last_signer.clone()) {
         (Some(wanted), former) => {
             // An order that names no member asks for another one than the last, which is chosen only if there is no other.
             members.sort_by_key(|one| former.as_deref() == Some(one.member()));
@@ -371,7 +384,17 @@ fn choose(seen: &Observed, record: &Record) -> Next {
         (None, Some(former)) if !seen.automatic => Choice { wanted: vec![former], former: None, others: false },
         (None, former) => Choice { wanted: Vec::new(), former, others: true },
     };
+    if let Some(sites) = seen.sites.as_ref().filter(|sites| sites.have_had_their_turn() && seen.automatic) {
+        members.retain(|one| !sites.has_member(one.member()));
+        choice.others = true;
+    }
     let pod = match choice.among(&members) {
+        Ok(chosen) if seen.sites.as_ref().is_some_and(|sites| sites.has_member(chosen.member())) => {
+            return wait(
+                State::NotClaimed,
+                format!("waiting for the site of {} to begin its signing term", chosen.member()),
+            );
+        }
         Ok(chosen) => chosen.pod.clone(),
         Err(why) => return wait(State::NoneFit, why),
     };

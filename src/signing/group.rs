@@ -80,7 +80,11 @@ pub fn invalid_member(group: &FailoverGroupSpec) -> Option<String> {
         } else if member.pod.is_some() && group.handover.needs_latch() {
             "needs a statefulSet: this handover proves the end of a signer by a finalizer on its pod, which another operator \
              may omit or remove"
-        } else if group.members[..index].iter().any(|other| other.name == *name || other.pod_name() == pod) {
+        } else if member.site.is_some() != group.members[0].site.is_some() {
+"differs from the first: write site for all members, or for none"
+} else if member.site.is_some() && group.handover.gate.is_none() {
+"has a site, which only handover.gate allows: the others need a proof from the lost site that its signer has stopped"
+} else if group.members[..index].iter().any(|other| other.name == *name || other.pod_name() == pod) {
             "has the name or the pod of another one"
         } else {
             return None;
@@ -97,13 +101,14 @@ mod tests {
     type Spoil = fn(&mut FailoverGroupSpec, &mut SigningIdentitySpec);
 
     fn pod_member(pod: &str) -> FailoverMember {
-        FailoverMember { name: "b".into(), stateful_set: None, pod: Some(pod.into()) }
+        FailoverMember { name: "b".into(), stateful_set: None, pod: Some(pod.into()), site: None }
     }
 
     fn pair() -> (FailoverGroupSpec, SigningIdentitySpec) {
         let member = |name: &str| FailoverMember {
             name: name.into(),
             stateful_set: Some(format!("val-{name}")),
+            site: None,
             pod: None,
         };
         let group = FailoverGroupSpec {
@@ -137,7 +142,7 @@ mod tests {
 
     #[test]
     fn mismatch_is_reported_with_its_reason() {
-        let spoils: [(&str, Spoil); 13] = [
+        let spoils: [(&str, Spoil); 14] = [
             ("only handover.keymanager moves", |_, identity| identity.additional_keys = vec!["ab".repeat(48)]),
             ("handover.keymanager is for keys of 96", |group, _| {
                 group.handover = serde_json::from_str(r#"{"keymanager": {}}"#).expect("a way");
@@ -149,6 +154,7 @@ mod tests {
             ("the member b", |group, _| group.members[1].stateful_set = Some("val-a".into())),
             ("the pod of another one", |group, _| group.members[1] = pod_member("val-a-0")),
             ("needs either", |group, _| group.members[1].stateful_set = None),
+            ("for all members", |group, _| group.members[1].site = Some("west".into())),
             ("needs either", |group, _| group.members[1].pod = Some("hub-0".into())),
             ("needs a statefulSet", |group, _| {
                 group.members[1] = pod_member("hub-0");

@@ -24,6 +24,7 @@ pub mod node_off;
 pub mod orders;
 mod record;
 pub mod signing;
+pub mod sites;
 pub mod status;
 mod transitions;
 pub mod who_signs;

@@ -20,6 +20,8 @@ pub enum State {
     Invalid,
     /// The spec of its `SigningIdentity` cannot be read.
     IdentityUnreadable,
+    /// The API server that has its signing record does not answer, or refuses this site.
+    ArbiterUnreachable,
     /// Its signing record is damaged.
     BrokenRecord,
     /// Its signing record was written by a later version.
@@ -89,6 +91,7 @@ impl State {
             Self::OldSchema => ConditionReason::OldSchema,
             Self::Invalid => ConditionReason::Invalid,
             Self::IdentityUnreadable => ConditionReason::Unreadable,
+            Self::ArbiterUnreachable => ConditionReason::ArbiterUnreachable,
             Self::BrokenRecord => ConditionReason::BrokenRecord,
             Self::LaterRecord => ConditionReason::LaterRecord,
             Self::NotBegun => ConditionReason::NotBegun,
@@ -145,7 +148,14 @@ impl State {
 
     /// Whether the group cannot be served: its signer may sign, but no other member could take over.
     pub const fn is_invalid(self) -> bool {
-        matches!(self, Self::Invalid | Self::IdentityUnreadable | Self::BrokenRecord | Self::LaterRecord)
+        matches!(
+            self,
+            Self::Invalid
+                | Self::ArbiterUnreachable
+                | Self::IdentityUnreadable
+                | Self::BrokenRecord
+                | Self::LaterRecord
+        )
     }
 
     /// Whether no signature is missing: a member signs, or the key is not in use yet.

@@ -15,6 +15,12 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
         &[
             ["ignore", "label or annotation of a pod", "you", "`true`: the pod is observed, and never touched"],
             [
+                "site-report",
+                "annotation of a Lease at an arbiter",
+                "Mainstay",
+                "the members and orders of one site, for the other sites",
+            ],
+            [
                 "replaces",
                 "annotation of a `FailoverGroup`",
                 "`mainstay protect`",

@@ -121,7 +121,7 @@ validations:
 {{- end }}
 
 {{- $granted := splitList "," (include "mainstay.granted" .) }}
-{{- if .Values.admission.enabled }}
+{{- if and .Values.admission.enabled (not (.Values.arbiter).sites) }}
 {{- if has "logs" $granted }}
 {{- include "mainstay.bound" (dict "root" . "name" "log-lines" "group" "mainstay.dev" "resources" "nodehealthpolicies" "operations" "CREATE, UPDATE"
   "match" "has(object.spec.logLines) && (oldObject == null || object.spec != oldObject.spec)") }}

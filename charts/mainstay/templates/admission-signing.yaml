@@ -1,4 +1,5 @@
-{{- if and .Values.admission.enabled .Values.failover.enabled }}
+{{- $sites := (.Values.arbiter).sites }}
+{{- if and .Values.admission.enabled (or .Values.failover.enabled $sites) }}
 {{- $name := printf "%s-signing" (include "mainstay.globalName" .) }}
 {{- $operator := printf "system:serviceaccount:%s:%s" .Release.Namespace (include "mainstay.fullname" .) }}
 # RBAC allows signers to write the record of their identity. This policy limits them to the changes that they need: become
@@ -20,7 +21,12 @@ spec:
       resources: [signingidentities/status]
   matchConditions:
   - name: not-by-mainstay
+    {{- if $sites }}
+    expression: >-
+      !{{ toJson $sites }}.exists(site, request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:site-' + site)
+    {{- else }}
     expression: request.userInfo.username != '{{ $operator }}'
+    {{- end }}
   {{- with .Values.namespaces }}
   # Identities of other namespaces may belong to another installation, which has its own policy.
   - name: of-these-namespaces
@@ -102,9 +108,16 @@ spec:
     reason: Forbidden
     message: >-
       a record is created only by `mainstay init` or `mainstay adopt`, and cannot be removed
+  {{- if $sites }}
+  # An arbiter knows no pods, so each member has an account of its own there.
+  - expression: >-
+      variables.onlyShuts || has(variables.was.holder) && request.userInfo.username ==
+      'system:serviceaccount:' + object.spec.namespace + ':' + object.spec.group + '-' + variables.was.holder.member
+  {{- else }}
   - expression: >-
       variables.pod != '' &&
       (variables.onlyShuts || has(variables.was.holder) && variables.was.holder.podUid == variables.pod)
+  {{- end }}
     reason: Forbidden
     messageExpression: >-
       'the pod of ' + request.userInfo.username + ' is not the active signer: only the active signer can update this record'

@@ -1,4 +1,4 @@
-{{- if .Values.admission.enabled }}
+{{- if and .Values.admission.enabled (not (.Values.arbiter).sites) }}
 {{- $name := printf "%s-enforce" (include "mainstay.globalName" .) }}
 # Mainstay deletes pods on behalf of the users who write its objects. Without this check, the permission to write a policy
 # would include the permission to delete pods.

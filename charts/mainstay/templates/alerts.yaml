@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- range $lease := splitList " " (include "mainstay.leases" $) }}
 ---
 # The leader lists its active alerts here, so that the next leader or an uninstall can end them. The chart sets no data, so
@@ -10,4 +11,5 @@ metadata:
   labels:
     {{- include "mainstay.labels" $ | nindent 4 }}
     app.kubernetes.io/component: alerts
+{{- end }}
 {{- end }}

@@ -117,7 +117,7 @@ validations:
 {{- end }}
 {{- end }}
 
-{{- if .Values.admission.enabled }}
+{{- if and .Values.admission.enabled (not (.Values.arbiter).sites) }}
 {{- include "mainstay.bound" (dict "root" . "name" "force" "resources" "pods, pods/eviction" "operations" "CREATE, DELETE") }}
 {{- if or (.Values.upgrade).enabled (.Values.containerRestart).enabled }}
 {{- include "mainstay.bound" (dict "root" . "name" "images" "resources" "pods" "operations" "UPDATE") }}

@@ -97,7 +97,7 @@ validations:
   message: Mainstay cannot act in the namespace kube-system
 {{- end }}
 
-{{- if .Values.admission.enabled }}
+{{- if and .Values.admission.enabled (not (.Values.arbiter).sites) }}
 {{- if (.Values.standby).enabled }}
 {{- include "mainstay.bound" (dict "root" . "name" "standby" "group" "apps" "resources" "deployments/scale, statefulsets/scale" "operations" "UPDATE") }}
 {{- end }}

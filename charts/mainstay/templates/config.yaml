@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- range (.Values.config).defaultSinks }}
 {{- if not (hasKey ($.Values.config.sinks | default dict) .) }}
 {{- fail (printf "config.defaultSinks names %q: add that sink to config.sinks" .) }}
@@ -12,3 +13,4 @@ metadata:
 data:
   config.yaml: |
     {{- toYaml .Values.config | nindent 4 }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.grafana.enabled }}
 {{- range $path, $_ := .Files.Glob "files/boards/*.json" }}
@@ -13,5 +14,6 @@ metadata:
   {{- end }}
 data:
   {{ base $path }}: {{ $.Files.Get $path | toJson }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- range $shard := prepend (.Values.shards | default list) "" }}
 {{- with $ }}
@@ -39,7 +40,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - {{ include "mainstay.container" . | nindent 8 | trim }}
-        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ end }}{{ with include "mainstay.granted" . }}, --granted, {{ quote . }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}{{ with $shard }}, --shard, {{ . | quote }}{{ end }}]
+        args: [run, --config, /etc/mainstay/config.yaml{{ include "mainstay.namespaceArgs" . }}{{ if .Values.failover.enabled }}, --failover{{ if .Values.failover.nodeOff }}, --node-off{{ end }}{{ with .Values.failover.site }}, --site, {{ quote . }}, --arbiter, /etc/mainstay-arbiter/kubeconfig{{ end }}{{ end }}{{ with include "mainstay.granted" . }}, --granted, {{ quote . }}{{ end }}{{ if .Values.dashboard.enabled }}, --dashboard, ":8081"{{ end }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}{{ with $shard }}, --shard, {{ . | quote }}{{ end }}]
         ports:
         - {name: http, containerPort: 8080}
         {{- if .Values.dashboard.enabled }}
@@ -55,12 +56,20 @@ spec:
           timeoutSeconds: 3
         volumeMounts:
         - {name: config, mountPath: /etc/mainstay, readOnly: true}
+        {{- if .Values.failover.site }}
+        - {name: arbiter, mountPath: /etc/mainstay-arbiter, readOnly: true}
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       volumes:
       - name: config
         configMap: {name: {{ include "mainstay.fullname" . }}-config}
+      {{- if .Values.failover.site }}
+      {{- if not .Values.failover.enabled }}{{ fail "failover.site needs failover.enabled=true" }}{{ end }}
+      - name: arbiter
+        secret: {secretName: {{ .Values.failover.arbiter | default "mainstay-arbiter" | quote }}}
+      {{- end }}
       {{- with .Values.extraVolumes }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
@@ -82,5 +91,6 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {{- include "mainstay.operatorLabels" . | nindent 12 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- if .Values.flowSchema.enabled }}
 # By default, requests of all service accounts share their priority level. Another workload that overloads the API server
 # could make Mainstay lose its lease, or keep it from releasing a concurrency lock.
@@ -26,4 +27,5 @@ spec:
       resources: [networkledgers]
       verbs: [get, create, update]
       clusterScope: true
+{{- end }}
 {{- end }}

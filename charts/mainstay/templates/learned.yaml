@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- range $lease := splitList " " (include "mainstay.leases" $) }}
 {{- range until (int $.Values.learnedConfigMaps) }}
@@ -12,5 +13,6 @@ metadata:
   labels:
     {{- include "mainstay.labels" $ | nindent 4 }}
     app.kubernetes.io/component: learned
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
@@ -58,4 +59,5 @@ spec:
   {{- with .Values.networkPolicy.extraEgress }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+{{- end }}
 {{- end }}

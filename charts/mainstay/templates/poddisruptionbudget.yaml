@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- if and .Values.podDisruptionBudget.enabled (gt (int .Values.replicas) 1) }}
 {{- range $shard := prepend (.Values.shards | default list) "" }}
 ---
@@ -18,5 +19,6 @@ spec:
     {{- else if $.Values.shards }}
     matchExpressions: [{key: mainstay.dev/shard, operator: DoesNotExist}]
     {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.prometheusRule.enabled }}
 apiVersion: monitoring.coreos.com/v1
@@ -13,4 +14,5 @@ spec:
   {{- $rules = replace "runbook_url:" "runbook:" $rules }}
   {{- end }}
   {{- $rules | replace "RUNBOOKS" (trimSuffix "/" .Values.prometheusRule.runbooks) | nindent 2 }}
+{{- end }}
 {{- end }}

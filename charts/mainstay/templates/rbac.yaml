@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- $global := include "mainstay.globalName" . }}
 {{- include "mainstay.grant" (dict "root" . "name" $global "rules" (include "mainstay.clusterRules" .)) }}
@@ -12,3 +13,4 @@
 {{- end }}
 {{- $own := dict "namespace" .Release.Namespace "name" (include "mainstay.fullname" .) }}
 {{- include "mainstay.grant" (merge $own (dict "root" . "rules" (include "mainstay.ownRules" .))) }}
+{{- end }}

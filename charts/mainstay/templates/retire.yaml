@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 {{- if and .Values.failover.refuseUninstall (not (and .Values.failover.enabled .Values.retireOnUninstall)) }}
 {{- fail "failover.refuseUninstall needs failover.enabled, without which failover groups stop signing at their next restart, and retireOnUninstall, whose hook refuses the uninstall" }}
@@ -33,4 +34,5 @@ spec:
       containers:
       - {{ include "mainstay.container" . | nindent 8 | trim }}
         args: [retire{{ include "mainstay.namespaceArgs" . }}{{ with .Values.shards }}, --shards, {{ join "," . | quote }}{{ end }}]
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- $granted := splitList "," (include "mainstay.granted" .) }}
 # What the admission policies ask of the author of a policy, for the steps that the values enable. The role `admin` of
 # Kubernetes lacks some of it. The chart binds it to no one, and approvals and failovers are not part of it.
@@ -27,4 +28,5 @@ rules:
 {{- end }}
 {{- if has "resync" $granted }}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [delete]}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
 apiVersion: v1
 kind: Service
@@ -14,3 +15,4 @@ spec:
   {{- if .Values.dashboard.enabled }}
   - {name: dashboard, port: 8081, targetPort: dashboard}
   {{- end }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -6,3 +7,4 @@ metadata:
   labels: {{- include "mainstay.labels" . | nindent 4 }}
 # Only Mainstay's pods request the token; other pods with this account get none.
 automountServiceAccountToken: false
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if not (.Values.arbiter).sites }}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -14,4 +15,5 @@ spec:
     interval: {{ .Values.serviceMonitor.interval }}
     # The labels namespace and pod of a series name the target of a policy, not the pod of Mainstay.
     honorLabels: true
+{{- end }}
 {{- end }}

@@ -43,6 +43,17 @@ pub fn find_next_step(group: &FailoverGroup) -> Option<&str> {
     Some(ready.message.trim_start_matches("No member signs. ")).filter(|step| !step.is_empty())
 }
 
+/// A line for each member that has a site: no other part of a status shows those of other clusters.
+pub fn describe_sites(group: &FailoverGroup) -> Vec<String> {
+    let lines = group.spec.members.iter().filter_map(|member| {
+        let (site, status) = (member.site.as_ref()?, group.status.as_ref()?);
+        let known = status.members.iter().find(|known| known.name == member.name)?;
+        let role = if status.holder.as_ref() == Some(&member.name) { "active signer" } else { "standby" };
+        Some(format!("{} at {site}: {role}, {}", member.name, if known.fit { "fit" } else { &known.message }))
+    });
+    lines.collect()
+}
+
 /// Such as `member b signs, and no other can take over`.
 pub fn describe_signer(group: &FailoverGroup) -> String {
     describe_signer_unless(false, group)

@@ -1,7 +1,7 @@
 //! The status as JSON and YAML have it.
 
 use kube::ResourceExt;
-use mainstay_analysis::incidents::signer::{describe_signer, find_next_step};
+use mainstay_analysis::incidents::signer::{describe_signer, describe_sites, find_next_step};
 use mainstay_operator::dashboard::{Filter, Matter, Overview, State, Subject};
 use mainstay_resources::reported::Activity;
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bo
     let groups = state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network);
     let groups = groups.map(|group| {
         json!({"namespace": group.namespace(), "name": group.name_any(), "network": group.spec.network,
-            "signer": describe_signer(group), "next": find_next_step(group)})
+            "signer": describe_signer(group), "next": find_next_step(group), "sites": describe_sites(group)})
     });
     json!({
         "time": format!("{:.0}", state.now),

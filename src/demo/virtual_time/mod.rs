@@ -179,6 +179,7 @@ pub fn options(name: &str) -> Options {
         pod: name.into(),
         failover: true,
         node_off: false,
+        site: None,
         granted: Right::ALL.into(),
         memory: None,
         shards: Shards { own: None, all: Vec::new() },

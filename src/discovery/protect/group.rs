@@ -22,6 +22,7 @@ pub(super) struct Group<'a> {
     pub labels: Labels,
     additional_keys: &'a [String],
     network: &'a Value,
+    sites: Option<super::Sites>,
 }
 
 fn find_selector(object: &Value) -> Value {
@@ -106,9 +107,19 @@ impl<'a> Group<'a> {
         let network = find_network(validator, keys, choices.network.as_deref())?;
         let (key, additional_keys) = keys.public.split_first().ok_or("it has no key")?;
         let identity = mainstay_signing::identity_name(text(&network["spec"]["chainId"]), key);
-        let members = ('a'..='z').take(choices.members.into()).map(String::from).collect();
-        let group =
-            Self { validator, identity, members, labels: choose_labels(validator)?, additional_keys, network };
+        let members = ('a'..='z')
+            .take(choices.sites.as_ref().map_or(choices.members.into(), |sites| sites.names.len()))
+            .map(String::from)
+            .collect();
+        let group = Self {
+            validator,
+            identity,
+            members,
+            labels: choose_labels(validator)?,
+            additional_keys,
+            network,
+            sites: choices.sites.clone(),
+        };
         group.check_names().map(|()| group)
     }
 
@@ -176,10 +187,21 @@ impl<'a> Group<'a> {
             (identity["additionalKeys"], group["handover"]) =
                 (json!(self.additional_keys), json!({"keymanager": {}}));
         }
+        if let Some(sites) = &self.sites {
+            // Ten minutes of blocks: when the arbiter fails, a person has at least five.
+            identity["window"] = json!((600_000 / self.block_time()).clamp(20, 1_000));
+            for (index, site) in sites.names.iter().enumerate() {
+                group["members"][index]["site"] = json!(site);
+            }
+        }
         if let Some(sinks) = policy.get("notify") {
             group["notify"] = sinks.clone();
         }
         let replaces = format!("{}/{name}", text(&validator.workload["kind"]).to_ascii_lowercase());
+        let mut group = json!({"spec": group});
+        if self.sites.as_ref().is_none_or(super::Sites::has_former_validator) {
+            group["metadata"] = json!({"annotations": {REPLACES: replaces}});
+        }
         let allow = |resource: &str, verb: &str| json!({"apiGroups": ["mainstay.dev"], "resources": [resource], "resourceNames": [self.identity], "verbs": [verb]});
         let rules = json!([allow("signingidentities", "get"), allow("signingidentities/status", "update")]);
         let accounts: Vec<_> = self.members.iter().map(|member| self.name_set(member)).collect();
@@ -195,15 +217,7 @@ impl<'a> Group<'a> {
             ),
             ("All that a signer may do.", role),
             ("", binding),
-            (
-                "",
-                validator.describe(
-                    OWN,
-                    "FailoverGroup",
-                    name,
-                    json!({"metadata": {"annotations": {REPLACES: replaces}}, "spec": group}),
-                ),
-            ),
+            ("", validator.describe(OWN, "FailoverGroup", name, group)),
             (
                 "A fault costs a failover and a restart. The budget allows three faults an hour, and five a day.",
                 with_spec(OWN, "NodeHealthPolicy", policy),

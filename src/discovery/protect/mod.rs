@@ -9,10 +9,12 @@ mod key_sources;
 mod lodestar;
 mod member;
 mod script;
+mod sites;
 mod validator;
 
 use serde_json::Value;
 
+pub use sites::Sites;
 pub use validator::{Keys, Software, Validator};
 
 /// What only the user or the installation knows.
@@ -21,6 +23,8 @@ pub struct Choices {
     /// That of Mainstay.
     pub image: String,
     pub members: u8,
+    /// Instead of `members`.
+    pub sites: Option<Sites>,
     pub network: Option<String>,
     pub key_secret: Option<String>,
     /// Those that have no key, and give access to none.
@@ -52,6 +56,9 @@ struct Conversion {
 
 /// The error lists what is in the way.
 pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Result<Protection, Vec<String>> {
+    if let Some(why) = choices.sites.as_ref().and_then(|sites| sites.find_obstacle(validator.software)) {
+        return Err(vec![why]);
+    }
     let conversion = match validator.software {
         Software::CometBft => cometbft::convert(validator, choices),
         Software::Lodestar => lodestar::convert(validator),
@@ -59,7 +66,10 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     let mut obstacles = key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices);
     let conversion = conversion.map_err(|why| obstacles.push(why));
     let group = group::Group::plan(validator, keys, choices).map_err(|why| obstacles.push(why));
-    let (Ok(conversion), Ok(group), []) = (conversion, group, &obstacles[..]) else { return Err(obstacles) };
+    let (Ok(mut conversion), Ok(group), []) = (conversion, group, &obstacles[..]) else { return Err(obstacles) };
+    if choices.sites.is_some() {
+        sites::mount_arbiter(&mut conversion, validator.name);
+    }
     let mut objects = group.describe(&conversion.source);
     if validator.software == Software::Lodestar {
         objects.extend(history::describe_export(validator, &choices.image).map_err(|why| vec![why])?);
@@ -67,7 +77,10 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     for name in &group.members {
         objects.extend(member::describe(&group, name, &conversion, &choices.image).map_err(|why| vec![why])?);
     }
-    Ok(Protection { objects, notes: group.list_notes() })
+    Ok(match &choices.sites {
+        Some(sites) => Protection { objects: sites.select(&group, objects), notes: sites.list_notes(&group) },
+        None => Protection { objects, notes: group.list_notes() },
+    })
 }
 
 impl Protection {

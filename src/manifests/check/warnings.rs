@@ -167,6 +167,10 @@ fn key<'a>(
 ) {
     let name = &group.spec.identity;
     let Some(identity) = identities.find(|identity| identity.metadata.name.as_ref() == Some(name)) else {
+        // It belongs in the files of the arbiter.
+        if group.has_sites() {
+            return;
+        }
         let message = format!("SigningIdentity/{name} is not in these files: not checked against it");
         return warn("spec.identity", message);
     };

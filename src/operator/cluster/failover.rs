@@ -83,7 +83,14 @@ pub(super) async fn read_group(
         Err(error) => return unreadable("it", "read the FailoverGroup", &error),
     };
     let name = &group.spec.identity;
-    let identity = match signing::read_identity(actuator, name).await {
+    let read = match group.find_identity_at_arbiter() {
+        Some(copy) => Ok(Some(signing::identity(name, copy))),
+        None if group.has_sites() => {
+            return Ok(GroupFacts::Unreadable("this site cannot read it at the arbiter".into()));
+        }
+        None => signing::read_identity(actuator, name).await,
+    };
+    let identity = match read {
         Ok(Some(identity)) => identity,
         Ok(None) => return Ok(GroupFacts::Foreign(format!("there is no SigningIdentity {name}"))),
         Err(Failed { outcome: Outcome::Refused(_), .. }) => return Ok(GroupFacts::Forbidden),
@@ -202,6 +209,8 @@ pub async fn read_order(actuator: &Client, given: &Given<'_>) -> Result<OrderSta
                 Ok(Some(Identity { record: Ok(Some(record)), .. })) => {
                     format!("failing over to {member}: {}", stands(&record))
                 }
+                // It may be at an arbiter.
+                Ok(None) => format!("failing over to {member}"),
                 Ok(_) => format!("failing over to {member}: the identity has no readable record"),
                 Err(error) => format!("failing over to {member}: {error}"),
             })

@@ -41,6 +41,7 @@ pub mod signer_node;
 pub mod signer_pod;
 pub mod signing;
 pub mod signing_label;
+pub mod sites;
 mod snapshots;
 pub mod status;
 mod templates;

@@ -81,7 +81,7 @@ pub async fn write_record(actuator: &Client, read: &Identity, record: &Record) -
     Ok(identity(&read.name, call(DOING, Verb::Write, api.replace_status(&read.name, &params, &object)).await?))
 }
 
-fn identity(name: &str, object: SigningIdentity) -> Identity {
+pub(super) fn identity(name: &str, object: SigningIdentity) -> Identity {
     Identity {
         name: name.to_owned(),
         uid: object.metadata.uid.unwrap_or_default(),

@@ -37,9 +37,30 @@ pub async fn list_groups_with_record(client: &Client, namespaces: &[String]) -> 
         })
         .filter(|group| namespaces.is_empty() || namespaces.contains(&group.namespace))
         .collect();
+    groups.extend(list_groups_with_sites(client, namespaces).await?);
     groups.sort();
     groups.dedup();
     Ok(groups)
+}
+
+/// Their records are at an arbiter, and their status says that there is one.
+async fn list_groups_with_sites(client: &Client, namespaces: &[String]) -> Result<Vec<Key>, Failed> {
+    let everywhere =
+        namespaces.is_empty().then(|| Api::all_with(client.clone(), &ApiResource::erase::<FailoverGroup>(&())));
+    let mut found = Vec::new();
+    for api in everywhere.into_iter().chain(namespaces.iter().map(|namespace| groups(client, namespace))) {
+        for DynamicObject { metadata, data, .. } in
+            find("list the failover groups", api.list(&ListParams::default())).await?.into_iter().flatten()
+        {
+            if data["spec"]["members"][0]["site"].is_string() && data["status"]["identity"].is_string() {
+                found.push(Key {
+                    namespace: metadata.namespace.unwrap_or_default(),
+                    name: metadata.name.unwrap_or_default(),
+                });
+            }
+        }
+    }
+    Ok(found)
 }
 
 pub struct LiveGroup {

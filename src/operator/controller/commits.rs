@@ -38,6 +38,9 @@ pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
 pub(super) fn note_group(ctx: &Context, policy: &Policy) {
     let view = policy.escalation.failover.as_ref().filter(|step| step.first).map(|step| {
         let group = ctx.stores.failover.as_ref().and_then(|of| of.groups.get(&policy.id.namespace, &step.group));
+        let at_arbiter = group.as_ref().and_then(|group| group.find_identity_at_arbiter()).map(Arc::new);
+        // Without the arbiter, no step brings signatures back.
+        let group = group.filter(|group| at_arbiter.is_some() || !group.has_sites());
         let Some(status) = group.as_ref().and_then(|group| group.status.as_ref()) else {
             return GroupView::default();
         };
@@ -52,7 +55,10 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
         GroupView {
             signer: signer.and_then(|member| member.pod.clone()),
             epoch: status.epoch.unwrap_or(0),
-            floor: identity.and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok()).unwrap_or(0),
+            floor: at_arbiter
+                .or(identity)
+                .and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok())
+                .unwrap_or(0),
             has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
         }
     });

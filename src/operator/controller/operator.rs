@@ -102,6 +102,10 @@ impl Operator {
             Arc::new(move || clock.mono())
         };
         let clients = Clients::connect(cluster.clone(), transport, &mono)?;
+        let site = options
+            .site
+            .map(|(name, arbiter)| failover::Site::connect(name, arbiter, transport, &mono))
+            .transpose()?;
         let lease = options.shards.qualified(name);
         let acted = TaskTracker::new();
         let no_more_acts = {
@@ -166,7 +170,7 @@ impl Operator {
             known: super::context::Known::default(),
             clients,
         });
-        let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off));
+        let failover = Arc::new(failover::Controller::new(Arc::clone(&ctx), options.node_off, site));
         start_tasks(&ctx, &failover, queries, &vitals, &mut essential, &acted, &stop);
         let maps = (0..options.learned_config_maps).map(|index| format!("{lease}-learned-{index}")).collect();
         acted.spawn(super::learning::follow(Arc::clone(&ctx), maps, stop.clone()));

@@ -23,6 +23,8 @@ pub struct Options {
     pub failover: bool,
     /// Whether a taint on a launcher's Kubernetes node counts as proof that the machine is off.
     pub node_off: bool,
+    /// The name of this cluster among the sites of failover groups, and how it reaches their arbiter.
+    pub site: Option<(String, kube::Config)>,
     /// The permissions that it has beyond the usual ones.
     pub granted: Vec<Right>,
     /// The chart's warning about permissions without bounds.

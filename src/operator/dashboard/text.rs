@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use mainstay_analysis::incidents::{
     Account,
-    signer::{describe_signer, find_next_step},
+    signer::{describe_signer, describe_sites, find_next_step},
 };
 use mainstay_core::signal::text::line;
 
@@ -72,6 +72,9 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
     for group in state.groups.iter().filter(|of| filter.network.is_empty() || filter.network == of.spec.network) {
         let (namespace, name) = names(&group.metadata);
         say(None, &format!("failover group {namespace}/{name}: {}", describe_signer(group)));
+        for member in describe_sites(group) {
+            say(None, &format!("  {member}"));
+        }
         if let Some(step) = find_next_step(group) {
             say(None, &format!("  {step}"));
         }

@@ -37,7 +37,7 @@ pub struct Answer {
 }
 
 /// Who is to sign next, by the orders of one signing term.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Wanted {
     /// These members, in this order.
     pub named: Vec<String>,

@@ -22,6 +22,8 @@ mod key_sets;
 mod other_operators;
 mod readiness_gate;
 #[cfg(target_os = "linux")]
+mod regions;
+#[cfg(target_os = "linux")]
 mod scale;
 mod second_signer;
 mod shards;

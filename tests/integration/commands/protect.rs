@@ -202,3 +202,23 @@ async fn script_is_accepted_only_if_its_last_command_alone_starts_the_node() {
         assert_eq!(output.code, Some(code), "{script}: {}", output.stderr);
     }
 }
+
+#[tokio::test]
+async fn each_site_gets_its_own_member_and_only_the_arbiter_the_identity() {
+    for (part, member) in [("east", Some("val-a")), ("west", Some("val-b")), ("arbiter", None)] {
+        let printed = protect(&change_example(&[]), &format!("--sites east,west --for {part}")).await;
+        let objects = documents(&printed.assert_prints(0, "ServiceAccount").stdout);
+        let sets: Vec<_> = objects
+            .iter()
+            .filter(|object| object["kind"] == "StatefulSet")
+            .filter_map(|set| set["metadata"]["name"].as_str())
+            .collect();
+        assert_eq!(sets, Vec::from_iter(member));
+        assert_eq!(objects.iter().any(|object| object["kind"] == "SigningIdentity"), member.is_none());
+        assert_eq!(printed.stdout.contains("--arbiter="), member.is_some());
+    }
+    for flags in ["--sites east --for east", "--sites east,east --for east", "--sites east,west --for north"] {
+        let refused = protect(&change_example(&[]), flags).await;
+        assert!(refused.stdout.is_empty() && refused.stderr.contains("In the way"), "{flags}");
+    }
+}

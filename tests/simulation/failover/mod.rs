@@ -9,6 +9,7 @@ mod launcher;
 mod mutations;
 mod randomized;
 mod recovery;
+mod sites;
 mod state;
 mod system;
 mod transitions;
@@ -142,6 +143,13 @@ fn wide_nothing_is_signed_twice() {
         Scope { heights: 4, window: 2, boots: 3, ..Scope::SMALL },
     ];
     scopes.into_iter().for_each(assert_safe);
+}
+
+#[test]
+fn nothing_is_signed_twice_with_partial_views() {
+    let sites = Scope { sites: true, ..Scope::SMALL };
+    assert_recovers(sites);
+    assert_safe(Scope { writes: 2, slow_operators: true, ..sites });
 }
 
 #[test]

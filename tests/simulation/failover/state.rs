@@ -40,6 +40,8 @@ pub struct Scope {
     pub foreign: u8,
     /// Whether the chain may punish the key.
     pub slashes: bool,
+    /// Whether the members are at two sites, whose operators see only their own pods and any report of the other.
+    pub sites: bool,
     /// What is restored from a backup.
     pub restores: Restores,
     /// Whether an operator may adopt the identity after a pod that has stopped for good, during `Revoking`.
@@ -80,6 +82,7 @@ impl Scope {
         stops: 0,
         foreign: 0,
         slashes: false,
+        sites: false,
         restores: Restores::Never,
         adopts_after_stop: false,
         window: 1,

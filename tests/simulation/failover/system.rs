@@ -12,6 +12,7 @@ use crate::failover::{
     mutations::Mutation,
     randomized::{Cause, Ordered},
     recovery,
+    sites::View,
     state::{ModelState, Restores, Scope, Violations},
 };
 
@@ -61,6 +62,8 @@ pub enum Observation {
     Fit(usize),
     /// The chain has punished the key.
     Punished,
+    /// The site of this member has this view.
+    AtSite(usize, View),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -121,6 +124,12 @@ impl System {
             Phase::Fenced(_) if epoch < Epoch(self.scope.epochs) => vec![Observation::Fit(0), Observation::Fit(1)],
             Phase::Fenced(_) => Vec::new(),
         };
+        if self.scope.sites && !all.is_empty() {
+            all = View::ALL
+                .into_iter()
+                .flat_map(|view| [0, 1].map(|site| Observation::AtSite(site, view)))
+                .collect();
+        }
         if self.scope.slashes {
             all.push(Observation::Punished);
         }
@@ -141,6 +150,7 @@ impl System {
             Observation::Fit(member) => {
                 Observed { members: vec![candidate(member)], activation: state.draw(member), ..seen }
             }
+            Observation::AtSite(site, view) => view.observe(state, site),
             Observation::Punished => Observed { punished: true, ..seen },
         }
     }

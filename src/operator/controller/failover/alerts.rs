@@ -61,6 +61,13 @@ fn matter(
         let title = "its key is disabled: operator action required";
         return Some(FailoverAlert { kind: why.into(), title, text: disabled(&namespace, &name, record, why) });
     }
+    // Sooner, because only half of the window may be left.
+    if let Ok(Status { state: State::ArbiterUnreachable, message }) = status
+        && silent >= SILENT / 4
+    {
+        let title = "the arbiter cannot be reached, and signing is about to stop";
+        return Some(FailoverAlert { kind: FailoverAlertKind::ArbiterUnreachable, title, text: message.clone() });
+    }
     if silent >= SILENT {
         let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
         let title = if is_served { "signing is interrupted" } else { "failover is not possible" };
@@ -144,6 +151,11 @@ fn firing(
     now: Now,
 ) -> Option<Vec<Notice>> {
     let is_calm = status.as_ref().is_ok_and(|status| status.state.is_calm());
+    // When the arbiter returns, the signer needs a moment to reserve heights. That is no second page.
+    let lacks_arbiter = status.as_ref().is_ok_and(|status| status.state == State::ArbiterUnreachable);
+    let has_paged_it =
+        memory.alerts.iter().any(|alert| alert.dedupe_key.ends_with(FailoverAlertKind::ArbiterUnreachable.name()));
+    memory.silent_since.take_if(|_| has_paged_it && status.is_ok() && !lacks_arbiter);
     memory.silent_since = if is_calm { None } else { memory.silent_since.or(Some(now.mono)) };
     if status.is_err() && !memory.alerts.is_empty() {
         return None;
@@ -184,7 +196,18 @@ fn firing(
         memory.unnoticed.clone().filter(|(since, _)| now.mono.since(*since) >= UNNOTICED).map(|(_, text)| {
             FailoverAlert { kind: FailoverAlertKind::Silent, title: "signing is interrupted", text }
         });
+    // No operator may be left there to page it.
+    let lost: Vec<_> = memory.sites.watch.list_silent_sites(SILENT).collect();
+    let lost_site = (!lost.is_empty()).then(|| FailoverAlert {
+        kind: FailoverAlertKind::SiteLost,
+        title: "a site does not report",
+        text: format!(
+            "{} has not reported to the arbiter for a minute: check that cluster, its Mainstay and its token",
+            lost.join(" and ")
+        ),
+    });
     let matters = [
+        lost_site,
         double_signed,
         matter(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
         key,
@@ -211,8 +234,10 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
         (AlertLabel::Group, name.clone()),
     ]);
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
+    // The takeover must not page a second time.
+    let key_term = if matter.kind == FailoverAlertKind::SiteLost { "none" } else { &term };
     Notice {
-        dedupe_key: format!("failover/{}/{term}/{}", group.spec.identity, matter.kind.name()),
+        dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, matter.kind.name()),
         // A member signs meanwhile.
         severity: if matches!(matter.kind, FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby) {
             Severity::Notify
@@ -304,6 +329,19 @@ mod tests {
                 .any(|notice| notice.severity == Severity::Page && notice.text.starts_with("Next: adopt"))
         });
         assert_eq!(pages, [false, true]);
+    }
+
+    #[test]
+    fn outage_of_the_arbiter_is_one_page() {
+        let (mut memory, away) = (Watched::default(), State::ArbiterUnreachable);
+        let pages = [(0, away), (15, away), (300, away), (301, State::Passed), (361, State::Passed)].map(
+            |(second, state)| {
+                let now = Now { mono: Mono(second * 1_000), wall: Wall(0), server: Server(0) };
+                memory.alerts = firing(&group(), None, &Ok(Status::new(state, "")), &mut memory, now).unwrap();
+                memory.alerts.iter().filter_map(|alert| alert.dedupe_key.rsplit('/').next()).collect::<String>()
+            },
+        );
+        assert_eq!(pages, ["", "ArbiterUnreachable", "ArbiterUnreachable", "", "Silent"]);
     }
 
     fn keys(notices: Option<Vec<Notice>>) -> Option<Vec<String>> {

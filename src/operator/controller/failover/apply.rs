@@ -47,10 +47,16 @@ pub async fn apply(
         (Next::Wait(Status { state: State::HeadUnknown, .. }), ..) if has_answered => {}
         (Next::Wait(status), ..) => return Ok(Applied::Rest(status)),
         (Next::Write(record), Some(identity), _) => {
-            let written = write_record(actuator, identity, &record).await?;
+            let written =
+                write_record(of.find_site(group).map_or(actuator, |site| &site.arbiter), identity, &record)
+                    .await?;
             let (phase, epoch, floor) = (&record.phase, record.term.epoch.0, record.floor.0);
             tracing::info!(identity = identity.name, ?phase, epoch, floor, "signing record written");
             return Ok(Applied::Again(Some(written.into())));
+        }
+        (Next::TakeOver(why), ..) => {
+            super::sites::take_over(&of.ctx, group, seen, why.clone()).await?;
+            return Ok(Applied::Rest(Status::new(State::Changing, why)));
         }
         (Next::Lead(to), ..) => lead(of, group, seen, to.as_deref()).await?,
         (Next::Run(_), _, Some(job)) => match cluster::run_job(actuator, job).await {

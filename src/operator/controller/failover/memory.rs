@@ -55,6 +55,7 @@ pub struct Watched {
     /// Whether the finalizer was removed from the active signer's pod.
     pub(super) finalizer_removed: bool,
     pub(super) missing_keys: MissingKeys,
+    pub(super) sites: super::sites::SiteMemory,
     pub(super) signatures: super::signatures::Signatures,
     /// Which former signer still waits for its restart, as a sentence.
     pub(super) not_restarted: Option<String>,

@@ -1,17 +1,10 @@
 //! Whether the active signer's validator client lacks some of its keys. The others sign, so only that signer knows.
 
-use std::{net::SocketAddr, time::Duration};
+use mainstay_core::signal::Mono;
 
-use mainstay_core::{pod::PodView, signal::Mono};
-use mainstay_net::Deadline;
+use super::{observe::Observation, signer_metrics::SignerMetrics};
+use crate::controller::context::Context;
 
-use super::observe::Observation;
-use crate::controller::{chain_nodes::address, context::Context};
-
-/// The default of `mainstay signer --listen`.
-const PORT: u16 = 9464;
-const WITHIN: Duration = Duration::from_secs(2);
-const PAGE_CAP: usize = 64 * 1024;
 /// The time between two requests (milliseconds).
 const EVERY: u64 = 15_000;
 
@@ -33,7 +26,7 @@ impl MissingKeys {
         }
         self.asked = Some(now);
         let Some((_, pod)) = seen.pods.iter().find(|(_, pod)| seen.is_active(pod)) else { return };
-        if let Some(answer) = lacks_keys(ctx, pod).await {
+        if let Some(answer) = SignerMetrics::read(ctx, pod).await.and_then(|metrics| metrics.needs_a_person()) {
             self.note(&pod.name, answer);
         }
     }
@@ -44,11 +37,4 @@ impl MissingKeys {
             self.pod = answer.then(|| pod.to_owned());
         }
     }
-}
-
-async fn lacks_keys(ctx: &Context, pod: &PodView) -> Option<bool> {
-    let url = format!("http://{}/metrics", SocketAddr::from(address(pod, "gate", PORT)?));
-    let answer = ctx.probes.get(&url, Deadline::within(WITHIN), PAGE_CAP).await.ok()?;
-    let page = String::from_utf8(answer.body).ok()?;
-    page.lines().find_map(|line| line.strip_prefix("mainstay_gate_latched ")).map(|value| value == "1")
 }

@@ -14,6 +14,8 @@ mod names;
 mod observe;
 mod orphans;
 mod signatures;
+mod signer_metrics;
+mod sites;
 mod state;
 mod status;
 mod triggers;
@@ -30,6 +32,7 @@ use super::report;
 use crate::cluster::{Failed, Outcome, watch::Key};
 use apply::Applied;
 use observe::Observation;
+pub use sites::Site;
 pub use state::Controller;
 
 /// Writes in one reconcile. A whole failover takes four, and up to three more where a Service or a job has to follow.
@@ -86,9 +89,9 @@ impl Controller {
             Some((seen, record)) => memory.signatures.ask(ctx, &group, seen, record).await,
             None => memory.signatures = signatures::Signatures::default(),
         }
-        let is_unwatched = record
-            .and_then(mainstay_signing::Record::holder)
-            .is_some_and(|holder| ctx.fleet().watching(&holder.pod.uid).is_empty());
+        let is_unwatched = seen.as_ref().is_some_and(|seen| {
+            seen.pods.iter().any(|(_, pod)| seen.is_active(pod) && ctx.fleet().watching(&pod.uid).is_empty())
+        });
         if is_unwatched && memory.signatures.are_on_chain == Some(false) {
             unnoticed =
                 Some("the chain shows no signatures of its key: read the logs of the active member".into());
@@ -122,7 +125,7 @@ impl Controller {
             );
             report::reconcile_error(&ctx.metrics, "failover", "read");
         }
-        Some(pause)
+        Some(if group.has_sites() { pause.min(sites::READ_EVERY) } else { pause })
     }
 
     /// Observes, decides and applies until there is nothing to do now. `seen` is what was observed last.
@@ -134,13 +137,17 @@ impl Controller {
     ) -> Result<Status, Failed> {
         let mut written = None;
         for _ in 0..STEPS {
-            let reads = observe::read_group(self, group, written.take()).await?;
+            let reads = observe::read_group(self, group, written.take(), memory).await?;
             if let Some(occasion) = reads.key_occasion() {
                 key_use::ask(&self.ctx, &self.keys, group, memory, occasion).await;
             }
             observe::update_memory(self, group, &reads, memory);
             let observed = seen.insert(observe::observe(self, group, memory, reads).await?);
-            match apply::apply(self, group, observed, decide(&observed.facts)).await? {
+            let decision = decide(&observed.facts);
+            if let Some(site) = self.find_site(group) {
+                site.report(&self.ctx, group, observed, &decision, &mut memory.sites).await?;
+            }
+            match apply::apply(self, group, observed, decision).await? {
                 Applied::Rest(status) => return Ok(status),
                 Applied::Again(identity) => written = identity,
             }

@@ -27,7 +27,7 @@ mod shared_keys;
 mod stopped;
 
 use external::{Current, ExternalReads};
-pub use nodes::{allowed_misses, head as read_head};
+pub use nodes::{allowed_misses, head as read_head, share as read_share};
 pub use orders::{is_open, open_order, request};
 use reads::{Reads, holder_pod};
 pub use reads::{read_group, update_memory};
@@ -47,6 +47,8 @@ pub struct Observation {
     pub labelled: Vec<LabelledPod>,
     /// The owner's job that can be run now.
     pub job: Option<JobOrder>,
+    /// For the other sites.
+    pub report: Option<mainstay_signing::sites::SiteReport>,
 }
 
 impl Observation {
@@ -137,11 +139,23 @@ pub async fn observe(
         external: phase.external.facts,
         namespace_ends: phase.namespace_ends,
         activation: phase.activation,
+        sites: None,
     };
-    if facts.needs_head() {
+    let mut report = None;
+    if let Some(site) = of.find_site(group).filter(|_| facts.invalid.is_none()) {
+        report = Some(site.complete(&of.ctx, group, &pods, &mut facts, memory).await?);
+    } else if facts.needs_head() {
         facts.head = nodes::head(&of.ctx, &pods).await;
     }
-    Ok(Observation { facts, identity, pods, orders, labelled: phase.external.labelled, job: phase.external.job })
+    Ok(Observation {
+        facts,
+        identity,
+        pods,
+        orders,
+        labelled: phase.external.labelled,
+        job: phase.external.job,
+        report,
+    })
 }
 
 async fn read_phase(
@@ -170,7 +184,7 @@ async fn read_phase(
             facts.waited = memory.revoking_for(now);
             // The voting power matters only if the signer has not said what it signed last.
             if record.hand_over == HandOver::Gate && !record.is_tight() && facts.waited >= SEAL_WITHIN {
-                facts.share = Some(nodes::share(ctx, &group.spec.identity, &reads.pods).await);
+                facts.share = Some(nodes::share(ctx, &group.spec.identity, &reads.pods, 0).await);
             }
             if record.hand_over.is_claimed() {
                 (facts.proof, facts.no_proof) =

@@ -7,21 +7,29 @@ use std::{
 
 use crate::{cluster::watch::Key, controller::context::Context};
 
-use super::{key_use::Reported, memory::Watched};
+use mainstay_resources::FailoverGroup;
+
+use super::{Site, key_use::Reported, memory::Watched};
 
 /// Reconciles all failover groups.
 pub struct Controller {
     pub ctx: Arc<Context>,
     /// Whether a taint may prove that a launcher's machine is off.
     pub node_off: bool,
+    pub site: Option<Site>,
     /// What is remembered of each group.
     memory: Mutex<BTreeMap<Key, Watched>>,
     pub keys: Reported,
 }
 
 impl Controller {
-    pub fn new(ctx: Arc<Context>, node_off: bool) -> Self {
-        Self { ctx, node_off, memory: Mutex::default(), keys: Reported::default() }
+    pub fn new(ctx: Arc<Context>, node_off: bool, site: Option<Site>) -> Self {
+        Self { ctx, node_off, site, memory: Mutex::default(), keys: Reported::default() }
+    }
+
+    /// This site, if the group has members at several.
+    pub(super) fn find_site(&self, group: &FailoverGroup) -> Option<&Site> {
+        self.site.as_ref().filter(|_| group.has_sites())
     }
 
     pub(super) fn recall(&self, group: &Key) -> Watched {

@@ -2,12 +2,11 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use mainstay_resources::{
-    FailoverGroup, FailoverGroupStatus, MemberStatus, Way,
+    ArbiterStatus, FailoverGroup, FailoverGroupStatus, FailoverMember, MemberStatus, Way,
     reported::{ConditionReason, ConditionType, GroupPhase},
 };
 use mainstay_signing::{
-    HandOver, Phase, Record, Shut,
-    candidates::Candidate,
+    HandOver, Observed, Phase, Record, Shut,
     finalizer::LABEL,
     key_use::KeyUse,
     status::{State, Status, disabled, needed},
@@ -71,17 +70,22 @@ pub async fn show(
         conditions.extend(others.cloned().collect::<Vec<_>>());
     }
     let members = match seen {
-        Some(seen) => {
-            group.spec.members.iter().map(|member| of_member(&member.name, &seen.facts.members)).collect()
-        }
+        Some(seen) => group.spec.members.iter().map(|member| of_member(member, &seen.facts)).collect(),
         None => known.members.clone(),
     };
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-    let unknown = status.is_err() && record.is_none();
+    let unknown =
+        record.is_none() && status.as_ref().map_or(true, |status| status.state == State::ArbiterUnreachable);
     // In the status, so that the wait does not begin again with each leader. An older CRD would refuse the field.
     let is_alone = super::alerts::explain_missing_standby(group).is_some() && of.ctx.own_facts().schema_current;
     let this_second = || Time(jiff::Timestamp::from_second(now.wall.0 / 1000).unwrap_or_default());
+    let at_arbiter =
+        |window| ArbiterStatus { identity: group.spec.identity.clone(), window, record: record.map(Into::into) };
     let next = FailoverGroupStatus {
+        arbiter: seen
+            .filter(|_| group.has_sites())
+            .and_then(|seen| window(seen.identity.as_ref()))
+            .map(at_arbiter),
         without_standby_since: is_alone.then(|| known.without_standby_since.clone().unwrap_or_else(this_second)),
         observed_generation: group.metadata.generation,
         conditions,
@@ -229,13 +233,14 @@ fn unlabelled(group: &FailoverGroup, without: &str) -> Option<NewCondition> {
     })
 }
 
-fn of_member(name: &str, candidates: &[Candidate]) -> MemberStatus {
-    let found = candidates.iter().find(|candidate| candidate.member() == name);
+fn of_member(FailoverMember { name, site, .. }: &FailoverMember, seen: &Observed) -> MemberStatus {
+    let found = seen.members.iter().find(|candidate| candidate.member() == name);
     MemberStatus {
         name: name.to_owned(),
-        pod: found.map(|candidate| candidate.pod.uid.clone()),
+        pod: found.map(|candidate| candidate.pod.uid.clone()).filter(|uid| !uid.is_empty()),
         fit: found.is_some_and(|candidate| candidate.rank.is_ok()),
         message: match found.map(|candidate| &candidate.rank) {
+            None if site.is_some() && seen.sites.is_none() => "this site knows nothing of it".into(),
             None => "it has no pod".into(),
             Some(Err(why)) => why.clone(),
             Some(Ok(0)) => String::new(),

@@ -26,10 +26,11 @@ pub async fn head(ctx: &Context, pods: &[(String, PodView)]) -> Option<Height> {
 
 /// How much of the voting power the key has: the largest share that any member's node reports. If it were
 /// underestimated, the chain could halt during a failover.
-pub async fn share(ctx: &Context, identity: &str, pods: &[(String, PodView)]) -> Share {
+/// It is unknown below the `least` power.
+pub async fn share(ctx: &Context, identity: &str, pods: &[(String, PodView)], least: u8) -> Share {
     let Some(address) = address(identity) else { return Share::Unknown };
     let reported = join_all(nodes(pods).map(|(ip, port)| power(&ctx.probes, ip, port, &address))).await;
-    let reported: Vec<_> = reported.into_iter().flatten().collect();
+    let reported: Vec<_> = reported.into_iter().flatten().filter(|power| power.own >= least.into()).collect();
     if reported.iter().any(|power| power.own * 3 >= power.total) {
         Share::Third
     } else if reported.is_empty() {

@@ -90,14 +90,21 @@ pub async fn read_group(
     of: &Controller,
     group: &FailoverGroup,
     written: Option<Box<Identity>>,
+    memory: &mut Watched,
 ) -> Result<Reads, Failed> {
     let (ctx, name, namespace) = (&of.ctx, &group.spec.identity, own_name(group).0);
-    let identity = match written {
-        Some(identity) => Some(*identity),
-        None => read_identity(&ctx.clients.actuator, name).await?,
+    let mismatch = group.has_sites().then(|| super::super::sites::find_mismatch(of, group)).flatten();
+    let read = match (mismatch, of.find_site(group), written) {
+        (Some(why), ..) => Err(Status::new(State::Invalid, why)),
+        (_, Some(site), _) => site.read(ctx, group, &mut memory.sites).await.map(Some),
+        (.., Some(identity)) => Ok(Some(*identity)),
+        (.., None) => Ok(read_identity(&ctx.clients.actuator, name).await?),
     };
-    let invalid = invalid(ctx, group, identity.as_ref());
-    let mut identity = identity.filter(|_| invalid.is_none());
+    let invalid = match &read {
+        Ok(identity) => invalid(ctx, group, identity.as_ref()),
+        Err(status) => Some(status.clone()),
+    };
+    let mut identity = read.ok().flatten().filter(|_| invalid.is_none());
     if let Some(Err(why)) = identity.as_mut().map(|identity| &mut identity.record) {
         why.later |= ctx.known.schema_later.load(Ordering::Relaxed);
     }
@@ -105,7 +112,7 @@ pub async fn read_group(
     let answers = invalid.is_none() || !orders::are_for_another(ctx, group);
     let orders = if answers { orders::open(ctx, &namespace, name).await? } else { Vec::new() };
     let requests = orders.iter().map(|order| orders::request(ctx, order)).collect();
-    let pods = pods(ctx, &namespace, group).await?;
+    let pods = pods(of, &namespace, group).await?;
     let members = candidates(ctx, group, &pods, ctx.clock.mono());
     let member_pods = match identity.as_ref().map(|identity| &identity.record) {
         Some(Ok(record)) => member_pods(ctx, group, record.as_ref()).await?,
@@ -193,11 +200,14 @@ fn invalid(ctx: &Context, group: &FailoverGroup, identity: Option<&Identity>) ->
     why.or_else(|| handover::of(&group.spec).err()).and_then(invalid)
 }
 
-async fn pods(ctx: &Context, namespace: &str, group: &FailoverGroup) -> Result<Vec<(String, PodView)>, Failed> {
-    let mut pods = Vec::new();
-    for (member, name) in pod_names(group) {
-        let read = read_pod(&ctx.clients.actuator, namespace, &name).await?;
-        pods.extend(read.map(|pod| (member.clone(), pod)));
+/// Only those of this site.
+async fn pods(of: &Controller, namespace: &str, group: &FailoverGroup) -> Result<Vec<(String, PodView)>, Failed> {
+    let (mut pods, site) = (Vec::new(), of.find_site(group).map(|site| &site.name));
+    for member in group.spec.members.iter().filter(|member| member.site.as_ref() == site) {
+        let Some(name) = member.pod_name() else { continue };
+        pods.extend(
+            read_pod(&of.ctx.clients.actuator, namespace, &name).await?.map(|pod| (member.name.clone(), pod)),
+        );
     }
     Ok(pods)
 }

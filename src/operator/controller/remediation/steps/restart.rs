@@ -59,7 +59,7 @@ async fn truncate_execution_client(running: &RunningRemediation<'_>) {
     let Some(url) = url else { return };
     match mainstay_telemetry::drop_blocks_above_head(&ctx.probes, &url).await {
         Ok(head) => {
-            tracing::info!(pod = pod.name, head, "the execution client has dropped the blocks above its head")
+            tracing::info!(pod = pod.name, head, "the execution client has dropped the blocks above its head");
         }
         Err(why) => tracing::info!(pod = pod.name, why, "the execution client has dropped no blocks"),
     }

@@ -1,0 +1,35 @@
+//! What the signer in a member's pod reports about itself.
+
+use std::{net::SocketAddr, time::Duration};
+
+use mainstay_core::pod::PodView;
+use mainstay_net::Deadline;
+
+use crate::controller::{chain_nodes::address, context::Context};
+
+/// The default of `mainstay signer --listen`.
+const PORT: u16 = 9464;
+const WITHIN: Duration = Duration::from_secs(2);
+const PAGE_CAP: usize = 64 * 1024;
+
+pub struct SignerMetrics(String);
+
+impl SignerMetrics {
+    pub async fn read(ctx: &Context, pod: &PodView) -> Option<Self> {
+        let url = format!("http://{}/metrics", SocketAddr::from(address(pod, "gate", PORT)?));
+        let answer = ctx.probes.get(&url, Deadline::within(WITHIN), PAGE_CAP).await.ok()?;
+        String::from_utf8(answer.body).ok().map(Self)
+    }
+
+    pub fn needs_a_person(&self) -> Option<bool> {
+        self.find_flag("mainstay_gate_latched ")
+    }
+
+    pub fn lacks_the_record(&self) -> Option<bool> {
+        self.find_flag("mainstay_gate_record_unreadable ")
+    }
+
+    fn find_flag(&self, prefix: &str) -> Option<bool> {
+        self.0.lines().find_map(|line| line.strip_prefix(prefix)).map(|value| value == "1")
+    }
+}

@@ -1,0 +1,240 @@
+//! This cluster as one site of a group. It has its own copy of the group and its own orders, so that its status, its alerts
+//! and its users need no arbiter. Only the signing record and the reports are there.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use futures::future::try_join_all;
+use kube::{Client, ResourceExt};
+use mainstay_core::{
+    pod::PodView,
+    signal::{Mono, Server},
+    snapshot::Stop,
+};
+use mainstay_net::Transport;
+use mainstay_resources::{FailoverGroup, SigningOrder};
+use mainstay_signing::{
+    Decision, Height, Observed,
+    sites::{OwnSite, REPORT_EVERY, SiteReport, SiteWatch},
+    status::{State, Status},
+};
+
+use super::{
+    Controller,
+    memory::Watched,
+    observe::{self, Observation},
+    signer_metrics::SignerMetrics,
+};
+use crate::{
+    cluster::{
+        self, Failed,
+        clients::{Clients, ConnectError, MonoClock},
+        signing::{Identity, read_identity},
+        sites,
+    },
+    controller::{context::Context, report::timestamp},
+};
+
+/// The arbiter is not watched (milliseconds).
+pub const READ_EVERY: u64 = 1_000;
+
+pub struct Site {
+    pub name: String,
+    pub arbiter: Client,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct SiteMemory {
+    pub watch: SiteWatch,
+    reported: Option<(SiteReport, Mono)>,
+    /// Why signers could not take over, by the uids of their pods.
+    unfit_signers: BTreeMap<String, &'static str>,
+    signers_asked: Option<Mono>,
+    /// As it was read last.
+    ceiling: Option<Height>,
+}
+
+/// Why this cluster cannot be a site of the group.
+pub fn find_mismatch(of: &Controller, group: &FailoverGroup) -> Option<String> {
+    let Some(Site { name, .. }) = &of.site else {
+        return Some("its members have sites, and Mainstay has no arbiter: set failover.site and failover.arbiter in its chart".into());
+    };
+    if group.spec.members.iter().all(|member| member.site.as_ref() != Some(name)) {
+        return Some(format!(
+            "no member is at this site, {name}: correct their sites, or failover.site in the chart"
+        ));
+    }
+    let (identity, identities) = (&group.spec.identity, &of.ctx.stores.failover.as_ref()?.identities);
+    (identities.get("", identity).is_some() || identities.unreadable("", identity).is_some()).then(|| {
+        format!("this cluster has a SigningIdentity {identity} of its own, and two records of one key would sign twice: see docs/failover/regions.md#move-a-group")
+    })
+}
+
+impl Site {
+    pub fn connect(
+        name: String,
+        arbiter: kube::Config,
+        transport: &Transport,
+        clock: &MonoClock,
+    ) -> Result<Self, ConnectError> {
+        Ok(Self { name, arbiter: Clients::connect(arbiter, transport, clock)?.actuator })
+    }
+
+    /// Reads the identity, and after it the reports.
+    pub(super) async fn read(
+        &self,
+        ctx: &Context,
+        group: &FailoverGroup,
+        memory: &mut SiteMemory,
+    ) -> Result<Identity, Status> {
+        let unreachable = |error: Failed| {
+            let end = memory.ceiling.map_or_else(
+                || "within its window of blocks".into(),
+                |Height(ceiling)| format!("after height {ceiling}"),
+            );
+            Status::new(
+                State::ArbiterUnreachable,
+                format!(
+                    "site {} cannot use the arbiter ({error}). Unless the active signer or another site reaches it, signing stops {end}",
+                    self.name
+                ),
+            )
+        };
+        let identity = read_identity(&self.arbiter, &group.spec.identity).await.map_err(unreachable)?;
+        let names: BTreeSet<_> = group.spec.members.iter().filter_map(|member| member.site.clone()).collect();
+        let reads = names.iter().map(|site| sites::read_report(&self.arbiter, group, site));
+        let reports = try_join_all(reads).await.map_err(unreachable)?;
+        let reports = names
+            .into_iter()
+            .zip(reports)
+            .filter_map(|(site, read)| read.map(|(version, report)| (site, version, report)));
+        memory.watch.note_reports(reports, ctx.clock.mono().0);
+        memory.ceiling = identity.as_ref().and_then(Identity::readable).map(|record| record.ceiling);
+        if memory.watch.is_name_taken(&self.name, &group.uid().unwrap_or_default()) {
+            return Err(Status::new(
+                State::Invalid,
+                format!(
+                    "another cluster reports as site {}: give each its own failover.site. If this group was just created again, wait 20 s",
+                    self.name
+                ),
+            ));
+        }
+        identity.ok_or_else(|| {
+            Status::new(
+                State::Invalid,
+                format!(
+                    "the arbiter has no SigningIdentity {}: an administrator has to create it there",
+                    group.spec.identity
+                ),
+            )
+        })
+    }
+
+    /// Adds the other sites to the facts, and returns what this one has to report.
+    pub(super) async fn complete(
+        &self,
+        ctx: &Context,
+        group: &FailoverGroup,
+        pods: &[(String, PodView)],
+        facts: &mut Observed,
+        memory: &mut Watched,
+    ) -> Result<SiteReport, Failed> {
+        memory.sites.ask_signers(ctx, pods).await;
+        for member in &mut facts.members {
+            if let Some(why) = memory.sites.unfit_signers.get(&member.pod.uid) {
+                member.rank = Err((*why).into());
+            }
+        }
+        let mut report = SiteReport::new(&group.uid().unwrap_or_default(), facts);
+        let is_stopped = cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await? != Stop::Go;
+        for member in report.members.iter_mut().filter(|_| is_stopped) {
+            member.rank = Err(format!("site {} has an emergency stop: give the order there", self.name));
+        }
+        facts.automatic = group.spec.automatic && !is_stopped;
+        facts.head = ctx
+            .fleet()
+            .network(&group.spec.network, ctx.clock.mono())
+            .and_then(|network| network.head)
+            .map(|head| Height(head.height));
+        if facts.head.is_none() && facts.orders.is_empty() {
+            facts.head = observe::read_head(ctx, pods).await;
+        }
+        let created = list_takeovers(ctx, group).filter_map(|order| order.creation_timestamp());
+        let takeovers =
+            created.filter(|at| ctx.now().server.since(Server(at.0.as_millisecond())) < 3_600_000).count();
+        let own = OwnSite {
+            name: &self.name,
+            members: &group.spec.members,
+            is_on_chain: memory.signatures.are_on_chain,
+            takeovers,
+        };
+        memory.sites.watch.complete(facts, own);
+        if facts.sites.as_ref().is_some_and(|sites| sites.failing_signer.is_some()) {
+            // A key without voting power signs at no site.
+            facts.share = observe::read_share(ctx, &group.spec.identity, pods, 1).await;
+        }
+        Ok(report)
+    }
+
+    pub(super) async fn report(
+        &self,
+        ctx: &Context,
+        group: &FailoverGroup,
+        seen: &Observation,
+        decision: &Decision,
+        memory: &mut SiteMemory,
+    ) -> Result<(), Failed> {
+        let Some(report) = seen.report.clone() else { return Ok(()) };
+        let (report, now) = (report.with_orders(&seen.facts, decision), ctx.now());
+        if memory.reported.as_ref().is_none_or(|(last, at)| *last != report || now.mono.since(*at) >= REPORT_EVERY)
+        {
+            sites::write_report(&self.arbiter, group, &self.name, &report, timestamp(now.wall)).await?;
+            memory.reported = Some((report, now.mono));
+        }
+        Ok(())
+    }
+}
+
+impl SiteMemory {
+    /// A signer has its own token and its own way to the arbiter, and a standby's failure would otherwise show only when it is needed.
+    async fn ask_signers(&mut self, ctx: &Context, pods: &[(String, PodView)]) {
+        if self.signers_asked.is_some_and(|at| ctx.clock.mono().since(at) < REPORT_EVERY) {
+            return;
+        }
+        self.unfit_signers.clear();
+        for (_, pod) in pods {
+            let why = match SignerMetrics::read(ctx, pod).await {
+                Some(metrics) if metrics.lacks_the_record() == Some(true) => {
+                    "its signer cannot use the record at the arbiter: see its log"
+                }
+                Some(metrics) if metrics.needs_a_person() == Some(true) => "its signer is locked out: see its log",
+                _ => continue,
+            };
+            self.unfit_signers.insert(pod.uid.clone(), why);
+        }
+        self.signers_asked = Some(ctx.clock.mono());
+    }
+}
+
+fn list_takeovers(ctx: &Context, group: &FailoverGroup) -> impl Iterator<Item = Arc<SigningOrder>> {
+    let orders = ctx.stores.failover.iter().flat_map(|stores| stores.orders.list());
+    orders.filter(|order| {
+        order.owner_references().iter().any(|owner| Some(&owner.uid) == group.metadata.uid.as_ref())
+    })
+}
+
+/// Until the cache has the order, a second one gets the same name and is not created.
+pub async fn take_over(
+    ctx: &Context,
+    group: &FailoverGroup,
+    seen: &Observation,
+    reason: String,
+) -> Result<(), Failed> {
+    let epoch = seen.record().and_then(|record| i64::try_from(record.term.epoch.0).ok()).unwrap_or_default();
+    let attempt = list_takeovers(ctx, group).filter(|order| order.spec.epoch == epoch).count() + 1;
+    let name = format!("{}-takeover-{epoch}-{attempt}", group.name_any());
+    tracing::warn!(order = name, reason, "taking over from another site");
+    sites::order_takeover(&ctx.clients.actuator, group, &name, epoch, reason).await
+}

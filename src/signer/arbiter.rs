@@ -1,0 +1,94 @@
+//! The signing record in the API server of another cluster.
+
+use std::{
+    fs::{self, File},
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use mainstay_signing::{Record, sites::RecordPin};
+
+use crate::registry::RegistryError;
+
+#[derive(Debug, thiserror::Error)]
+#[error("failed to use --arbiter {}: {why}; mount a kubeconfig of the arbiter there", path.display())]
+pub struct ArbiterError {
+    path: PathBuf,
+    why: Box<KubeconfigError>,
+}
+
+/// There is no fallback to the own cluster: a record that was left there would be a second one.
+pub async fn read_kubeconfig(path: &Path) -> Result<kube::Config, ArbiterError> {
+    let failed = |why| ArbiterError { path: path.into(), why: Box::new(why) };
+    kube::Config::from_custom_kubeconfig(
+        Kubeconfig::read_from(path).map_err(failed)?,
+        &KubeConfigOptions::default(),
+    )
+    .await
+    .map_err(failed)
+}
+
+/// A file of its own, so that earlier releases still read the state beside it.
+#[derive(Debug)]
+pub struct PinFile {
+    path: PathBuf,
+    pin: Option<RecordPin>,
+}
+
+impl PinFile {
+    /// `None` for a signer that has never had an arbiter.
+    pub fn open(state: &Path, has_arbiter: bool) -> io::Result<Option<Self>> {
+        let path = state.join("record-pin.json");
+        let pin = match fs::read(&path) {
+            Ok(text) => Some(serde_json::from_slice(&text).map_err(|why| {
+                io::Error::other(format!(
+                    "record-pin.json is damaged ({why}): check --arbiter, then delete that file"
+                ))
+            })?),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            Err(error) => return Err(error),
+        };
+        Ok((has_arbiter || pin.is_some()).then_some(Self { path, pin }))
+    }
+
+    pub(crate) fn follow(&mut self, uid: &str, record: &Record) -> Result<(), RegistryError> {
+        let known = self.pin.as_ref();
+        let next = RecordPin::follow(known, uid, record)
+            .ok_or_else(|| RegistryError::OtherRecord(known.map_or(0, |pin| pin.epoch.0)))?;
+        if known != Some(&next) {
+            self.store(&next).map_err(RegistryError::Unpinned)?;
+            self.pin = Some(next);
+        }
+        Ok(())
+    }
+
+    fn store(&self, pin: &RecordPin) -> io::Result<()> {
+        let draft = self.path.with_extension("new");
+        let mut file = File::create(&draft)?;
+        file.write_all(&serde_json::to_vec(pin)?)?;
+        file.sync_all()?;
+        fs::rename(draft, &self.path)?;
+        self.path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_signing::{Activation, Epoch, Height};
+
+    use super::*;
+
+    #[test]
+    fn another_record_needs_a_later_adoption_also_after_a_start_without_the_flag() {
+        let state = tempfile::tempdir().unwrap();
+        let open = |has_arbiter| PinFile::open(state.path(), has_arbiter).unwrap();
+        let adopted = |epoch| Record::adopted(Epoch(epoch), Activation(1), Height(9));
+        assert!(open(false).is_none());
+        open(true).unwrap().follow("first", &adopted(4)).unwrap();
+
+        assert!(matches!(open(false).unwrap().follow("second", &adopted(4)), Err(RegistryError::OtherRecord(4))));
+        open(false).unwrap().follow("second", &adopted(5)).unwrap();
+        assert!(open(true).unwrap().follow("first", &adopted(4)).is_err());
+    }
+}
