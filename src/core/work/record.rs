@@ -203,6 +203,10 @@ impl WorkRecord {
             // No step rests on a stored number alone.
             let lost = lost + if lost >= PAUSE { self.inherited } else { 0 };
             episode.fires = lost >= allowed && (episode.worst.loss != Loss::Signatures || is_repeated);
+            // It has answered by luck before, so a few answers will prove nothing.
+            if episode.fires && episode.worst.loss == Loss::Answers && failures.len() > 1 {
+                episode.unreliable_until = Some(now.plus(RECOVERY));
+            }
         }
         let has_cleared = episode.paused_at.is_some_and(|at| now.since(at) >= clears_after);
         self.episode = (!has_cleared || episode.unreliable_until > Some(now)).then_some(episode);

@@ -55,6 +55,11 @@ fn unreliable_node_needs_two_good_minutes_also_after_a_long_failure() {
 }
 
 #[test]
+fn node_that_fails_nearly_all_polls_needs_two_good_minutes() {
+    assert_eq!(poll(600, SILENCE, |second| second < 300 && second != 10).recovered, Some(415));
+}
+
+#[test]
 fn failures_that_may_not_be_its_own_never_fire() {
     let course = poll(3_600, Downtime { is_proven: false, ..SILENCE }, |second| second % 70 < 40);
     assert_eq!((course.unreliable, course.fired), (vec![80], None));
