@@ -92,10 +92,11 @@ variables:
   expression: >-
     variables.before.name.startsWith('mainstay-resync-') || variables.after.name.startsWith('mainstay-resync-') &&
     !has(variables.before.uid)
+# A replaced volume is reserved for its own claim, or that is taken back.
 - name: returnsToItsClaim
   expression: >-
-    variables.after.name == variables.before.name && !has(variables.after.uid) &&
-    oldObject.?status.?phase.orValue('') == 'Released' && oldObject.metadata.?annotations[?'mainstay.dev/replaced-by'].hasValue()
+    variables.after.name == variables.before.name && oldObject.metadata.?annotations[?'mainstay.dev/replaced-by'].hasValue() &&
+    (has(variables.after.uid) ? !has(variables.before.uid) : oldObject.?status.?phase.orValue('') == 'Released')
 validations:
 {{ include "mainstay.metadataStays" (list "mainstay.dev/resync" "mainstay.dev/reclaim-policy" "mainstay.dev/replaced-by") }}
 - expression: >-

@@ -114,6 +114,9 @@ async fn volume_is_only_retained_or_handed_from_a_staging_claim_to_a_declared_on
     let retain = json!({"metadata": note, "spec": {"persistentVolumeReclaimPolicy": "Retain"}});
     let hand_to =
         |namespace, name| json!({"spec": {"claimRef": {"namespace": namespace, "name": name, "uid": null}}});
+    let (replaced, release) = (volume("data-full-2", "Retain").await, json!({"spec": {"claimRef": {"uid": "2"}}}));
+    let reserved = json!({"metadata": {"annotations": {"mainstay.dev/replaced-by": "new"}}, "spec": {"claimRef": {"uid": null}}});
+    mainstay_test_support::requests::patch(&server.client, &replaced, &reserved).await;
     let cases = [
         (validator.as_str(), retain.clone(), "claimPrefixes"),
         (&full, retain.clone(), ""),
@@ -122,6 +125,8 @@ async fn volume_is_only_retained_or_handed_from_a_staging_claim_to_a_declared_on
         (&full, hand_to("default", "data-full-1"), "that it has made from a snapshot"),
         (&full, json!({"spec": {"capacity": {"storage": "2Gi"}}}), "that it has made from a snapshot"),
         (&staged, hand_to("default", "data-full-0"), ""),
+        (&replaced, release.clone(), ""),
+        (&full, release, "that it has made from a snapshot"),
         (&staged, hand_to("default", "data-validator-0"), "claimPrefixes"),
         (&staged, hand_to("other", "data-full-0"), "claimPrefixes"),
     ];

@@ -236,13 +236,25 @@ pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap
     let claim = cluster::read_claim(actuator, &running.key.namespace, &swap.claim.name).await?;
     // It would stay reserved, and some later claim would get its outdated data.
     let bound = claim.filter(|claim| !claim.is_terminating && !claim.volume.is_empty());
-    let is_unused = |new: &Volume| bound.as_ref().is_some_and(|claim| claim.volume != new.name());
+    let is_left_over = |volume: &Volume| {
+        bound.as_ref().is_some_and(|claim| claim.volume != volume.name())
+            && volume.is_reserved()
+            && volume.claim() == swap.claim.name
+    };
+    let go_on = |outcome: Outcome| {
+        if outcome == Outcome::Done {
+            Outcome::Moved("the unused volume is no longer reserved".into())
+        } else {
+            outcome
+        }
+    };
     Ok(match read_volumes(running, swap).await? {
-        (_, Some(new)) if is_unused(&new) && new.is_reserved() && new.claim() == swap.claim.name => {
-            match new.refer_to(actuator, &staging(running).name, Some(uid)).await {
-                Outcome::Done => Outcome::Moved("the new volume is no longer reserved".into()),
-                outcome => outcome,
-            }
+        (_, Some(new)) if is_left_over(&new) => {
+            go_on(new.refer_to(actuator, &staging(running).name, Some(uid)).await)
+        }
+        // A disruption budget has ended its return.
+        (Some(old), _) if is_left_over(&old) => {
+            go_on(old.refer_to(actuator, &swap.claim.name, Some(&swap.claim.uid)).await)
         }
         (old, Some(new)) => match (new.stop_retaining(actuator, uid).await, old) {
             (Outcome::Done, Some(old)) if is_undone => old.stop_retaining(actuator, uid).await,
