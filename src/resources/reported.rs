@@ -365,6 +365,7 @@ words! {
         NoStandby,
         ArbiterUnreachable,
         SiteLost,
+        TakenOver,
         DoubleSigned,
         Uninstalled,
     }

@@ -4,12 +4,21 @@ use std::{
     fs::{self, File},
     io::{self, Write},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
-use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
+use kube::{
+    Api, Client,
+    api::PostParams,
+    config::{KubeConfigOptions, Kubeconfig, KubeconfigError},
+};
 use mainstay_signing::{Record, sites::RecordPin};
 
-use crate::registry::RegistryError;
+use crate::{counts::Counts, registry::RegistryError};
+
+/// A token may be replaced at any time.
+const ACCOUNT_EVERY: Duration = Duration::from_secs(20);
 
 #[derive(Debug, thiserror::Error)]
 #[error("failed to use --arbiter {}: {why}; mount a kubeconfig of the arbiter there", path.display())]
@@ -27,6 +36,29 @@ pub async fn read_kubeconfig(path: &Path) -> Result<kube::Config, ArbiterError> 
     )
     .await
     .map_err(failed)
+}
+
+/// The name by which the API server knows this client.
+pub async fn who_am_i(client: &Client) -> Result<Option<String>, kube::Error> {
+    let review = Api::<SelfSubjectReview>::all(client.clone())
+        .create(&PostParams::default(), &SelfSubjectReview::default())
+        .await?;
+    Ok(review.status.and_then(|status| status.user_info?.username))
+}
+
+/// The token of another member reads the record too, and would fail only at a failover.
+pub(crate) async fn watch_account(arbiter: Client, member: String, counts: Counts) {
+    loop {
+        if let Ok(Ok(Some(user))) = tokio::time::timeout(ACCOUNT_EVERY, who_am_i(&arbiter)).await {
+            let is_wrong = user.starts_with("system:serviceaccount:") && !user.ends_with(&format!("-{member}"));
+            if counts.wrong_account.set(is_wrong.into()) == 0 && is_wrong {
+                tracing::warn!(
+                    "--arbiter has the token of {user}: copy that of the account GROUP-{member} instead"
+                );
+            }
+        }
+        tokio::time::sleep(ACCOUNT_EVERY).await;
+    }
 }
 
 /// A file of its own, so that earlier releases still read the state beside it.

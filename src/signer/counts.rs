@@ -51,6 +51,7 @@ pub struct Counts {
     pub locked_out: Gauge,
     pub api_errors: Counter,
     pub record_unreadable: Gauge,
+    pub wrong_account: Gauge,
     pub rpc_errors: Counter,
     waiting: Gauge,
     waits_for: Arc<Mutex<Option<String>>>,
@@ -85,6 +86,11 @@ impl Counts {
             "record_unreadable",
             "Whether the last request for the record failed",
             self.record_unreadable.clone(),
+        );
+        all.register(
+            "wrong_account",
+            "Whether its token at the arbiter is not its own",
+            self.wrong_account.clone(),
         );
         all.register("waiting_for_operator", "Whether the next signing term is overdue", self.waiting.clone());
         all

@@ -67,11 +67,11 @@ impl Member {
 
     /// Connects to the API server, and listens for HTTP requests.
     pub async fn connect(&self) -> Result<(Identity, TcpListener), StartError> {
-        self.connect_to(kube::Config::infer().await?).await
+        self.connect_to(kube::Client::try_from(kube::Config::infer().await?)?).await
     }
 
-    pub(crate) async fn connect_to(&self, config: kube::Config) -> Result<(Identity, TcpListener), StartError> {
-        let registry = Identity::new(kube::Client::try_from(config)?, &self.identity);
+    pub(crate) async fn connect_to(&self, client: kube::Client) -> Result<(Identity, TcpListener), StartError> {
+        let registry = Identity::new(client, &self.identity);
         Ok((registry, mainstay_net::listen(&self.listen).await?))
     }
 }

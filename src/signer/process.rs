@@ -16,7 +16,7 @@ use tracing::{info, warn};
 
 use super::{
     answer::Signer,
-    arbiter::{ArbiterError, PinFile, read_kubeconfig},
+    arbiter::{ArbiterError, PinFile, read_kubeconfig, watch_account},
     chain::Chain,
     counts::Counts,
     dial::dial,
@@ -92,7 +92,11 @@ pub async fn run(options: Options) -> Result<(), SignerError> {
     let guard = Arc::new(Mutex::new(guard));
 
     let (registry, listener) = match &options.arbiter {
-        Some(path) => member.connect_to(read_kubeconfig(path).await?).await?,
+        Some(path) => {
+            let arbiter = kube::Client::try_from(read_kubeconfig(path).await?).map_err(StartError::from)?;
+            tokio::spawn(watch_account(arbiter.clone(), member.name.clone(), counts.clone()));
+            member.connect_to(arbiter).await?
+        }
         None => member.connect().await?,
     };
     let registry = registry.with_pin(PinFile::open(&options.state, options.arbiter.is_some()).map_err(unusable)?);

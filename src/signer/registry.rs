@@ -44,7 +44,7 @@ pub enum RegistryError {
     Newer(String),
     #[error(
         "the API server denied the request: {0}; the signer's service account needs `get` on its SigningIdentity and \
-         `update` on its status"
+         `update` on its status. A member with a site needs --arbiter, with its own token"
     )]
     Forbidden(String),
     #[error("failed to reach the API server: {0}")]

@@ -229,6 +229,12 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     }
     let record = match &seen.record {
         Ok(Some(record)) => record,
+        Ok(None) if seen.sites.is_some() && seen.key_in_pod.is_some() && seen.lost_record.is_none() => {
+            return wait(
+                State::NotBegun,
+                format!("no signing record yet, and {}", seen.key_in_pod.clone().unwrap_or_default()),
+            );
+        }
         Ok(None) => return Next::Wait(status::without_record(seen.lost_record.as_deref())),
         Err(why) => {
             let state = if why.later { State::LaterRecord } else { State::BrokenRecord };
@@ -253,7 +259,7 @@ fn wait(state: State, why: impl Into<String>) -> Next {
 /// Checks that the active signer works. One whose pod is gone is replaced.
 fn follow(seen: &Observed, record: &Record, holder: &Holder) -> Next {
     let member = &holder.pod.member;
-    if let Some(why) = sites::find_reason_to_take_over(seen, member) {
+    if let Some(why) = sites::find_reason_to_take_over(seen, record.term.epoch, member) {
         return Next::TakeOver(why);
     }
     let how = match &seen.holder {

@@ -13,7 +13,10 @@ pub use pin::RecordPin;
 pub use report::{MemberReport, REPORT_EVERY, SiteReport};
 pub use watch::{OwnSite, SiteWatch};
 
-use crate::{Observed, Share, orders::queue::Wanted};
+use crate::{
+    Epoch, Observed, Share,
+    orders::queue::{self, Wanted},
+};
 
 /// The time that a site has to replace its own signer, and that all have after an outage of the arbiter (milliseconds).
 pub const GRACE: u64 = 30_000;
@@ -56,7 +59,7 @@ impl OtherSites {
     }
 }
 
-pub(crate) fn find_reason_to_take_over(seen: &Observed, holder: &str) -> Option<String> {
+pub(crate) fn find_reason_to_take_over(seen: &Observed, epoch: Epoch, holder: &str) -> Option<String> {
     let sites = seen.sites.as_ref().filter(|sites| sites.connected_for >= GRACE)?;
     let signer = sites.failing_signer?;
     let has_standby = seen
@@ -68,7 +71,8 @@ pub(crate) fn find_reason_to_take_over(seen: &Observed, holder: &str) -> Option<
         && has_standby
         && seen.share == Share::Small
         && seen.key_elsewhere.is_none()
-        && seen.orders.is_empty();
+        // The order that has begun this term stays open until its member claims it, which may be never.
+&& queue::wanted(&seen.orders, epoch).is_none();
     let is_due = signer.site_is_silent || (signer.lasted >= GRACE && sites.takeovers < TAKEOVERS_PER_HOUR);
     let site = if signer.site_is_silent { "does not report" } else { "has not replaced it" };
     (may_take_over && is_due)

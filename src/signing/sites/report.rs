@@ -1,6 +1,8 @@
 //! What a site writes to the arbiter about one group. Sites may run different versions, so unknown fields are ignored.
 
-use mainstay_resources::OrderOutcome;
+use std::collections::BTreeMap;
+
+use mainstay_resources::{FailoverMember, OrderOutcome};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -22,6 +24,9 @@ pub struct SiteReport {
     pub wanted: Option<(Epoch, Wanted)>,
     /// Which of its pods outside of the group has the key.
     pub key_elsewhere: Option<String>,
+    /// The site of each member, by its own group.
+    pub sites: BTreeMap<String, String>,
+    pub has_emergency_stop: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,9 +37,13 @@ pub struct MemberReport {
     pub rank: Result<u8, String>,
 }
 
+pub(super) fn list_sites(members: &[FailoverMember]) -> BTreeMap<String, String> {
+    members.iter().map(|member| (member.name.clone(), member.site.clone().unwrap_or_default())).collect()
+}
+
 impl SiteReport {
     /// `seen` has only this site's own facts.
-    pub fn new(group_uid: &str, seen: &Observed) -> Self {
+    pub fn new(group_uid: &str, all: &[FailoverMember], seen: &Observed) -> Self {
         let members = seen.members.iter().map(|one| MemberReport {
             name: one.member().into(),
             pod_uid: one.pod.uid.clone(),
@@ -44,6 +53,8 @@ impl SiteReport {
             group_uid: group_uid.into(),
             members: members.collect(),
             wanted: None,
+            sites: list_sites(all),
+            has_emergency_stop: false,
             key_elsewhere: seen.key_elsewhere.clone(),
         }
     }

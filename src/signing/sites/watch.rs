@@ -86,7 +86,7 @@ impl SiteWatch {
     /// Adds the other sites to what this one has observed itself.
     pub fn complete(&mut self, seen: &mut Observed, own: OwnSite<'_>) {
         let remote = own.members.iter().filter(|member| member.site.as_deref() != Some(own.name));
-        seen.members.extend(remote.clone().map(|member| self.describe_member(member)));
+        seen.members.extend(remote.clone().map(|member| self.describe_member(member, own)));
         seen.members.sort_by_key(|one| own.members.iter().position(|member| member.name == one.member()));
         // Also from a silent site: that pod may still run.
         if let Some(why) = self
@@ -109,9 +109,13 @@ impl SiteWatch {
                     if site.as_deref() != Some(own.name) {
                         // Only its own site can know that its pod is gone.
                         seen.holder = HolderPod::Running { waiting: String::new() };
-                        let site_is_silent = site.is_none_or(|site| self.find_current(&site).is_none());
+                        let report = site.and_then(|site| self.find_current(&site));
+                        // A person is at work there.
+                        let (site_is_silent, is_stopped) =
+                            (report.is_none(), report.is_some_and(|report| report.has_emergency_stop));
                         sites.failing_signer = self
                             .measure_failure(seen, &record, own)
+                            .filter(|_| !is_stopped)
                             .map(|lasted| FailingSigner { lasted, site_is_silent });
                     }
                 }
@@ -142,12 +146,18 @@ impl SiteWatch {
             .or_else(|| own.members.iter().find(|member| member.name == pod.member)?.site.as_deref())
     }
 
-    fn describe_member(&self, member: &FailoverMember) -> Candidate {
+    fn describe_member(&self, member: &FailoverMember, own: OwnSite<'_>) -> Candidate {
         let site = member.site.as_deref().unwrap_or_default();
         let reported =
             self.reports.get(site).and_then(|last| last.report.members.iter().find(|one| one.name == member.name));
         let rank = match (self.find_current(site), reported) {
             (None, _) => Err(format!("site {site} does not report")),
+            (Some(report), _) if report.sites != super::report::list_sites(own.members) => {
+                Err(format!("the group has other members at site {site}: apply the same one at all sites"))
+            }
+            (Some(report), Some(reported)) if report.has_emergency_stop && reported.rank.is_ok() => {
+                Err(format!("site {site} has an emergency stop: give the order there"))
+            }
             (_, None) => Err(format!("site {site} reports no pod of it")),
             (_, Some(reported)) => reported.rank.clone(),
         };

@@ -206,7 +206,13 @@ fn firing(
             lost.join(" and ")
         ),
     });
+    let takeover = memory.sites.recent_takeover.clone().map(|text| FailoverAlert {
+        kind: FailoverAlertKind::TakenOver,
+        title: "this site has ordered a takeover from another",
+        text,
+    });
     let matters = [
+        takeover,
         lost_site,
         double_signed,
         matter(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
@@ -235,11 +241,18 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
     ]);
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
     // The takeover must not page a second time.
-    let key_term = if matter.kind == FailoverAlertKind::SiteLost { "none" } else { &term };
+    let key_term = if matches!(matter.kind, FailoverAlertKind::SiteLost | FailoverAlertKind::TakenOver) {
+        "none"
+    } else {
+        &term
+    };
     Notice {
         dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, matter.kind.name()),
         // A member signs meanwhile.
-        severity: if matches!(matter.kind, FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby) {
+        severity: if matches!(
+            matter.kind,
+            FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby | FailoverAlertKind::TakenOver
+        ) {
             Severity::Notify
         } else {
             Severity::Page

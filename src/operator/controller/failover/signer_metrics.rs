@@ -29,6 +29,10 @@ impl SignerMetrics {
         self.find_flag("mainstay_gate_record_unreadable ")
     }
 
+    pub fn has_wrong_account(&self) -> Option<bool> {
+        self.find_flag("mainstay_gate_wrong_account ")
+    }
+
     fn find_flag(&self, prefix: &str) -> Option<bool> {
         self.0.lines().find_map(|line| line.strip_prefix(prefix)).map(|value| value == "1")
     }

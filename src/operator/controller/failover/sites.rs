@@ -48,6 +48,8 @@ pub struct Site {
 #[derive(Clone, Debug, Default)]
 pub struct SiteMemory {
     pub watch: SiteWatch,
+    /// Its reason, for ten minutes.
+    pub recent_takeover: Option<String>,
     reported: Option<(SiteReport, Mono)>,
     /// Why signers could not take over, by the uids of their pods.
     unfit_signers: BTreeMap<String, &'static str>,
@@ -147,23 +149,30 @@ impl Site {
                 member.rank = Err((*why).into());
             }
         }
-        let mut report = SiteReport::new(&group.uid().unwrap_or_default(), facts);
-        let is_stopped = cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await? != Stop::Go;
-        for member in report.members.iter_mut().filter(|_| is_stopped) {
-            member.rank = Err(format!("site {} has an emergency stop: give the order there", self.name));
-        }
-        facts.automatic = group.spec.automatic && !is_stopped;
+        let mut report = SiteReport::new(&group.uid().unwrap_or_default(), &group.spec.members, facts);
+        report.has_emergency_stop =
+            cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await? != Stop::Go;
+
+        facts.automatic = group.spec.automatic && !report.has_emergency_stop;
         facts.head = ctx
             .fleet()
             .network(&group.spec.network, ctx.clock.mono())
             .and_then(|network| network.head)
             .map(|head| Height(head.height));
-        if facts.head.is_none() && facts.orders.is_empty() {
+        // A new order does not wait for nodes.
+        if facts.head.is_none() && facts.orders.iter().all(|order| order.status.is_some()) {
             facts.head = observe::read_head(ctx, pods).await;
         }
-        let created = list_takeovers(ctx, group).filter_map(|order| order.creation_timestamp());
-        let takeovers =
-            created.filter(|at| ctx.now().server.since(Server(at.0.as_millisecond())) < 3_600_000).count();
+        let list_since = |span: u64| {
+            list_takeovers(ctx, group).filter(move |order| {
+                order
+                    .creation_timestamp()
+                    .is_some_and(|at| ctx.now().server.since(Server(at.0.as_millisecond())) < span)
+            })
+        };
+        let (takeovers, newest) =
+            (list_since(3_600_000).count(), list_since(600_000).max_by_key(|order| order.spec.epoch));
+        memory.sites.recent_takeover = newest.and_then(|order| Some(order.spec.failover.as_ref()?.reason.clone()));
         let own = OwnSite {
             name: &self.name,
             members: &group.spec.members,
@@ -208,6 +217,9 @@ impl SiteMemory {
             let why = match SignerMetrics::read(ctx, pod).await {
                 Some(metrics) if metrics.lacks_the_record() == Some(true) => {
                     "its signer cannot use the record at the arbiter: see its log"
+                }
+                Some(metrics) if metrics.has_wrong_account() == Some(true) => {
+                    "its signer has the token of another account: see its log"
                 }
                 Some(metrics) if metrics.needs_a_person() == Some(true) => "its signer is locked out: see its log",
                 _ => continue,

@@ -273,8 +273,59 @@ pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
     [DoubleSigned, Blocked, Invalid, DuplicateKey, Unlatched]
         .into_iter()
         .filter_map(describe)
-        .chain(find_uninstall(group))
+        .chain(find_uninstall(group).or_else(|| find_idle_key(group)).or_else(|| find_unfit_site(group)))
         .collect()
+}
+
+fn describe_group(
+    group: &FailoverGroup,
+    word: &str,
+    effect: &str,
+    evidence: String,
+    attention: Attention,
+) -> Matter {
+    let (namespace, name) = names(&group.metadata);
+    let account = Account {
+        evidence,
+        attention,
+        advice: "see to what the cause names; `mainstay failover` lets a fit standby sign".to_owned(),
+        ..Account::new(format!("failover group {namespace}/{name} {effect}"))
+    };
+    Matter::new(
+        (look_of(&account), word),
+        Subject::Group { namespace: namespace.into(), name: name.into() },
+        &group.spec.network,
+        account,
+    )
+}
+
+/// All pods may be healthy meanwhile.
+fn find_idle_key(group: &FailoverGroup) -> Option<Matter> {
+    use ConditionReason::{
+        Ahead, ArbiterUnreachable, HolderGone, NobodyFit, NotActivated, NotClaimed, NotUp, Passed, RecordGone,
+        Sealed, Stopped,
+    };
+    let ready = ConditionType::Ready.find(&group.status.as_ref()?.conditions)?;
+    let effect = match ConditionReason::parse(&ready.reason)? {
+        ArbiterUnreachable => "stops signing without its arbiter",
+        Ahead | HolderGone | NobodyFit | NotActivated | NotClaimed | NotUp | Passed | RecordGone | Sealed
+        | Stopped => "does not sign",
+        _ => return None,
+    };
+    Some(describe_group(group, "Not signing", effect, ready.message.clone(), Attention::Now))
+}
+
+/// No policy of this cluster shows the members of another.
+fn find_unfit_site(group: &FailoverGroup) -> Option<Matter> {
+    let status = group.status.as_ref().filter(|status| status.arbiter.is_some() && status.holder.is_some())?;
+    let member = status.members.iter().find(|member| !member.fit)?;
+    Some(describe_group(
+        group,
+        "Member unfit",
+        "has a member that cannot sign",
+        format!("{}: {}", member.name, member.message),
+        Attention::Now,
+    ))
 }
 
 fn find_uninstall(group: &FailoverGroup) -> Option<Matter> {

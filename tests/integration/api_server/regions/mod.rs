@@ -79,7 +79,7 @@ async fn other_site_signs_when_one_fails() {
         site.start_operator().await;
     })
     .await;
-    check(regions, "a site loses only the arbiter", 10, async |regions, active, standby| {
+    check(regions, "a site loses only the arbiter", WINDOW / 2 + 5, async |regions, active, standby| {
         regions.sites[active].to_arbiter.set_cut(true);
         regions.wait_for_signatures(standby, 3).await;
         regions.sites[active].to_arbiter.set_cut(false);
@@ -114,6 +114,9 @@ async fn signer_stays_when_an_operator_or_an_api_server_fails() {
         regions.arbiters[0].control_plane.kill();
         let head = regions.chain.read_head().await;
         regions.wait_for_page("ArbiterUnreachable").await;
+        assert!(
+            regions.sites[active].cluster.command("status").await.1.contains("stops signing without its arbiter")
+        );
         regions.wait_for_signatures(active, 3).await;
         while regions.chain.read_head().await < head + WINDOW + 10 {
             tokio::time::sleep(std::time::Duration::from_secs(1)).await;
@@ -189,6 +192,35 @@ async fn mistakes_with_tokens_and_records_sign_nothing_twice() {
             })
             .await;
         delete_by_force(client, &regions.identity).await;
+    })
+    .await;
+    check(regions, "the groups differ", 5, async |regions, active, standby| {
+        let (site, mut members) =
+            (&regions.sites[standby], regions.sites[standby].read_group().await["spec"]["members"].take());
+        let original = json!({"spec": {"members": members}});
+        members[active]["name"] = json!("c");
+        patch(&site.cluster.client, site::GROUP, &json!({"spec": {"members": members}})).await;
+        regions
+            .wait_for_status(active, "that is reported", |group| group.to_string().contains("has other members"))
+            .await;
+        let (is_well, status) = regions.sites[active].cluster.command("status").await;
+        assert!(!is_well && status.contains("has a member that cannot sign"), "{status}");
+        patch(&site.cluster.client, site::GROUP, &original).await;
+    })
+    .await;
+    check(regions, "the standby has the token of the other member", 5, async |regions, active, standby| {
+        for owner in [active, standby] {
+            let (account, site) = (format!("val-{}", regions.sites[owner].member()), &mut regions.sites[standby]);
+            site.cluster
+                .copy_token(&regions.arbiters[0], &site.to_arbiter.address, "validator", &account, "val-arbiter")
+                .await;
+            site.start_pod(&regions.chain).await;
+            regions
+                .wait_for_status(active, "its account is known", |group| {
+                    group.to_string().contains("of another account") == (owner == active)
+                })
+                .await;
+        }
     })
     .await;
     check(regions, "the signer's token ends", 30, async |regions, active, standby| {

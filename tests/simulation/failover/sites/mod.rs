@@ -66,10 +66,11 @@ fn random_faults_of_sites_sign_nothing_twice_and_signing_resumes() {
     assert!(first + second >= least);
 }
 
+/// A cut costs blocks if it loses the answer to a raised ceiling: those heights are reserved, and their signer does not know.
 #[test]
-fn lost_site_costs_at_most_a_window_and_one_that_is_cut_off_few_blocks() {
+fn lost_site_costs_at_most_a_window_and_one_that_is_cut_off_half() {
     for seed in 0..WINDOW {
-        for (faults, most) in [(&LOST[..], WINDOW), (&CUT_OFF, 5)] {
+        for (faults, most) in [(&LOST[..], WINDOW), (&CUT_OFF, WINDOW / 2)] {
             let mut world = World::start(seed, 2);
             world.begin(0, faults, 300);
             world.run(400);
@@ -80,5 +81,29 @@ fn lost_site_costs_at_most_a_window_and_one_that_is_cut_off_few_blocks() {
             );
             assert!(world.missed_blocks <= most + 1, "seed {seed}, {faults:?}: {}", world.missed_blocks);
         }
+    }
+}
+
+#[test]
+fn signing_resumes_whenever_the_target_of_an_order_is_lost() {
+    for (seconds, site) in (0..12).flat_map(|seconds| [(seconds, 0), (seconds, 1)]) {
+        let mut world = World::start(seconds, 2);
+        world.order(site, Some(1));
+        world.run(seconds);
+        world.begin(1, &LOST, 300);
+        world.run(200);
+        assert!(world.missed_blocks <= WINDOW + 30, "after {seconds} s: {}", world.missed_blocks);
+    }
+}
+
+#[test]
+fn emergency_stop_prevents_a_takeover_unless_its_site_is_lost() {
+    for (stopped, faults, holder) in [(0, &[Fault::NodeDown][..], "a"), (1, &LOST, "a"), (0, &LOST, "b")] {
+        let mut world = World::start(0, 2);
+        world.sites[stopped].has_emergency_stop = true;
+        world.run(5);
+        world.begin(0, faults, 300);
+        world.run(200);
+        assert_eq!(world.find_holder(), Some(holder), "{stopped}, {faults:?}");
     }
 }

@@ -34,7 +34,7 @@ impl View {
         let pod_uid = if self == Self::WrongPod { own_pod } else { other_pod }.uid.clone();
         let report = SiteReport {
             members: vec![MemberReport { name: other_pod.member.clone(), pod_uid, rank: Ok(0) }],
-            ..SiteReport::default()
+            ..SiteReport::new("", &members, &Observed::default())
         };
         let is_own = state.record.holder().is_some_and(|holder| holder.pod == *own_pod);
         let (mut watch, mut seen) = (SiteWatch::default(), Observed::default());

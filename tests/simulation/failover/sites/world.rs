@@ -46,6 +46,7 @@ pub struct Site {
     /// The indexes of the arbiters of its operator and its signer.
     pub arbiters: (usize, usize),
     pub name: &'static str,
+    pub has_emergency_stop: bool,
     signer: Gate,
     pin: Option<RecordPin>,
     watch: SiteWatch,
@@ -97,6 +98,7 @@ impl World {
         let sites = (0..sites)
             .map(|site| Site {
                 arbiters: (0, 0),
+                has_emergency_stop: false,
                 name: SITES[site],
                 signer: start_signer(MEMBERS[site], Disk::default(), &mut rng),
                 pin: None,
@@ -267,7 +269,7 @@ impl World {
                 _ => HolderPod::Gone,
             },
             members: vec![Candidate { pod, rank }],
-            automatic: true,
+            automatic: !site.has_emergency_stop,
             last_signer: site.last_signer.clone(),
             head: has_node.then_some(Height(self.head)),
             window: WINDOW,
@@ -296,8 +298,13 @@ impl World {
         if site.watch.is_name_taken(site.name, &group_uid) && self.without != Some(Rule::OneClusterPerName) {
             return;
         }
-        let (report, own_view) =
-            (SiteReport::new(&group_uid, &seen), self.without.map(|rule| (rule, seen.clone())));
+        let (report, own_view) = (
+            SiteReport {
+                has_emergency_stop: site.has_emergency_stop,
+                ..SiteReport::new(&group_uid, &self.members, &seen)
+            },
+            self.without.map(|rule| (rule, seen.clone())),
+        );
         site.takeovers.retain(|at| self.now - at < 3_600);
         let is_on_chain = Some(self.head < self.last_on_chain.max(record.floor.0) + 6);
         site.watch.complete(
