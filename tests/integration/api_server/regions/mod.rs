@@ -282,12 +282,7 @@ async fn mistakes_with_tokens_and_records_sign_nothing_twice() {
 async fn sites_with_a_record_each_sign_twice() {
     let regions = Regions::start(&["first", "second"], None).await;
     for site in [0, 1] {
-        regions
-            .wait_for_status(site, "its member is fit", |group| {
-                let member = &group["status"]["members"][site];
-                member["fit"] == true && member["message"].is_null()
-            })
-            .await;
+        regions.wait_for_member(site, site).await;
     }
     // Both begin at one height, so that neither signer finds the other's votes first.
     let adopt = format!("adopt val --head {} --assert stopped", regions.chain.read_head().await);

@@ -147,15 +147,14 @@ impl Regions {
         .await;
     }
 
+    pub async fn wait_for_member(&self, site: usize, index: usize) {
+        let is_fit = |member: &Value| member["fit"] == true && member["message"].is_null();
+        self.wait_for_status(site, "the member is fit", |group| is_fit(&group["status"]["members"][index])).await;
+    }
+
     pub async fn wait_until_fit(&self) {
-        for site in [0, 1] {
-            self.wait_for_status(site, "both members are fit", |group| {
-                [0, 1]
-                    .map(|member| &group["status"]["members"][member])
-                    .iter()
-                    .all(|member| member["fit"] == true && member["message"].is_null())
-            })
-            .await;
+        for (site, member) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+            self.wait_for_member(site, member).await;
         }
     }
 

@@ -34,10 +34,10 @@ impl Rule {
         match self {
             Self::RemotePodIsNeverGone => seen.holder = own_view.holder.clone(),
             Self::SilenceIsNoFault if watch.list_silent_sites(20_000).next().is_some() => {
-                sites.failing_signer = lost
+                sites.failing_signer = lost;
             }
             Self::HaltIsNoFault if seen.head >= Some(Height(record.ceiling.0.saturating_sub(seen.window / 3))) => {
-                sites.failing_signer = lost
+                sites.failing_signer = lost;
             }
             Self::WaitAfterAnOutage => sites.connected_for = u64::MAX,
             Self::OwnSiteGoesFirst => sites.failing_signer = sites.failing_signer.and(lost),
