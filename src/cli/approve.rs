@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, process::ExitCode};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use k8s_openapi::{
+    api::authentication::v1::SelfSubjectReview,
+    apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
+};
 use kube::{
     Api, Client, ResourceExt,
     api::{ListParams, PostParams},
@@ -11,7 +14,6 @@ use mainstay_resources::{
     ApprovedRemediation, GROUP, NodeHealthPolicy, NodeRemediation, Phase, RemediationApproval,
     RemediationApprovalSpec, VERSION,
 };
-pub(super) use mainstay_signer::arbiter::who_am_i;
 use sha2::{Digest, Sha256};
 
 use super::{
@@ -115,6 +117,13 @@ async fn count_missing(client: &Client, object: &NodeRemediation) -> Option<usiz
     let approvals = approvals.list(&ListParams::default()).await.ok()?.into_iter().map(|approval| approval.spec);
     let given = approvals.filter(|of| !of.reject && Some(&of.remediation.uid) == object.metadata.uid.as_ref());
     Some(required.saturating_sub(given.map(|of| of.approver).collect::<BTreeSet<_>>().len()))
+}
+
+/// The caller's user name in the cluster.
+pub(super) async fn who_am_i(client: &Client) -> Result<Option<String>, kube::Error> {
+    let reviews = Api::<SelfSubjectReview>::all(client.clone());
+    let review = reviews.create(&PostParams::default(), &SelfSubjectReview::default()).await?;
+    Ok(review.status.and_then(|status| status.user_info?.username))
 }
 
 /// The approval of a remediation by one user. Its name is made of both, so that a user counts once; it is deleted with the

@@ -7,15 +7,16 @@ use std::{
     time::Duration,
 };
 
-use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::{
-    Api, Client,
-    api::PostParams,
+    Client,
     config::{KubeConfigOptions, Kubeconfig, KubeconfigError},
 };
 use mainstay_signing::{Record, sites::RecordPin};
 
-use crate::{counts::Counts, registry::RegistryError};
+use crate::{
+    counts::Counts,
+    registry::{RegistryError, read_user_name},
+};
 
 /// A token may be replaced at any time.
 const ACCOUNT_EVERY: Duration = Duration::from_secs(20);
@@ -38,18 +39,10 @@ pub async fn read_kubeconfig(path: &Path) -> Result<kube::Config, ArbiterError> 
     .map_err(failed)
 }
 
-/// The name by which the API server knows this client.
-pub async fn who_am_i(client: &Client) -> Result<Option<String>, kube::Error> {
-    let review = Api::<SelfSubjectReview>::all(client.clone())
-        .create(&PostParams::default(), &SelfSubjectReview::default())
-        .await?;
-    Ok(review.status.and_then(|status| status.user_info?.username))
-}
-
 /// The token of another member reads the record too, and would fail only at a failover.
 pub(crate) async fn watch_account(arbiter: Client, member: String, counts: Counts) {
     loop {
-        if let Ok(Ok(Some(user))) = tokio::time::timeout(ACCOUNT_EVERY, who_am_i(&arbiter)).await {
+        if let Some(user) = read_user_name(&arbiter).await {
             let is_wrong = user.starts_with("system:serviceaccount:") && !user.ends_with(&format!("-{member}"));
             if counts.wrong_account.set(is_wrong.into()) == 0 && is_wrong {
                 tracing::warn!(

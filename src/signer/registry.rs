@@ -118,6 +118,16 @@ impl Identity {
     }
 }
 
+/// The name by which the API server knows this signer. The question needs no permission, and stores nothing.
+pub(crate) async fn read_user_name(client: &Client) -> Option<String> {
+    let request = http::Request::post("/apis/authentication.k8s.io/v1/selfsubjectreviews")
+        .header("content-type", "application/json")
+        .body(b"{}".to_vec())
+        .ok()?;
+    let review: serde_json::Value = tokio::time::timeout(DEADLINE, client.request(request)).await.ok()?.ok()?;
+    review["status"]["userInfo"]["username"].as_str().map(str::to_owned)
+}
+
 impl Registry for Identity {
     async fn read(&self) -> Result<Seen, RegistryError> {
         // Without a resourceVersion: the newest, from a quorum. An older record would lock signing out for no reason.
