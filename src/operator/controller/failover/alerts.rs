@@ -157,10 +157,11 @@ fn firing(
         memory.alerts.iter().any(|alert| alert.dedupe_key.ends_with(FailoverAlertKind::ArbiterUnreachable.name()));
     memory.silent_since.take_if(|_| has_paged_it && status.is_ok() && !lacks_arbiter);
     memory.silent_since = if is_calm { None } else { memory.silent_since.or(Some(now.mono)) };
-    if status.is_err() && !memory.alerts.is_empty() {
+    let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
+    // A mere notice must not hold back the page about a lasting error.
+    if status.is_err() && memory.alerts.iter().any(|alert| alert.severity == Severity::Page || silent < SILENT) {
         return None;
     }
-    let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
     let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), timestamp(now.wall));
     let key = memory.key.problem().map(|why| {
         let title = "another pod or identity has its key, or a member uses another key";
@@ -355,6 +356,21 @@ mod tests {
             },
         );
         assert_eq!(pages, ["", "ArbiterUnreachable", "ArbiterUnreachable", "", "Silent"]);
+    }
+
+    #[test]
+    fn lasting_error_is_paged_beside_a_notice() {
+        let mut memory = Watched::default();
+        memory.sites.recent_takeover = Some("a does not sign".into());
+        let status = Err(Failed { doing: "report to the arbiter", outcome: Outcome::Refused("no space".into()) });
+        let pages = [0, SILENT - 1, SILENT].map(|at| {
+            let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
+            if let Some(alerts) = firing(&group(), None, &status, &mut memory, now) {
+                memory.alerts = alerts;
+            }
+            memory.alerts.iter().any(|alert| alert.severity == Severity::Page)
+        });
+        assert_eq!(pages, [false, false, true]);
     }
 
     fn keys(notices: Option<Vec<Notice>>) -> Option<Vec<String>> {
