@@ -10,7 +10,7 @@ const SETTLE: u64 = 10_000;
 #[derive(Debug, clap::Args)]
 #[group(id = "solana-validator")]
 pub struct Args {
-    /// Experimental: ledger folder of a Solana validator (Agave), with `admin.rpc` and its towers. The validator gets the
+    /// Ledger folder of a Solana validator (Agave), with `admin.rpc` and its towers. The validator gets the
     /// staked identity only while this member is the active signer
     #[arg(long, value_name = "DIR", requires = "keypair", requires = "unstaked")]
     pub solana: Option<PathBuf>,
@@ -24,10 +24,9 @@ pub struct Args {
     #[arg(long, value_name = "NAME", requires = "solana", default_value = "agave-validator")]
     validator: String,
     /// For --solana: the validator's --tower folder, if its towers are not in the ledger
-    #[arg(long, value_name = "DIR", requires = "solana", requires = "experimental")]
+    #[arg(long, value_name = "DIR", requires = "solana")]
     tower: Option<PathBuf>,
-    /// For --solana: acknowledge that it was tested on no real validator. Required for --tower, and for an identity that has
-    /// a vote history but no tower
+    /// For --solana: accept an identity that has a vote history but no tower, which was tested on no real validator
     #[arg(long, requires = "solana")]
     experimental: bool,
 }

@@ -22,8 +22,7 @@ pub struct Handover {
     pub label: Option<LabelHandover>,
     /// Every member runs `mainstay signer --keymanager` beside its Ethereum validator client.
     pub keymanager: Option<KeymanagerHandover>,
-    /// Every member runs `mainstay signer --solana` beside its Solana validator (Agave). Experimental: tested on no real
-    /// validator; the signer warns unless it runs with `--experimental`.
+    /// Every member runs `mainstay signer --solana` beside its Solana validator (Agave).
     pub solana_identity: Option<SolanaHandover>,
     /// A suspended `CronJob` stops the previous signer and starts the next one.
     pub job: Option<JobHandover>,

@@ -7,13 +7,9 @@ use crate::cli::terminal::in_lines;
 /// The warning about a group, if its handover is experimental.
 pub fn warning(group: FailoverGroup) -> Option<String> {
     let group = in_lines(group);
-    let (method, client) = match group.spec.handover.way()? {
-        Way::SolanaIdentity(_) => ("solanaIdentity", "validator"),
-        Way::Label(_) => ("label", "remote signer"),
-        Way::Gate | Way::Launcher(_) | Way::Keymanager(_) | Way::Job(_) => return None,
-    };
+    let Way::Label(_) = group.spec.handover.way()? else { return None };
     let name = group.metadata.name.unwrap_or_default();
-    Some(format!("FailoverGroup {name}: handover {method} is experimental: it was tested with no real {client}"))
+    Some(format!("FailoverGroup {name}: handover label is experimental: it was tested with no real remote signer"))
 }
 
 /// The warnings about all groups in a YAML text.
@@ -30,7 +26,7 @@ mod tests {
         let example = include_str!("../../../examples/validator-failover/group.yaml");
         let of = |handover| warnings(&example.replace("gate: {}", handover)).concat();
         assert_eq!(of("gate: {}") + &of("keymanager: {}"), "");
-        assert!(of("solanaIdentity: {}").contains("val: handover solanaIdentity is experimental"));
+        assert_eq!(of("solanaIdentity: {}"), "");
         assert!(of("label: {service: s}").contains("handover label is experimental"));
     }
 }

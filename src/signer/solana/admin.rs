@@ -1,5 +1,5 @@
 //! A client of the admin RPC of an Agave validator: JSON-RPC 2.0 over the socket `admin.rpc` in its ledger, one line for
-//! each message (Agave's `validator/src/admin_rpc_service.rs`). Methods: `setIdentity`, `contactInfo` and `startTime`.
+//! each message (Agave's `validator/src/admin_rpc_service.rs`).
 
 use std::{
     path::{Path, PathBuf},
@@ -62,6 +62,36 @@ impl Admin {
         within(async { self.connect().await?.look().await }).await
     }
 
+    /// Ends its votes at once, and returns its state. Another identity does not: the replay of Agave 3.1.12 notices that only after
+    /// its next vote, which a validator without new blocks casts whenever they return.
+    pub async fn remove_voters(&self) -> Result<Seen, AdminError> {
+        within(async {
+            let mut line = self.connect().await?;
+            line.ask("removeAllAuthorizedVoters", &json!([])).await?;
+            line.look().await
+        })
+        .await
+    }
+
+    /// Gives it back the voters that it was started with, and this one.
+    pub async fn add_voters(&self, keypair: &Path) -> Result<(), AdminError> {
+        within(async {
+            let mut line = self.connect().await?;
+            let process = line.stream.get_ref().peer_cred().ok().and_then(|peer| peer.pid());
+            let command = process
+                .and_then(|pid| std::fs::read_to_string(format!("/proc/{pid}/cmdline")).ok())
+                .unwrap_or_default();
+            for voter in list_voters(&command).chain([keypair]) {
+                match line.ask("addAuthorizedVoter", &json!([voter])).await {
+                    Err(AdminError::Refused { message, .. }) if message.contains("already present") => {}
+                    answer => drop(answer?),
+                }
+            }
+            Ok(())
+        })
+        .await
+    }
+
     /// Sets the validator's identity, and returns the state afterwards. The validator itself reads the key pair from the
     /// file. With `votes` it refuses an identity without a tower.
     pub async fn set_identity(&self, keypair: &Path, votes: bool) -> Result<Seen, AdminError> {
@@ -88,6 +118,14 @@ impl Admin {
         let stream = stream.map_err(|error| silent(format!("{}: {error}", self.socket.display())))?;
         Ok(Line { stream: BufReader::new(stream), asked: 0 })
     }
+}
+
+/// `command`: arguments that end in a zero byte.
+fn list_voters(command: &str) -> impl Iterator<Item = &Path> {
+    let values = command.split("\0--authorized-voter").skip(1).filter_map(|rest| rest.strip_prefix(['=', '\0']));
+    values
+        .flat_map(|rest| rest.split('\0').take_while(|word| !word.is_empty() && !word.starts_with('-')))
+        .map(Path::new)
 }
 
 async fn within<T>(call: impl Future<Output = Result<T, AdminError>>) -> Result<T, AdminError> {
@@ -142,5 +180,17 @@ impl Line {
             Some(result) => Ok(result.take()),
             None => Err(odd("neither a result nor an error")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn voters_are_found_in_each_spelling_of_their_flag() {
+        let command =
+            "agave-validator --authorized-voter /a /b --identity /c --authorized-voter=/d ".replace(' ', "\0");
+        assert_eq!(list_voters(&command).collect::<Vec<_>>(), ["/a", "/b", "/d"].map(Path::new));
     }
 }

@@ -1,4 +1,4 @@
-//! Removes the staked identity from a validator: sets the unstaked one, and reads the tower once it no longer changes.
+//! Removes the staked identity from a validator: ends its votes, sets the unstaked one, and reads the tower once it no longer changes.
 
 use super::{memory::Files, supervisor::Supervisor};
 use crate::client::{end, processes};
@@ -11,7 +11,7 @@ impl Supervisor<'_> {
         late: bool,
         now: u64,
     ) -> Result<Option<Files>, String> {
-        let seen = match self.admin.look().await {
+        let seen = match self.admin.remove_voters().await {
             Ok(seen) if self.has_it(&seen) => self.admin.set_identity(&self.options.unstaked, false).await,
             other => other,
         };

@@ -6,8 +6,6 @@
 //! removes the identity.
 //!
 //! A validator never gets the identity without its vote state, nor with an older one than the newest known.
-//!
-//! Experimental: written from the source of Agave, and tested against a simulated validator only.
 
 pub mod admin;
 mod leave;

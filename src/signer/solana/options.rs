@@ -18,7 +18,7 @@ pub struct Options {
     pub ledger: PathBuf,
     /// The folder of its towers, if that is not the ledger.
     pub tower: Option<PathBuf>,
-    /// Whether the user accepts behaviour that was tested on no real validator.
+    /// Whether a vote history without a tower is enough. No real validator with one was tried.
     pub experimental: bool,
     /// The key pair of the staked identity. The validator reads it from the same path.
     pub keypair: PathBuf,

@@ -15,12 +15,6 @@ use mainstay_signing::{Carried, LaunchedSigner, Record};
 
 /// Runs the signer for a validator until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), SolanaError> {
-    // Not an error: manifests from before the flag must keep working.
-    if !options.experimental {
-        warn!(
-            "--solana is experimental: it was tested on no real validator. Acknowledge that with --experimental"
-        );
-    }
     let supervisor = Supervisor::new(&options)?;
     Ok(backend::run(&options.member, supervisor).await?)
 }
@@ -199,6 +193,7 @@ impl<'a> Supervisor<'a> {
     /// Sets the staked identity of the process that was seen.
     async fn give(&mut self, seen: &Seen) -> Result<(), String> {
         let needs_tower = self.memory.read()?.is_none_or(|files| self.memory.needs_tower(&files));
+        self.admin.add_voters(&self.options.keypair).await.map_err(|error| error.to_string())?;
         (self.asked, self.unanswered) = (Some(seen.born.clone()), true);
         let set = self.admin.set_identity(&self.options.keypair, needs_tower).await;
         self.unanswered = !matches!(set, Ok(_) | Err(AdminError::Refused { .. }));
@@ -232,6 +227,7 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn put_out<T>(&self) -> Result<T, String> {
+        self.admin.remove_voters().await.map_err(|error| error.to_string())?;
         self.admin.set_identity(&self.options.unstaked, false).await.map_err(|error| error.to_string())?;
         Err(Self::UNEXPECTED_IDENTITY.into())
     }

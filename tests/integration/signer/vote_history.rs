@@ -87,19 +87,3 @@ async fn tower_folder_has_the_tower_but_not_the_history() {
     assert_eq!(votes(&tower_of(towers.path())).unwrap(), [5]);
     assert_eq!((carried(&records).files.len(), pod.tower().exists()), (2, false));
 }
-
-#[test]
-fn signer_warns_without_the_experimental_flag() {
-    let folder = tempfile::tempdir().unwrap();
-    // The key pair is missing, so the signer ends before it connects to anything.
-    let output = |more: &[&str]| {
-        let args = "signer --member a --pod-uid u --node n --state . --state-may-vanish --solana . --keypair k --unstaked u";
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
-        command.args(args.split(' ')).args(["--identity", &identity()]).args(more).current_dir(&folder);
-        let output = command.output().unwrap();
-        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
-    };
-    assert!(output(&[]).contains("--solana is experimental"));
-    assert!(!output(&["--experimental"]).contains("experimental"));
-    assert!(output(&["--tower", "."]).contains("required"));
-}

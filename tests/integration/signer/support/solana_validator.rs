@@ -122,6 +122,9 @@ pub struct Validator {
     /// Number of its current process; 0 before the first.
     pub born: u64,
     runs: bool,
+    /// Whether its replay has the staked identity. It takes over a change only after a vote.
+    replays_staked: bool,
+    has_voter: bool,
     /// The tower in its memory.
     slots: Vec<u64>,
     /// All slots that it has voted for.
@@ -151,12 +154,15 @@ impl Validator {
     fn start(&mut self) {
         let identity = if self.starts_staked { staked() } else { unstaked() };
         (self.identity, self.runs, self.born) = (identity.name(), true, self.born + 1);
+        (self.has_voter, self.replays_staked) = (true, self.starts_staked);
         self.slots = votes(&tower_of(&self.ledger)).unwrap_or_default();
     }
 
     /// Votes, if it has the staked identity. The tower is written first.
     pub fn vote(&mut self, slot: u64) -> bool {
-        let votes = self.runs && self.identity == staked().name();
+        let is_staked = self.identity == staked().name();
+        let votes =
+            (std::mem::replace(&mut self.replays_staked, is_staked) || is_staked) && self.runs && self.has_voter;
         if votes {
             self.cast(slot);
         }
@@ -189,6 +195,11 @@ impl Validator {
         match method {
             "contactInfo" => Ok(json!({"id": self.identity, "gossip": "127.0.0.1:8001", "shred_version": 1})),
             "startTime" => Ok(json!({"secs_since_epoch": self.born, "nanos_since_epoch": 0})),
+            "addAuthorizedVoter" if self.has_voter => Err((-32602, "Authorized voter already present".into())),
+            "addAuthorizedVoter" | "removeAllAuthorizedVoters" => {
+                self.has_voter = method == "addAuthorizedVoter";
+                Ok(Value::Null)
+            }
             "setIdentity" => {
                 let params = params.as_array().unwrap();
                 let wanted = if self.takes_vote_history { 3 } else { 2 };
