@@ -8,6 +8,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         fs::read_dir("client/clients")?.map(|file| Ok(file?.path())).collect::<std::io::Result<Vec<_>>>()?;
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "yaml"));
     paths.sort();
-    let texts = paths.iter().map(fs::read_to_string).collect::<Result<Vec<_>, _>>()?;
+    let with_id = |path: &std::path::PathBuf| {
+        fs::read_to_string(path)
+            .map(|text| format!("id: {}\n{text}", path.file_stem().unwrap_or_default().display()))
+    };
+    let texts = paths.iter().map(with_id).collect::<Result<Vec<_>, _>>()?;
     Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join("clients.yaml"), texts.join("\n---\n"))?)
 }

@@ -50,8 +50,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let spec = args.node.as_deref().map(super::spec::read).transpose()?;
     let described = spec.map(|(policy, network)| {
-        let telemetry = policy.sources.iter().map(mainstay_manifests::explain::defaults::source).collect();
-        mainstay_demo::Described::new(network.chain_id, policy.sources, telemetry)
+        mainstay_demo::Described::new(network.chain_id, policy, mainstay_manifests::explain::defaults::source)
     });
     let options = mainstay_demo::Options { once: args.once, verbose: args.verbose };
     block_on(mainstay_demo::run(&args.scenario, options, crds::all(), described.transpose()?))??;

@@ -24,11 +24,15 @@ use super::{
     terminal::{CliError, block_on, clear, print},
 };
 
+use mainstay_core::policy::ClientPlan;
+use mainstay_net::credential::{AllowedRequests, Credential, SecretHeader};
+use std::sync::Arc;
+
 /// Arguments of `mainstay probe`.
 #[derive(Debug, clap::Args)]
 #[command(allow_missing_positional = true)]
 pub struct Args {
-    /// The kind of endpoint: FAMILY, FAMILY/ROLE, or metrics/EXPORTER for a page of metrics. Families: `CometBFT`,
+    /// The kind of endpoint: FAMILY, FAMILY/ROLE, a client such as `bitcoin` or `horcrux`, or metrics/EXPORTER for a page of metrics. Families: `CometBFT`,
     /// `EthereumExecution`, `EthereumConsensus`, `Substrate`, `Solana`; roles: `FullNode`, `Sentry`, `Validator`,
     /// `Signer`, `Relayer`, `Oracle`; exporters: a family's name, `Hermes`, `Rly`, `Hyperlane`, `Chainlink`, `Pyth`,
     /// `Machine`, `EthereumValidator`
@@ -46,6 +50,9 @@ pub struct Args {
     /// Refuse a node of any other chain id
     #[arg(long, value_name = "ID")]
     chain: Option<String>,
+    /// A file with the value of the header Authorization, for a node that needs a password
+    #[arg(long, value_name = "FILE")]
+    authorization_file: Option<std::path::PathBuf>,
     /// The vote account of a Solana validator
     #[arg(long, value_name = "ADDRESS")]
     vote_account: Option<String>,
@@ -77,6 +84,7 @@ pub enum ProbeError {
 struct Subject {
     family: Family,
     source: Source,
+    client: Option<Arc<ClientPlan>>,
     chain: Option<String>,
     /// Base address of the endpoint.
     base: String,
@@ -92,6 +100,22 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     };
     // It runs as the caller, so it may connect wherever the caller may.
     let client = Client::new(Reach::Anywhere, &[]).map_err(ProbeError::from)?;
+    let credentials = subjects.iter().filter_map(|subject| {
+        let headers = vec![SecretHeader {
+            name: http::header::AUTHORIZATION,
+            scheme: "",
+            file: args.authorization_file.clone()?,
+        }];
+        let allowed = AllowedRequests::for_clients(subject.client.iter().map(|client| &client.spec));
+        Some(Arc::new(Credential {
+            name: "of --authorization-file".into(),
+            url: subject.base.parse().ok(),
+            url_file: None,
+            headers,
+            allowed,
+        }))
+    });
+    let client = client.with_credentials(credentials);
     block_on(watch(args, &subjects, &client))?
 }
 
@@ -110,8 +134,18 @@ async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<Exi
             let silent = poll.whole(Signal::Reachable) == Some(0);
             answered &= poll.values.iter().any(|(_, value)| value.is_ok()) && !silent;
             // A node reports the progress of a sync only during one.
-            let mut required = subject.source.kind.picks().iter().filter(|of| of.signal != SYNC_PROGRESS);
-            answered &= required.all(|of| poll.value(of.signal).is_some_and(Result::is_ok));
+            let (kind, is_known) = (&subject.source.kind, |signal| poll.value(signal).is_some_and(Result::is_ok));
+            answered &= kind.picks().iter().all(|pick| pick.signal == SYNC_PROGRESS || is_known(pick.signal));
+            answered &= subject
+                .source
+                .list_requests()
+                .iter()
+                .all(|request| request.hash.is_none() || is_known(Signal::BlockHash));
+            answered &= poll
+                .reported
+                .counters
+                .iter()
+                .all(|counter| counter.count.is_some() || counter.has_duties == Some(false));
             state.file(&poll, 0, u64::MAX);
             texts.push(if args.output.is_data() {
                 args.output.format_in_stream(&table::json(subject, &poll, state, clock.mono(), clock.wall()))?
@@ -138,7 +172,7 @@ fn specified(args: &Args, file: &str) -> Result<Vec<Subject>, CliError> {
     let chain = args.chain.clone().or(Some(network.chain_id));
     let mut subjects = Vec::new();
     for mut source in policy.sources {
-        let base = match port(&source.kind) {
+        let base = match source.kind.port() {
             None => continue,
             Some(_) if !is_a_host_alone(&bracketed(&args.address)) => given.clone(),
             Some(PortName::Number(number)) => format!("{given}:{number}"),
@@ -152,7 +186,14 @@ fn specified(args: &Args, file: &str) -> Result<Vec<Subject>, CliError> {
             *port = rest.as_ref().map(|_| REST);
         }
         source.timeout = args.timeout.clamp(1, 60) * 1000;
-        subjects.push(Subject { family: network.family, source, chain: chain.clone(), base, rest: rest.clone() });
+        subjects.push(Subject {
+            client: policy.client.clone(),
+            family: network.family,
+            source,
+            chain: chain.clone(),
+            base,
+            rest: rest.clone(),
+        });
     }
     Ok(subjects)
 }
@@ -161,14 +202,21 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
     let what = args.what.as_deref().unwrap_or_default();
     let (of, role) = what.split_once('/').unwrap_or((what, ""));
     let mut base = address(&args.address)?;
-    let (family, mut source) = if plain(of) == "metrics" {
+    let client = ClientPlan::shipped(of).ok().filter(|_| family(of).is_err());
+    let of_client = client.as_ref().and_then(|client| {
+        client.find_api_source().filter(|_| plain(role) != "validator").or_else(|| client.find_work_source())
+    });
+    let (family, mut source) = if let Some(source) = of_client {
+        (Family::Other, source)
+    } else if plain(of) == "metrics" {
         let reads = named(role, &EXPORTERS).ok_or_else(|| {
             let known: Vec<_> = EXPORTERS.iter().map(|(name, _)| *name).collect();
             ProbeError::What(format!("unknown exporter: write metrics/ and one of {}", known.join(", ")))
         })?;
         (Family::Other, page(&mut base, Some(reads)))
     } else {
-        let family = family(of).map_err(|why| ProbeError::What(format!("{of}: {why}, or metrics")))?;
+        let family = family(of)
+            .map_err(|why| ProbeError::What(format!("{of}: {why}, or metrics, or a client such as bitcoin")))?;
         let role = if role.is_empty() { Some(Role::FullNode) } else { named(role, &ROLES) };
         let role = role.ok_or_else(|| {
             let known: Vec<_> = ROLES.iter().map(|(name, _)| *name).collect();
@@ -181,7 +229,7 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
         (family, source)
     };
     // A host without a port means the default port of the software.
-    if let Some(PortName::Number(port @ 1..)) = port(&source.kind)
+    if let Some(PortName::Number(port @ 1..)) = source.kind.port()
         && is_a_host_alone(&bracketed(&args.address))
     {
         base = format!("{base}:{port}");
@@ -194,6 +242,7 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
     }
     source.timeout = args.timeout.clamp(1, 60) * 1000;
     Ok(Subject {
+        client,
         family,
         source,
         chain: args.chain.clone(),
@@ -223,24 +272,6 @@ fn source(subject: &Subject, client: &Client) -> Option<AnySource> {
         of.cloned().ok_or_else(|| Unknown::OurSide("no address was given".into()))
     };
     AnySource::with(&subject.source, client, subject.family, &[] as &[Reference], chain, &base)
-}
-
-const fn port(kind: &SourceKind) -> Option<&PortName> {
-    let (SourceKind::CometBft { port, .. }
-    | SourceKind::Solana { port, .. }
-    | SourceKind::Scrape { port, .. }
-    | SourceKind::HttpJson { port, .. }
-    | SourceKind::Execution(port)
-    | SourceKind::Consensus(port)
-    | SourceKind::OpNode(port)
-    | SourceKind::Substrate(port)
-    | SourceKind::Web3Signer(port)
-    | SourceKind::Hermes(port)
-    | SourceKind::Chainlink(port)) = kind
-    else {
-        return None;
-    };
-    Some(port)
 }
 
 /// Adds the brackets of a URL to an IPv6 address, which `kubectl get pod -o wide` prints without them.

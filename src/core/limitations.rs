@@ -77,7 +77,13 @@ pub fn limitations(
     if !policy.limits.pause.is_empty() {
         add(Asked, "spec.guard.pause", "no new action is started as long as this list has a reason");
     }
-    if policy.sources.is_empty() {
+    if policy.sources.is_empty() && (policy.role, policy.family) == (Role::Signer, Family::CometBFT) {
+        add(
+            ConditionReason::NoSource,
+            "spec.telemetry",
+            "without a source, a hang shows only in a validator whose policy names this one in needs; for horcrux, write client: {name: horcrux}",
+        );
+    } else if policy.sources.is_empty() {
         let message = "without a source, Mainstay sees only whether the pods are ready: it cannot tell whether they do \
                        their work, so add a source";
         add(ConditionReason::NoSource, "spec.telemetry", message);

@@ -26,7 +26,7 @@ pub(super) enum Software {
     Hyperlane,
     Chainlink,
     Pyth,
-    /// That of `--node FILE`.
+    /// That of `--node FILE`, or of the family `Other`.
     Described,
 }
 
@@ -77,6 +77,8 @@ pub(super) struct Chain {
     pub follows_clock: bool,
     /// The halts that have ended, if it does not.
     pub pauses: Arc<Vec<Pause>>,
+    /// If they are irregular: when the blocks after the first height are made.
+    pub block_times: Arc<Vec<u64>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -147,6 +149,7 @@ impl Default for Chain {
             ethereum_halted: None,
             follows_clock: true,
             pauses: Arc::default(),
+            block_times: Arc::default(),
         }
     }
 }
@@ -165,13 +168,21 @@ impl Chain {
     pub fn height(&self, software: Software, now: u64) -> u64 {
         let ethereum = self.ethereum_halted.filter(|_| matches!(software, Software::Geth | Software::Hermes));
         let running = ethereum.or(self.halted).unwrap_or(now).min(now).saturating_sub(self.paused());
-        self.first_height + running / self.block_time_of(software)
+        if self.block_times.is_empty() {
+            self.first_height + running / self.block_time_of(software)
+        } else {
+            self.first_height + self.block_times.partition_point(|at| *at <= running) as u64
+        }
     }
 
     /// The time from height 0 to this one (milliseconds).
     pub fn age_at(&self, software: Software, height: u64) -> u64 {
         let earlier = &self.pauses[..self.pauses.partition_point(|pause| pause.height < height)];
-        height * self.block_time_of(software) + earlier.last().map_or(0, |pause| pause.total)
+        let drawn = height
+            .checked_sub(self.first_height + 1)
+            .and_then(|index| self.block_times.get(usize::try_from(index).ok()?));
+        drawn.map_or(height * self.block_time_of(software), |at| self.first_height * self.block_time + at)
+            + earlier.last().map_or(0, |pause| pause.total)
     }
 
     pub fn resume(&mut self, now: u64) {

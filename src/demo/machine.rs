@@ -360,8 +360,15 @@ impl Machines {
             let uid = addresses.get(host)?;
             let sidecar = (uri.port_u16() == Some(SIDECAR_PORT)).then(|| sidecar_of(uid));
             let uid = sidecar.as_ref().filter(|key| processes.contains_key(*key)).unwrap_or(uid);
-            let Process { symptoms, machine, .. } = processes.get(uid)?;
-            let faults = script_random.as_mut().map(|random| symptoms.draw_request_faults(random));
+            let Process { symptoms, machine, software, .. } = processes.get(uid)?;
+            let mut faults = script_random.as_mut().map(|random| symptoms.draw_request_faults(random));
+            // The load on the API of a node does not slow its metrics.
+            if software.imports_blocks()
+                && uri.path() == "/metrics"
+                && let Some(faults) = &mut faults
+            {
+                faults.retain(|fault| !matches!(fault, RequestFault::Delay(_)));
+            }
             if (faults.is_some() || !lost.contains(machine))
                 && !faults.iter().flatten().any(|fault| matches!(fault, RequestFault::Drop | RequestFault::Refuse))
             {
@@ -396,7 +403,10 @@ impl Machines {
     }
 
     async fn serve(State((machines, uid)): State<(Self, String)>, uri: Uri, body: Bytes) -> Response {
-        let Some(node) = machines.look(&uid) else { return std::future::pending().await };
+        let blocks = |node: &Node| node.symptoms.awaits_signer && uri.path().ends_with("consensus_state");
+        let Some(mut node) = machines.look(&uid).filter(|node| !blocks(node)) else {
+            return std::future::pending().await;
+        };
         if uri.path() == "/usage" {
             return axum::Json(json!({"used": machines.used(&node.name)})).into_response();
         }
@@ -404,12 +414,14 @@ impl Machines {
             machines.state().requests.push((node.name, repair));
             return axum::Json(answer).into_response();
         }
-        match machines.0.described.as_ref().filter(|_| node.software == Software::Described) {
-            Some(described) => {
-                described.answer(&node, uri.path(), &body).ok_or(StatusCode::NOT_FOUND).into_response()
-            }
-            None => respond(&node, &uri, &body),
-        }
+        let own = machines.0.described.as_ref().filter(|_| node.software == Software::Described);
+        node.chain.id = own.map(|own| own.chain_id.as_str().into()).or(node.chain.id);
+        let sources =
+            Some(own.map_or(&*node.symptoms.sources, |own| &own.sources)).filter(|sources| !sources.is_empty());
+        let described = sources.and_then(|sources| {
+            crate::answers::described::answer(sources, &node, uri.path_and_query()?.as_str(), &body)
+        });
+        described.unwrap_or_else(|| respond(&node, &uri, &body))
     }
 
     /// The remote signer beside a validator.

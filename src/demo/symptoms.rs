@@ -51,6 +51,12 @@ pub(super) struct Symptoms {
     pub lost_l1_at: Option<u64>,
     /// Its kubelet does not finish the deletion of its pod.
     pub cannot_be_removed: bool,
+    /// It is a validator of `CometBFT` whose signer hangs.
+    pub awaits_signer: bool,
+    /// The threshold of its quorum, and whether each member takes part.
+    pub quorum: Option<(usize, Vec<(String, bool)>)>,
+    /// Those that the file of its client describes.
+    pub sources: std::sync::Arc<Vec<mainstay_core::policy::Source>>,
 }
 
 impl Symptoms {

@@ -66,6 +66,11 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
         _ => None,
     };
     changes.extend(component.guess.client.and_then(|client| client.remark.as_deref()).or(of_role).map(Into::into));
+    let grace = component.guess.client.and_then(|client| Some(client.grace?.as_millis() / 1_000));
+    let given = component.workload.pod_spec["terminationGracePeriodSeconds"].as_u64().unwrap_or(30);
+    changes.extend(grace.filter(|needed| given < *needed).map(|needed| {
+        format!("give its pods terminationGracePeriodSeconds: {needed}, or a restart may damage its data")
+    }));
     Advice { can, changes }
 }
 
@@ -93,6 +98,15 @@ impl Situation<'_> {
         }
         if software == Software::Hermes && !self.serves_hermes_telemetry() {
             return Some("switch its telemetry on, which is off by default: `[telemetry] enabled = true` and `host = '0.0.0.0'`".into());
+        }
+        // The validator of tmkms shows whether it works, and that of Sui has no API.
+        let needs_no_port = |client: &mainstay_core::client::Client| {
+            (software == Software::CometBftSigner && client.port.is_none())
+                || (component.role.value == Role::Validator
+                    && client.work.as_ref().is_some_and(|work| work.head.is_some()))
+        };
+        if component.guess.client.is_some_and(needs_no_port) && !self.chain.starts_with(UNKNOWN_CHAIN) {
+            return None;
         }
         let Some(endpoint) = &component.endpoint else {
             let what = if software.has_api() { "API" } else { "metrics" };

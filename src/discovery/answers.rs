@@ -49,6 +49,8 @@ pub(crate) struct Session<'a, P> {
     pub port: u16,
     /// That of the API or of the metrics; empty for the usual one.
     pub path: &'a str,
+    /// For software of no family.
+    pub client: Option<&'a mainstay_core::client::Client>,
 }
 
 type Exchange = (Question, oneshot::Sender<Reply>);
@@ -80,7 +82,15 @@ impl<P: Ports> Session<'_, P> {
         let path = if apis.is_empty() && self.path.is_empty() { "/metrics" } else { self.path };
         // Each request has its timeout in `Ports`.
         let asking = Box::pin(async move {
-            Endpoint::new(client, Ok(format!("http://pod{path}")), Duration::from_secs(600)).identify(apis).await
+            let at = |path: &str| Endpoint::new(client, Ok(format!("http://pod{path}")), Duration::from_secs(600));
+            match self.client.filter(|_| !apis.is_empty()) {
+                Some(described) => {
+                    at("")
+                        .identify_client(&*mainstay_core::policy::ClientPlan::validate(described, None).ok()?)
+                        .await
+                }
+                None => at(path).identify(apis).await,
+            }
         });
         let relaying = async {
             while let Some((question, sender)) = exchanges.next().await {

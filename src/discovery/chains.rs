@@ -109,6 +109,9 @@ pub(crate) fn read_chains(
     software: Software,
 ) -> Option<Fact<Vec<String>>> {
     let (family, settings) = (software.family(), &container.settings);
+    if family == Family::Other {
+        return crate::described::read_chain(container, container.client?.0);
+    }
     let several = if software.is_node() { 1 } else { usize::MAX };
     // A Cosmos node has no names for chains, and `mainnet` is another one for each fork of geth.
     let is_fork = container
@@ -182,6 +185,10 @@ pub(crate) fn find_default(
         return None;
     }
     let family = client.kind?.family();
-    let chain = translate(family, &resolve(family, &client.chain)?, guess.software.family())?;
+    let chain = if family == Family::Other {
+        crate::described::qualify_chain(client, &client.chain)
+    } else {
+        translate(family, &resolve(family, &client.chain)?, guess.software.family())?
+    };
     Some(Fact::guessed(vec![chain], format!("the default of {}", client.name)))
 }

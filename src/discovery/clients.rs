@@ -59,7 +59,7 @@ pub(crate) struct Guess {
 
 impl Container {
     /// With whether its program shows it. That counts more than its image, and that more than its name.
-    pub fn find_client(&self) -> Option<(&'static Client, bool)> {
+    pub fn find_client(&self, own: &[&'static Client]) -> Option<(&'static Client, bool)> {
         let image = self.image.join("-");
         let runs = |client: &Client| client.programs.iter().any(|name| self.settings.programs.contains(name));
         // The publisher alone says nothing.
@@ -70,7 +70,11 @@ impl Container {
         let weigh = |client: &Client| {
             [runs(client), client.programs.iter().any(is_in_image), client.programs.contains(&self.name)]
         };
-        let named: Vec<_> = list_clients().iter().filter(|client| weigh(client).contains(&true)).collect();
+        let named: Vec<_> = list_clients()
+            .iter()
+            .chain(own.iter().copied())
+            .filter(|client| weigh(client).contains(&true))
+            .collect();
         let best = *named.iter().max_by_key(|client| (weigh(client), client.kind))?;
         // A fork may keep the name of its original's program.
         let fork = named.iter().filter(|fork| fork.refines.contains(&best.name)).max_by_key(|fork| weigh(fork));

@@ -48,6 +48,7 @@ impl Container {
         container: &'a Value,
         pod_spec: &'a Value,
         config_map: impl Fn(&str) -> Option<&'a Value>,
+        own_clients: &[&'static mainstay_core::client::Client],
     ) -> Self {
         let setup = ContainerSetup::read(container, pod_spec, &config_map);
         let probes = ["readinessProbe", "livenessProbe", "startupProbe"]
@@ -64,13 +65,16 @@ impl Container {
             unread: setup.unread,
             settings: setup.settings,
         };
-        Self { client: read.find_client(), ..read }
+        Self { client: read.find_client(own_clients), ..read }
     }
 
     /// Whether it is a port of peers, signers, engines or key managers, by its name, its number or a setting.
     pub fn is_private(&self, (name, number): &Port) -> bool {
         let mut settings = self.settings.all.iter().filter(|setting| setting.port() == Some(*number));
-        is_private_port(name.as_deref(), *number)
+        // The API of Sui has the number of a beacon node's peer port.
+        let is_its_api =
+            self.client.is_some_and(|(client, _)| !client.requests.is_empty() && client.port == Some(*number));
+        (is_private_port(name.as_deref(), *number) && !is_its_api)
             || settings.any(|setting| {
                 ["port", "addr", "address"].iter().any(|end| setting.name.ends_with(end))
                     && !is_metrics_name(&setting.name)

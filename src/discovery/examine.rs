@@ -79,7 +79,7 @@ pub async fn examine<'a>(workload: &'a Workload, ports: &impl Ports) -> Examined
             let is_known =
                 results.iter().any(|(.., answer)| answer.as_ref().is_ok_and(|of| of.software.is_some()));
             if !(is_metrics && is_known) {
-                let answer = ask_pods(workload, ports, &candidate, find_path(guesses.first(), is_metrics)).await;
+                let answer = ask_pods(workload, ports, &candidate, guesses.first()).await;
                 results.push((candidate.0, is_metrics, answer));
             }
         }
@@ -92,13 +92,14 @@ async fn ask_pods(
     workload: &Workload,
     ports: &impl Ports,
     (port, apis): &Candidate,
-    path: &str,
+    guess: Option<&Guess>,
 ) -> Result<Identity, Silence> {
-    let name = workload.name_port(port);
+    let (name, path) = (workload.name_port(port), find_path(guess, apis.is_empty()));
+    let client = guess.filter(|guess| guess.software == Software::OtherNode).and_then(|guess| guess.client);
     let ask = async |pod: &Pod, apis: &[Software]| {
         let named = pod.ports.iter().find(|of| of.0.clone().map(PortName::Name).as_ref() == Some(&name));
         pod.ip.as_ref().ok_or(Silence::NotAsked)?;
-        Session { ports, pod, port: named.unwrap_or(port).1, path }.identify(apis).await
+        Session { ports, pod, port: named.unwrap_or(port).1, path, client }.identify(apis).await
     };
     let mut result = Err(Silence::NotAsked);
     for pod in workload.pods.iter().filter(|pod| pod.ip.is_some()).take(MOST_TRIES) {
@@ -124,8 +125,11 @@ fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[Por
         let family = guess.software.family();
         let of_answer = answer.map(|answer| {
             let is_named = matches!(guess.software, Software::HyperlaneRelayer | Software::HyperlaneValidator);
-            let resolve =
-                |chain: &String| if is_named { chains::resolve(family, chain) } else { Some(chain.clone()) };
+            let resolve = |chain: &String| match guess.client.filter(|_| family == Family::Other) {
+                Some(client) => Some(crate::described::qualify_chain(client, chain)),
+                None if is_named => chains::resolve(family, chain),
+                None => Some(chain.clone()),
+            };
             Fact::answered(answer.chains.iter().filter_map(resolve).collect::<Vec<_>>())
         });
         let chains = of_answer.filter(|chains| !chains.value.is_empty());
@@ -177,7 +181,10 @@ fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[Por
             || Some((container.guess_port(&guess, true, declares_ports).filter(|_| has_metrics)?, true));
         let chosen = by_api.or_else(by_metrics);
         let result = results.iter().find(|result| chosen.as_ref().is_some_and(|(port, _)| *port == result.0));
-        let is_other_software = matches!(result, Some((_, false, Ok(_)))) && !guess.is_by_program;
+        // It may ask for a password, or answer that it starts.
+        let is_described =
+            guess.client.is_some_and(|client| !client.requests.is_empty() && client.namesakes.is_none());
+        let is_other_software = matches!(result, Some((_, false, Ok(_)))) && !guess.is_by_program && !is_described;
         if is_answered || is_other_software || (is_corrected && !guess.is_by_program) {
             continue;
         }

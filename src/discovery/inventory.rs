@@ -194,11 +194,14 @@ impl Inventory {
                 )
             })
             .collect();
+        let own_clients: Vec<_> =
+            self.list("Network", "").iter().filter_map(crate::described::read_own_client).collect();
         for workload in &mut workloads {
             let spec = &workload.pod_spec;
             let data = |name: &str| known.get(&(workload.namespace.clone(), name.to_owned())).copied();
             workload.urls = list_urls(spec, data);
-            workload.containers = list_containers(spec).map(|of| Container::read(of, spec, data)).collect();
+            workload.containers =
+                list_containers(spec).map(|of| Container::read(of, spec, data, &own_clients)).collect();
             // Where a chart declares no ports, its Services still name them.
             if workload.list_declared_ports().is_empty() {
                 let ports: BTreeSet<_> =

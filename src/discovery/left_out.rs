@@ -58,7 +58,10 @@ fn explain(workload: &Workload) -> (u8, String) {
     } else if has_rpc && workload.pods.is_empty() {
         (1, "its software is not known: run discover on the cluster, which asks its port")
     } else if has_rpc || containers().any(Container::has_peer_port) {
-        (1, "it looks like a node, of no family that Mainstay knows: use the family Other, as in examples/near")
+        (
+            1,
+            "it looks like a node, of no family that Mainstay knows: describe it in a Network's client, as docs/signals/own-chain.md shows",
+        )
     } else {
         // Nodes keep data.
         (2 + u8::from(workload.kind != "StatefulSet"), "not recognised; if it is a node, name its API port `rpc`")

@@ -9,6 +9,7 @@ mod answers;
 mod chains;
 mod clients;
 mod container;
+mod described;
 mod ephemeral_data;
 mod examine;
 mod inventory;

@@ -89,5 +89,8 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
 fn name_unknown_chain(Component { workload, container, .. }: &Component<'_>) -> String {
     let named = container.settings.find(&["chain", "network"]).map(|setting| &setting.value);
     let hint = named.filter(|name| !name.contains(['/', ':'])).unwrap_or(&container.image[1]);
+    let described = container.client.filter(|(client, _)| !client.requests.is_empty());
+    let hint = described
+        .map_or_else(|| hint.clone(), |(client, _)| format!("{}-{}", client.id, named.map_or("", |_| hint)));
     slug(&format!("{UNKNOWN_CHAIN}{:.32}-{hint:.32}", workload.namespace))
 }

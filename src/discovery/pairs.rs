@@ -26,7 +26,9 @@ pub(crate) struct Pair {
 fn may_need(user: &Component<'_>, setting: &str, needed: &Component<'_>) -> bool {
     let (software, other) = (user.guess.software, needed.guess.software);
     match (software, other) {
-        (Beacon | OpNode, Execution) | (ValidatorClient, Beacon | Web3Signer) | (Beacon, Web3Signer) => true,
+        (Beacon | OpNode, Execution)
+        | (ValidatorClient, Beacon | Web3Signer | Software::DistributedValidator)
+        | (Beacon, Web3Signer) => true,
         // Erigon's rpcdaemon.
         (Execution, Execution) => setting == "private-api-addr",
         (Execution, CometBft) => setting.contains("heimdall"),

@@ -44,22 +44,9 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
     let write = |software: Software, name: &str, of: &Endpoint| {
         software.write_source(name, &of.port.value, of.is_metrics, of.path)
     };
-    if let Some(endpoint) = &component.endpoint {
-        let mut source = write(software, &main, endpoint);
-        let answered = component.answer.as_ref().and_then(|answer| answer.vote_account.as_deref());
-        let account = answered.or_else(|| Some(&component.container.settings.find(&["vote-account"])?.value));
-        let is_address = |text: &&str| {
-            (32..=44).contains(&text.len())
-                && text.chars().all(|of| of.is_ascii_alphanumeric() && !"0OIl".contains(of))
-        };
-        // Replicas have different accounts.
-        if let Some(account) =
-            account.filter(is_address).filter(|_| role == Role::Validator && workload.replicas == 1)
-            && source["solana"].is_object()
-        {
-            source["solana"]["voteAccount"] = account.into();
-        }
-        policy.push("telemetry", source, endpoint.port.guess.as_deref());
+    let is_described = component.write_sources_of_client(&mut policy);
+    if let Some(endpoint) = component.endpoint.as_ref().filter(|_| !is_described) {
+        policy.push("telemetry", write(software, &main, endpoint), endpoint.port.guess.as_deref());
     }
     if let Some(endpoint) = &component.validator_client {
         policy.push(
@@ -76,12 +63,15 @@ fn write_steps(policy: &mut Resource, component: &Component<'_>) {
     let (workload, role) = (component.workload, component.role.value);
     let adds_label =
         component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
-    // The grace period is that of the whole pod, whose other containers may have data of their own.
-    let shortens_grace = !matches!(role, Role::Validator | Role::Signer)
-        && workload.pod_spec["terminationGracePeriodSeconds"].as_u64() > Some(2 * GRACE_IF_HUNG)
-        && workload.containers.iter().all(|other| {
-            other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()
-        });
+    // The grace period is that of the whole pod, whose other containers may have data of their own. A client that needs very long
+    // to end may be just as long without an answer while it writes.
+    let shortens_grace =
+        component.guess.client.is_none_or(|client| client.grace.is_none_or(|grace| grace.as_millis() <= 300_000))
+            && !matches!(role, Role::Validator | Role::Signer)
+            && workload.pod_spec["terminationGracePeriodSeconds"].as_u64() > Some(2 * GRACE_IF_HUNG)
+            && workload.containers.iter().all(|other| {
+                other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()
+            });
     if !adds_label && !shortens_grace {
         return;
     }

@@ -26,9 +26,9 @@ const WITH_API: [Software; 7] = [
 pub(crate) type Candidate = (Port, Vec<Software>);
 
 #[rustfmt::skip]
-const METRICS_SETTINGS: [&str; 9] = [
-    "metrics-port", "monitoring-port", "prometheus-port", "telemetry-port", "metricsport", "debug-addr", "debugaddr",
-    "metrics-listen-addr", "instrumentation-prometheus-listen-addr",
+const METRICS_SETTINGS: [&str; 12] = [
+    "metrics-port", "monitoring-port", "prometheus-port", "telemetry-port", "metricsport", "debug-addr", "debugaddr", "monitoring-address",
+    "metrics-listen-addr", "metrics-api-port", "metricsapiport", "instrumentation-prometheus-listen-addr",
 ];
 
 /// The settings that name the port of an API or of metrics: first those of its client, then those of similar ones.
@@ -39,8 +39,12 @@ fn list_port_settings(guess: &Guess, is_metrics: bool) -> Vec<&'static str> {
     if guess.software == Software::Beacon && guess.client.is_some_and(|client| client.beacon_api_port.is_some()) {
         return vec!["beacon-api-port"];
     }
-    let alike =
-        guess.client.into_iter().chain(list_clients()).filter(|client| client.kind == Some(guess.software));
+    let alike = guess
+        .client
+        .into_iter()
+        .chain(list_clients())
+        .filter(|client| client.kind == Some(guess.software))
+        .take(if guess.software == Software::OtherNode { 1 } else { usize::MAX });
     alike.flat_map(|client| &client.port_settings).map(String::as_str).collect()
 }
 

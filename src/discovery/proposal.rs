@@ -104,8 +104,10 @@ pub fn propose(
         namespaces.extend(stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text));
     }
     let printed: Vec<_> = used.keys().filter(|chain| networks[*chain].existing.is_none()).collect();
-    let printed_names: Vec<_> =
-        printed.iter().map(|chain| (networks[**chain].name.as_str(), chain.1.as_str())).collect();
+    let printed_names: Vec<_> = printed
+        .iter()
+        .map(|chain| (networks[**chain].name.as_str(), crate::described::strip_client(&chain.1)))
+        .collect();
     let mut references: BTreeMap<_, _> =
         printed.into_iter().zip(assign_references(&options.references, &printed_names)?).collect();
     let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new() };
@@ -223,7 +225,7 @@ fn name_networks<'a>(
                 let (spec, name) = (&network["spec"], &network["metadata"]["name"]);
                 // A Network may give its chain by another name, such as the genesis hash.
                 spec["family"] == json!(family)
-                    && (spec["chainId"] == *id || in_use.contains(&(&chains[at], text(name))))
+                    && (crate::described::is_chain_of(spec, id) || in_use.contains(&(&chains[at], text(name))))
             };
             let existing = existing.iter().find(is_same);
             let wanted =
@@ -325,12 +327,21 @@ impl Proposal {
                 .find(|from| !from.is_empty())
                 .unwrap_or("none; write the id that the chain's nodes report")
         });
-        resource.set("chainId", id.as_str().into(), guess);
+        resource.set("chainId", crate::described::strip_client(id).into(), guess);
+        let client = members.iter().find_map(|member| member.find_client_with_requests());
+        if let Some(client) = client {
+            resource.set(
+                "client",
+                if client.read_from.is_empty() { json!(client.spec) } else { json!({"name": client.id}) },
+                None,
+            );
+        }
         // Slots without a block would make a measured time a little longer than the well-known one.
         let (measured, usual) =
             (answers().find_map(|answer| answer.block_time), chains::find_block_time(*family, id));
         let usual = usual.filter(|usual| measured.is_none_or(|measured| 10 * measured.abs_diff(*usual) < *usual));
         match usual.or(measured).filter(|time| (100..=600_000).contains(time)) {
+            _ if client.is_some_and(|client| client.block_time.is_some()) => {}
             Some(time) => resource.set(
                 "blockTime",
                 json!(Duration::about_millis(time)),

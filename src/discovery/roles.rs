@@ -66,6 +66,9 @@ pub(crate) fn choose_role(
     }
     let never_signs = match software {
         Software::Beacon | Software::OpNode => true,
+        Software::OtherNode => {
+            guess.client.is_some_and(|client| client.work.is_none() && client.signs == Signs::OnlyByFlag)
+        }
         Software::Execution => {
             let by_version = || {
                 list_clients()
@@ -92,7 +95,13 @@ pub(crate) fn choose_role(
     match (named, heard.signs) {
         (Some(Fact { value: Role::FullNode, .. }) | None, Some(false)) => Fact::answered(Role::FullNode),
         (Some(named), _) => named,
-        (None, _) if software != Software::CometBft && software != Software::Execution && settings.has_flags() => {
+        (None, _)
+            if (software != Software::OtherNode
+                || guess.client.is_some_and(|client| client.signs == Signs::BySetting))
+                && software != Software::CometBft
+                && software != Software::Execution
+                && settings.has_flags() =>
+        {
             Fact::guessed(Role::FullNode, "none of its flags makes it sign")
         }
         (None, _) if software == Software::Solana && !can_get_keys(workload) => {

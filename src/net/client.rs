@@ -79,8 +79,7 @@ pub struct Answer {
 
 /// A piece of an answer.
 pub enum Piece<'a> {
-    /// Its `Content-Type`.
-    ContentType(&'a str),
+    Headers(&'a HeaderMap),
     /// A part of its body.
     Body(&'a [u8]),
 }
@@ -244,6 +243,21 @@ impl Client {
         Ok(Answer { status, body, latency })
     }
 
+    /// Sends a GET. The body of the result is a JSON object with the headers of the answer.
+    pub async fn get_headers(&self, url: &str, deadline: Deadline) -> Result<Answer, Failure> {
+        let mut fields = serde_json::Map::new();
+        let mut keep =
+            |piece: Piece<'_>| {
+                if let Piece::Headers(headers) = piece {
+                    fields.extend(headers.iter().map(|(name, value)| {
+                        (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into())
+                    }));
+                }
+            };
+        let (status, latency) = self.receive(Request::get(url), deadline, BODY_CAP, &mut keep).await?;
+        Ok(Answer { status, body: serde_json::Value::from(fields).to_string().into(), latency })
+    }
+
     /// Sends a POST with a JSON document.
     pub async fn post(
         &self,
@@ -256,8 +270,8 @@ impl Client {
         self.send(request.with(CONTENT_TYPE, HeaderValue::from_static("application/json")), deadline, cap).await
     }
 
-    /// Sends a GET and passes the answer on in pieces, so that a large page is never held in memory. The first piece is the
-    /// content type.
+    /// Sends a GET and passes the answer on in pieces, so that a large page is never held in memory. The first piece has the
+    /// headers.
     pub async fn stream(
         &self,
         url: &str,
@@ -301,7 +315,12 @@ impl Client {
             request.headers.extend(secrets.headers.clone());
             // A key may lie across two pieces.
             let mut keep = |piece: Piece<'_>| match piece {
-                Piece::ContentType(kind) => on(Piece::ContentType(&secrets.mask(kind.as_bytes()))),
+                Piece::Headers(headers) => {
+                    let masked = headers.iter().filter_map(|(name, value)| {
+                        Some((name.clone(), secrets.mask(value.as_bytes()).parse().ok()?))
+                    });
+                    on(Piece::Headers(&masked.collect()));
+                }
                 Piece::Body(bytes) => body.extend_from_slice(bytes),
             };
             let answer = self.exchange(request, deadline, cap, &mut keep).await?;
@@ -330,8 +349,7 @@ impl Client {
         if usize::try_from(announced).map_or(true, |announced| announced > cap) {
             return Err(Failure::TooLarge(cap));
         }
-        let content_type = response.headers().get(CONTENT_TYPE);
-        on(Piece::ContentType(content_type.and_then(|value| value.to_str().ok()).unwrap_or_default()));
+        on(Piece::Headers(response.headers()));
         let mut read = 0;
         loop {
             // The target has begun to answer, so a timeout is no longer silence.

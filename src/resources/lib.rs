@@ -8,6 +8,7 @@
 #![allow(clippy::duplicated_attributes)]
 
 mod approval;
+mod client;
 pub mod crds;
 pub mod decoders;
 mod duration;
@@ -32,6 +33,7 @@ mod upgrades;
 mod witnesses;
 
 pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
+pub use client::{BlockTiming, ClientRequest, ClientSpec, ClientWork, QuorumMetrics, WorkCounter};
 pub use duration::{Duration, DurationError};
 pub use failover::{
     AdoptOrder, ArbiterStatus, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder,
@@ -49,8 +51,8 @@ pub use ledger::{
     StepRecord,
 };
 pub use network::{
-    DEFAULT_BLOCK_TIME, Family, Network, NetworkReference, NetworkSpec, NetworkStatus, ReferenceHeadStatus,
-    ReferenceStatus, UpgradeStatus, Upgrades,
+    DEFAULT_BLOCK_TIME, DEFAULT_STALLED_AFTER, Family, Network, NetworkReference, NetworkSpec, NetworkStatus,
+    ReferenceHeadStatus, ReferenceStatus, UpgradeStatus, Upgrades,
 };
 pub use other_fields::OtherFields;
 pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};

@@ -36,6 +36,9 @@ use super::{DeclaredUpgrade, Duration, Governance, Witnesses, policy::Budget};
 pub struct NetworkSpec {
     /// The family of software that the nodes run. Presets and available sources follow from it.
     pub family: Family,
+    /// The software of its nodes, for a chain that no family describes: `{name: bitcoin}`, or all of your own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client: Option<Box<crate::ClientSpec>>,
     /// The chain's own identifier, verified on every node and reference. A node of another chain is a
     /// configuration error and never restarted. `CometBFT`: the chain id; Ethereum execution: the chain id in decimal
     /// digits; Ethereum consensus: the name of the configuration (`mainnet`) or the genesis validators root; Substrate:
@@ -46,6 +49,9 @@ pub struct NetworkSpec {
     /// node. While it has its default, the measured time counts.
     #[serde(default = "default_block_time")]
     pub block_time: Duration,
+    /// When the chain makes blocks. Default: as its `client` says, or else `Regular`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blocks: Option<crate::BlockTiming>,
     /// Namespaces whose policies may use this network and act on its nodes, and whose nodes vote on its head. Empty: none.
     #[serde(default)]
     #[schemars(length(max = 64), inner(length(min = 1, max = 63)))]
@@ -112,7 +118,7 @@ pub enum Family {
     Substrate,
     /// Solana (Agave).
     Solana,
-    /// Anything else, without presets and references: policies define the sources.
+    /// Anything else: the Network's `client` says how nodes and references are asked. Without one, policies define the sources.
     Other,
 }
 
@@ -209,12 +215,14 @@ pub struct ReferenceStatus {
 /// The API server fills it in, so a Network that has it counts as one without a `blockTime`.
 pub const DEFAULT_BLOCK_TIME: Duration = Duration::from_secs(6);
 
+pub const DEFAULT_STALLED_AFTER: Duration = Duration::from_secs(120);
+
 const fn default_block_time() -> Duration {
     DEFAULT_BLOCK_TIME
 }
 
 const fn default_stalled_after() -> Duration {
-    Duration::from_secs(120)
+    DEFAULT_STALLED_AFTER
 }
 
 const fn default_max_concurrent() -> i32 {

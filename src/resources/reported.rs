@@ -84,6 +84,7 @@ words! {
         ReplicasReset,
         Backlog,
         SignalsMissing,
+        SignaturesUnknown,
         PortMismatch,
         Optimistic,
         DiskWatched,

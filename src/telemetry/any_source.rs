@@ -18,16 +18,17 @@ use super::{
     cometbft::{CometBft, Rest},
     consensus::Consensus,
     execution::Execution,
-    http_json::HttpJson,
     onchain::{OnChain, OnChainQuery},
     op_node::OpNode,
     peer_heads::PeerHeads,
+    requests::Requests,
     schedule::{Demand, Schedule},
     scrape::Scrape,
     simple::{Api, Simple},
     solana::Solana,
     source::{Expected, Source, Target, poll_node},
     substrate::Substrate,
+    work::Work,
 };
 
 /// Each poll asks every question.
@@ -51,7 +52,8 @@ pub enum AnySource {
     OnChain(Box<OnChain>),
     /// Prometheus metrics.
     Scrape(Box<Scrape>),
-    HttpJson(Box<HttpJson>),
+    Requests(Box<Requests>),
+    Work(Box<Work>),
 }
 
 /// A source whose polls ask only what is due.
@@ -140,9 +142,11 @@ impl AnySource {
                     signals,
                 )))
             }
-            SourceKind::HttpJson { port, path, picks } => {
-                let signals = source.kind.signals();
-                Self::HttpJson(Box::new(HttpJson::new(at(port, path), chain, &source.options, picks, signals)))
+            SourceKind::HttpJson { port, .. } | SourceKind::Api { port, .. } => {
+                Self::Requests(Box::new(Requests::new(at(port, "").with_stale_after(stale_after), chain, source)))
+            }
+            SourceKind::Work { port, metrics } => {
+                Self::Work(Box::new(Work::new(client, url(port, &source.options.path), source, metrics)))
             }
             SourceKind::Prometheus { .. } => return None,
         };
@@ -163,9 +167,9 @@ impl AnySource {
         }
     }
 
-    /// The source that polls a reference node of a network; `None` for a family without one.
+    /// The source that polls a reference node of a network; `None` for the family `Other` without a client.
     pub fn of_reference(
-        family: Family,
+        kind: impl Into<policy::ChainKind>,
         chain_id: &str,
         reference: &Reference,
         client: &Client,
@@ -174,7 +178,8 @@ impl AnySource {
         let chain = Expected::exactly(chain_id);
         let endpoint = |url: &String| Endpoint::new(client.clone(), Ok(url.clone()), timeout);
         let rpc = endpoint(&reference.url);
-        Some(match family {
+        let kind = kind.into();
+        Some(match kind.family {
             Family::CometBFT => {
                 let rest = reference.rest.as_ref().map(|url| Rest::new(vec![endpoint(url)], true, chain.clone()));
                 Self::CometBft(Box::new(CometBft::new(rpc, chain, rest)))
@@ -183,7 +188,9 @@ impl AnySource {
             Family::EthereumConsensus => Self::Consensus(Box::new(Consensus::new(rpc, chain, Vec::new()))),
             Family::Substrate => Self::Substrate(Box::new(Substrate::new(rpc, chain))),
             Family::Solana => Self::Solana(Box::new(Solana::new(rpc, chain, None))),
-            Family::Other => return None,
+            Family::Other => Self::Requests(Box::new(
+                Requests::new(rpc, chain, &kind.client?.find_api_source()?).for_reference(),
+            )),
         })
     }
 }
@@ -200,7 +207,8 @@ impl Source for AnySource {
             Self::Simple(source) => source.signals(),
             Self::OnChain(source) => source.signals(),
             Self::Scrape(source) => source.signals(),
-            Self::HttpJson(source) => source.signals(),
+            Self::Requests(source) => source.signals(),
+            Self::Work(source) => source.signals(),
         }
     }
 
@@ -242,7 +250,8 @@ impl AnySource {
             Self::Simple(source) => Box::pin(source.poll(clock, asks)),
             Self::OnChain(source) => Box::pin(source.poll(clock, asks)),
             Self::Scrape(source) => Box::pin(source.poll(clock, asks)),
-            Self::HttpJson(source) => Box::pin(source.poll(clock, asks)),
+            Self::Requests(source) => Box::pin(source.poll(clock, asks)),
+            Self::Work(source) => Box::pin(source.poll(clock, asks)),
         }
     }
 }

@@ -130,10 +130,23 @@ impl Session<'_> {
 
     /// The same for a POST.
     pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &Json) -> Result<T, AskError> {
-        let url = format!("{}{path}", self.base);
-        document_of(
-            &self.client.post(&url, body, self.begin_request()?, BODY_CAP).await.map_err(AskError::Failed)?,
-        )
+        document_of(&self.send(path, body).await?)
+    }
+
+    /// The answer to a POST, whatever its status.
+    pub async fn send(&self, path: &str, body: &Json) -> Result<Answer, AskError> {
+        self.client
+            .post(&format!("{}{path}", self.base), body, self.begin_request()?, BODY_CAP)
+            .await
+            .map_err(AskError::Failed)
+    }
+
+    /// See [`Client::get_headers`].
+    pub async fn fetch_headers(&self, path: &str) -> Result<Answer, AskError> {
+        self.client
+            .get_headers(&format!("{}{path}", self.base), self.begin_request()?)
+            .await
+            .map_err(AskError::Failed)
     }
 
     /// The result of a JSON-RPC 2.0 call, and its latency.

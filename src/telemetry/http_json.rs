@@ -1,104 +1,15 @@
 //! Values from any JSON document, selected by JSON pointers (RFC 6901).
 
-use std::{sync::Arc, time::Duration};
-
 use mainstay_core::{
-    policy::{Conversion, Options, Pick},
-    signal::{Identity, Poll, Signal, Unit, Unknown, Value, Wall, float, text::excerpt},
+    policy::{Conversion, Pick},
+    signal::{Unit, Unknown, Value, Wall, float, text::excerpt},
 };
-use mainstay_net::Clock;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::{
-    ask::{AskError, Endpoint, Session, document},
-    number,
-    report::{Report, flag},
-    source::{Expected, Source},
-};
-
-/// A JSON document of one target.
-#[derive(Clone, Debug)]
-pub struct HttpJson {
-    endpoint: Endpoint,
-    chain: Expected,
-    options: Options,
-    picks: Vec<Pick>,
-    signals: Arc<[Signal]>,
-}
-
-impl HttpJson {
-    pub fn new(
-        endpoint: Endpoint,
-        chain: Expected,
-        options: &Options,
-        picks: &[Pick],
-        signals: Vec<Signal>,
-    ) -> Self {
-        Self { endpoint, chain, options: options.clone(), picks: picks.to_vec(), signals: signals.into() }
-    }
-
-    async fn fetch(&self, session: &Session<'_>) -> Result<(Json, Duration), AskError> {
-        let Some(call) = &self.options.call else {
-            let answer = session.fetch("").await?;
-            let complete = |json: &Json| self.picks.iter().all(|pick| json.pointer(&pick.at).is_some());
-            return match (answer.status, document(&answer.body)) {
-                (200..=299, json) => Ok((json?, answer.latency)),
-                // Health endpoints report bad health with this status; a proxy's error lacks the values.
-                (503, Ok(json)) if complete(&json) => Ok((json, answer.latency)),
-                (status, _) => Err(AskError::invalid(&format!("HTTP {status}"))),
-            };
-        };
-        match session.timed::<Json>(&call.method, document(call.params.as_bytes())?).await {
-            Ok((result, latency)) => Ok((json!({"result": result}), latency)),
-            // Rules of presets ignore unsupported signals, so a misspelled method would look healthy.
-            Err(AskError::Unusable(Unknown::Unsupported)) => {
-                Err(AskError::invalid(&format!("no method {} at this path", call.method)))
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    fn identity(&self, document: &Json) -> Result<Option<Identity>, AskError> {
-        let Some(pointer) = &self.options.chain_id else { return Ok(None) };
-        let chain = document.pointer(pointer).and_then(text);
-        let chain = chain.ok_or_else(|| AskError::invalid(&format!("{pointer}: no chain id in the document")))?;
-        let chain = excerpt(chain.as_bytes());
-        let decimal = number::hex(&chain).map_or_else(|| chain.clone(), |id| id.to_string());
-        self.chain.check(&[&chain, &decimal])?;
-        Ok(Some(Identity { chain, version: String::new() }))
-    }
-}
-
-impl Source for HttpJson {
-    fn signals(&self) -> &[Signal] {
-        &self.signals
-    }
-
-    async fn poll(&mut self, clock: &dyn Clock, _asks: &[u64]) -> Poll {
-        let signals = Arc::clone(&self.signals);
-        let mut report = Report::begin(&signals, clock);
-        let session = match self.endpoint.session() {
-            Ok(session) => session,
-            Err(why) => return report.unasked(&why),
-        };
-        let reported = self.fetch(&session).await.and_then(|(document, latency)| {
-            report.reported.identity = self.identity(&document)?;
-            Ok((document, latency))
-        });
-        let (document, latency) = match reported {
-            Ok(reported) => reported,
-            Err(error) => return report.failed(&error),
-        };
-        report.answered(latency);
-        for of in &self.picks {
-            report.put(of.signal, converted(&document, of, clock.wall()));
-        }
-        report.end()
-    }
-}
+use super::{number, report::flag};
 
 /// A string, a number or a flag as text.
-fn text(json: &Json) -> Option<String> {
+pub(super) fn text(json: &Json) -> Option<String> {
     match json {
         Json::String(text) => Some(text.clone()),
         Json::Number(_) | Json::Bool(_) => Some(json.to_string()),
@@ -107,7 +18,7 @@ fn text(json: &Json) -> Option<String> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "only millionths of the result are kept")]
-fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
+pub(super) fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value, Unknown> {
     let invalid = |what: &str| Unknown::Invalid(excerpt(format!("{}: {what}", of.at).as_bytes()));
     let found = document.pointer(&of.at).ok_or_else(|| invalid("not in the document"))?;
     let unit = of.signal.unit();
@@ -172,6 +83,8 @@ pub(super) fn pick(document: &Json, pointer: &str, unit: Unit) -> Result<Value, 
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -8,6 +8,9 @@ use crate::{
     number::whole,
 };
 
+use crate::{Expected, Source, requests::Requests};
+use mainstay_core::signal::Signal;
+
 const LONGEST_PAGE: usize = 16 << 20;
 /// The headers of `CometBFT` from which the block time is measured.
 const SPAN: u64 = 20;
@@ -26,7 +29,7 @@ pub struct Identity {
     pub block_time: Option<u64>,
     /// Whether its key is one of the chain's validators.
     pub signs: Option<bool>,
-    pub vote_account: Option<String>,
+
     pub version: String,
     /// A port forward reaches such a port, and Mainstay would not.
     pub listens_on_loopback: bool,
@@ -91,6 +94,15 @@ fn read_metrics(page: &str) -> Identity {
 }
 
 impl Endpoint {
+    /// Asks the root of a port by the requests of a client. `None` if it gives no answer.
+    pub async fn identify_client(self, client: &mainstay_core::policy::ClientPlan) -> Option<Identity> {
+        let mut requests = Requests::new(self, Expected::any(), &client.find_api_source()?);
+        let poll = requests.poll(&mainstay_net::SystemClock::start(), &[]).await;
+        let chain = poll.reported.identity.as_ref().map_or("", |identity| &identity.chain);
+        let found = poll.whole(Signal::Head).map(|_| Identity::of(Software::OtherNode, chain));
+        (poll.whole(Signal::Reachable) != Some(0)).then(|| found.unwrap_or_default())
+    }
+
     /// Tries these APIs in turn; without any, reads its address as a page of metrics. `None` if it gives no answer.
     pub async fn identify(&self, apis: &[Software]) -> Option<Identity> {
         let session = self.session().ok()?;
@@ -190,10 +202,7 @@ impl Session<'_> {
         if let Some(identity) = identity["identity"].as_str() {
             let accounts = self.try_call("getVoteAccounts", json!([{"keepUnstakedDelinquents": true}])).await;
             let mut all = items(&accounts["current"]).iter().chain(items(&accounts["delinquent"]));
-            let own =
-                all.find(|account| account["nodePubkey"] == identity).map(|account| text(&account["votePubkey"]));
-            answer.signs = accounts.is_object().then_some(own.is_some());
-            answer.vote_account = own.map(str::to_owned);
+            answer.signs = accounts.is_object().then(|| all.any(|account| account["nodePubkey"] == identity));
         }
         Ok(Some(answer))
     }

@@ -30,6 +30,7 @@ mod peer_heads;
 mod prometheus;
 mod readiness;
 mod report;
+mod requests;
 mod runner;
 mod schedule;
 mod scrape;
@@ -44,7 +45,9 @@ mod syncing;
 mod time_limit;
 mod validators;
 mod vote_accounts;
+mod vote_credits;
 pub mod witness;
+mod work;
 
 pub use any_source::{AnySource, Scheduled};
 pub use ask::Endpoint;

@@ -107,6 +107,35 @@ impl Scrape {
     }
 }
 
+/// Passes the series of a page to `sink`, and returns its latency.
+pub(super) async fn read_page(
+    client: &Client,
+    url: &str,
+    timeout: Duration,
+    sink: &mut (impl Sink + Send),
+) -> Result<(Duration, Summary), AskError> {
+    let mut lines = Lines::new(Format::Text, sink);
+    let mut on = |piece: Piece<'_>| match piece {
+        Piece::Headers(headers) => lines.format(Format::of(
+            headers.get(http::header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default(),
+        )),
+        Piece::Body(bytes) => lines.piece(bytes),
+    };
+    let (status, latency) = client
+        .stream(url, ACCEPT, Deadline::within(timeout), PAGE_CAP, &mut on)
+        .await
+        .map_err(AskError::Failed)?;
+    let summary = lines.finish();
+    if status != 200 {
+        return Err(AskError::invalid(&format!("HTTP {status}")));
+    }
+    if summary.series == 0 {
+        let why = summary.first_bad.as_ref().map_or("the page is empty".into(), |(_, why)| why.clone());
+        return Err(AskError::invalid(&format!("not a metrics page: {why}")));
+    }
+    Ok((latency, summary))
+}
+
 impl Source for Scrape {
     fn signals(&self) -> &[Signal] {
         &self.signals
@@ -120,26 +149,8 @@ impl Source for Scrape {
             Err(why) => return report.unasked(why),
         };
         let mut page = self.extract.page(clock.wall());
-        let mut lines = Lines::new(Format::Text, &mut page);
-        let deadline = Deadline::within(self.timeout);
-        let mut on = |piece: Piece<'_>| match piece {
-            Piece::ContentType(what) => lines.format(Format::of(what)),
-            Piece::Body(bytes) => lines.piece(bytes),
-        };
-        let reported = self.client.stream(url, ACCEPT, deadline, PAGE_CAP, &mut on).await;
-        let summary = lines.finish();
-        let checked = reported.map_err(AskError::Failed).and_then(|(status, latency)| {
-            if status != 200 {
-                return Err(AskError::invalid(&format!("HTTP {status}")));
-            }
-            if summary.series == 0 {
-                let why = summary.first_bad.as_ref().map_or("the page is empty".into(), |(_, why)| why.clone());
-                return Err(AskError::invalid(&format!("not a metrics page: {why}")));
-            }
-            Ok(latency)
-        });
-        let latency = match checked {
-            Ok(latency) => latency,
+        let (latency, summary) = match read_page(&self.client, url, self.timeout, &mut page).await {
+            Ok(read) => read,
             Err(error) => return report.failed(&error),
         };
         report.answered(latency);

@@ -1,4 +1,4 @@
-//! The JSON-RPC of a Solana validator. Written after the RPC documentation of Agave 2.
+//! The JSON-RPC of a Solana validator. Tried on Agave 3.1.12.
 //!
 //! Every poll reads the newest slot. `getHealth` compares the node with its own view of the cluster, so it misses a lag
 //! if that view is stale. Heights are slots, and many slots are normally empty.

@@ -1,4 +1,4 @@
-//! The votes and the leader slots of Solana validators, from any node. Written after the RPC of Agave 2.
+//! The votes and the leader slots of Solana validators, from any node. Tried on Agave 3.1.12.
 //!
 //! `getVoteAccounts` cannot filter by identity, and the whole list is large. It is read to find the accounts, and while one of
 //! them misses votes.
@@ -13,6 +13,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::ask::{Endpoint, Session};
+
+use crate::vote_credits::{CreditHistory, Credits};
 
 /// Milliseconds between two lists: an identity may get stake, or another account.
 const LIST_EVERY: u64 = 600_000;
@@ -37,6 +39,15 @@ pub(crate) struct VoteAccount {
     pub last_vote: u64,
     #[serde(rename = "activatedStake", default)]
     pub stake: u64,
+    /// For the last epochs: its number, and all credits at its end and at its start.
+    #[serde(rename = "epochCredits", default)]
+    credits: Vec<[u64; 3]>,
+}
+
+impl VoteAccount {
+    fn count_credits(&self) -> u64 {
+        self.credits.last().map_or(0, |[_, total, _]| *total)
+    }
 }
 
 #[derive(Deserialize)]
@@ -57,6 +68,16 @@ impl VoteAccounts {
         self.all().filter(|of| of.identity == identity && of.stake > 0).max_by_key(|of| of.last_vote)
     }
 
+    /// The account of another owner with the median credits of this epoch.
+    fn find_typical(&self, own: &[String]) -> Option<&VoteAccount> {
+        let mut others: Vec<_> =
+            self.current.iter().filter(|account| account.stake > 0 && !own.contains(&account.identity)).collect();
+        others.sort_by_key(|account| {
+            account.credits.last().map(|[epoch, end, start]| (*epoch, end.saturating_sub(*start)))
+        });
+        others.get(others.len() / 2).copied()
+    }
+
     fn stopped_stake(&self, since: u64, slot: u64, own: &[String]) -> u64 {
         let during = since.saturating_sub(SAME_INCIDENT)..slot.saturating_sub(VOTE_LANDS_WITHIN);
         let stopped = self.all().filter(|of| during.contains(&of.last_vote) && !own.contains(&of.identity));
@@ -72,6 +93,9 @@ pub struct VoteReader {
     /// As of the last list: for each identity with stake, the address of its account and its vote.
     accounts: BTreeMap<String, Option<(String, LastVote)>>,
     listed_at: Mono,
+    /// The address of the account that credits are compared with, and their history by identity.
+    typical: Option<String>,
+    credits: BTreeMap<String, CreditHistory>,
 }
 
 impl VoteReader {
@@ -82,7 +106,7 @@ impl VoteReader {
         let slot: u64 = session.call("getSlot", json!([{"commitment": "confirmed"}])).await.ok()?;
         let age = now.since(self.listed_at);
         if age < LIST_EVERY && identities.iter().all(|identity| self.accounts.contains_key(identity)) {
-            let votes = self.read_known(&session, identities).await?;
+            let votes = self.read_known(&session, identities, slot).await?;
             if age < LIST_IN_DOUBT_EVERY
                 || votes.values().all(|of| slot.saturating_sub(of.slot) <= VOTE_LANDS_WITHIN)
             {
@@ -93,32 +117,69 @@ impl VoteReader {
             session.call_for_list("getVoteAccounts", json!([{"commitment": "confirmed"}])).await.ok()?;
         // Some account has voted for a confirmed slot. An empty list must not turn validators into standbys.
         list.current.first()?;
-        let describe = |of: &VoteAccount| {
-            let stopped_stake = list.stopped_stake(of.last_vote, slot, identities);
-            (of.address.clone(), LastVote { slot: of.last_vote, stopped_stake })
+        // Another account would end the comparison, so the former stays while it votes.
+        if list.current.iter().all(|account| Some(&account.address) != self.typical.as_ref()) {
+            (self.typical, self.credits) =
+                (list.find_typical(identities).map(|account| account.address.clone()), BTreeMap::new());
+        }
+        let typical = list.all().find(|account| Some(&account.address) == self.typical.as_ref());
+        let mut describe = |account: &VoteAccount| {
+            let (slot_of_vote, earned) =
+                (account.last_vote, compare_credits(&mut self.credits, account, typical, slot));
+            (
+                account.address.clone(),
+                LastVote {
+                    slot: slot_of_vote,
+                    earned,
+                    stopped_stake: list.stopped_stake(slot_of_vote, slot, identities),
+                },
+            )
         };
-        self.accounts = identities.iter().map(|of| (of.clone(), list.find(of).map(describe))).collect();
+        self.accounts = identities.iter().map(|of| (of.clone(), list.find(of).map(&mut describe))).collect();
         self.listed_at = now;
         let votes = self.accounts.iter().filter_map(|(identity, of)| Some((identity.clone(), of.as_ref()?.1)));
         Some(LastVotes { slot, votes: votes.collect() })
     }
 
     async fn read_known(
-        &self,
+        &mut self,
         session: &Session<'_>,
         identities: &[String],
+        slot: u64,
     ) -> Option<BTreeMap<String, LastVote>> {
         let mut votes = BTreeMap::new();
+        let typical = match &self.typical {
+            Some(address) => read_account(session, address).await,
+            None => None,
+        };
         for identity in identities {
             let Some((address, listed)) = self.accounts.get(identity)? else { continue };
-            let question = json!([{"commitment": "confirmed", "votePubkey": address}]);
-            let accounts: VoteAccounts = session.call("getVoteAccounts", question).await.ok()?;
-            votes.extend(
-                accounts.find(identity).map(|of| (identity.clone(), LastVote { slot: of.last_vote, ..*listed })),
-            );
+            if let Some(account) = read_account(session, address).await?.find(identity) {
+                let earned = compare_credits(
+                    &mut self.credits,
+                    account,
+                    typical.as_ref().and_then(|list| list.current.first()),
+                    slot,
+                );
+                votes.insert(identity.clone(), LastVote { slot: account.last_vote, earned, ..*listed });
+            }
         }
         Some(votes)
     }
+}
+
+async fn read_account(session: &Session<'_>, address: &str) -> Option<VoteAccounts> {
+    session.call("getVoteAccounts", json!([{"commitment": "confirmed", "votePubkey": address}])).await.ok()
+}
+
+fn compare_credits(
+    histories: &mut BTreeMap<String, CreditHistory>,
+    own: &VoteAccount,
+    typical: Option<&VoteAccount>,
+    slot: u64,
+) -> Option<u64> {
+    let credits = Credits { slot, own: own.count_credits(), typical: typical?.count_credits() };
+    histories.entry(own.identity.clone()).or_default().note(credits, own.last_vote)
 }
 
 /// The leader slots of these identities within `horizon`. Times are milliseconds.

@@ -303,6 +303,8 @@ fn chain(references: usize) -> Chain {
         block_time: 6_000,
         allowed_namespaces: vec![],
         references: (0..references).map(reference).collect(),
+        is_irregular: false,
+        client: None,
         stalled_after: 120_000,
         max_concurrent: 1,
         upgrades: true,

@@ -29,6 +29,11 @@ const fn find_words(kind: ConditionType) -> Option<(&'static str, &'static str, 
         }
         C::Backlog => ("has a relayer whose backlog does not clear", NOTHING, Later),
         C::SignalsMissing => ("has had rules without a value for an hour", NOTHING, Later),
+        C::SignaturesUnknown => (
+            "has a validator whose signatures cannot be checked",
+            "it is judged only by its answers and its head",
+            Later,
+        ),
         C::Optimistic => ("has a beacon node that stays optimistic", NOTHING, Later),
         C::Invalid => ("is invalid, and watches nothing", NO_STEPS, Later),
         C::Anomalous => ("has a target with unusual values", NOTHING, Later),

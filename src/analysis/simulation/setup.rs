@@ -44,6 +44,8 @@ pub fn synthetic_network(policy: &Policy) -> NetworkPlan {
         block_time,
         allowed_namespaces: Vec::new(),
         references: Vec::new(),
+        is_irregular: false,
+        client: None,
         stalled_after: (20 * block_time).max(60_000),
         max_concurrent: 1,
         budget: Vec::new(),

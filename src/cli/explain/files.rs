@@ -48,7 +48,7 @@ pub fn explain(files: &[(String, String)], family: Option<Family>, output: Outpu
         if output.is_data() {
             manifests.push(explain::fill_defaults(object, chain)?);
         } else {
-            pages.push(explain::explain(object, chain) + &explain::limits(object, chain, network));
+            pages.push(explain::explain(object, &chain) + &explain::limits(object, chain, network));
         }
     }
     match (output, manifests.as_slice()) {

@@ -38,7 +38,11 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
     let _ = writeln!(
         text,
         "{} at {}: chain {chain}{}{version}",
-        if subject.source.kind.picks().is_empty() { family(subject) } else { &subject.source.name },
+        if subject.source.kind.picks().is_empty() && subject.client.is_none() {
+            family(subject)
+        } else {
+            &subject.source.name
+        },
         subject.base,
         if version.is_empty() { "" } else { ", version " }
     );
@@ -57,6 +61,11 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
             Reading::Unknown(why) => ("-".into(), String::new(), why.to_string()),
         };
         let _ = writeln!(text, "{:<20} {value:>24} {:<7} {age:>6}  {why}", signal.name(), signal.unit().symbol());
+    }
+    for (index, counter) in poll.reported.counters.iter().enumerate() {
+        let (count, why) =
+            counter.count.map_or(("-".into(), "its metric is not on the page"), |count| (count.to_string(), ""));
+        let _ = writeln!(text, "{:<20} {count:>24} {:<14}  {why}", format!("counters[{index}]"), "");
     }
     text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n") + "\n"
 }

@@ -9,6 +9,7 @@ fn args(what: &str, address: &str) -> Args {
         chain: None,
         vote_account: None,
         watch: None,
+        authorization_file: None,
         timeout: 5,
         output: Output::Table,
     }

@@ -14,6 +14,8 @@
 //! they have at a common height. Without that comparison it may be on a fork, and the old votes prove no health.
 //! A head that stands while another goes on is old too. Where nodes report no times, as on Substrate, one that rises is recent.
 //!
+//! **Where blocks come at random or on demand**, their age says nothing. There a head outranks lower ones once it is 30 s old.
+//!
 //! **Peers** take the place of the reference head for nodes that serve clients, while no voter rises and they claim a higher one.
 
 mod block_time;
@@ -106,6 +108,8 @@ pub struct NetworkView {
     pub fork: u64,
     /// In milliseconds.
     pub block_time: u64,
+    /// Whether blocks come at random or on demand.
+    pub is_irregular: bool,
 }
 
 /// The network's head according to a quorum.

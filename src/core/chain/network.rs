@@ -33,10 +33,14 @@ pub use motion::Motion;
 const REFRESH_EVERY: u64 = 1_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Chain {
     id: String,
     family: Family,
     block_time: u64,
+    is_irregular: bool,
+    /// For a client that is described by its requests: how far below the head blocks are compared.
+    final_after: Option<u64>,
     stalled_after: u64,
     reference_stale_after: u64,
     /// Address and vote of each reference, by name.
@@ -92,7 +96,7 @@ struct OwnNode {
 
 /// No reference is polled less often (milliseconds).
 fn longest_interval(plan: &NetworkPlan) -> u64 {
-    plan.block_time.saturating_mul(2).max(5_000)
+    plan.block_time.saturating_mul(2).clamp(5_000, 30_000)
 }
 
 impl Chain {
@@ -103,6 +107,8 @@ impl Chain {
             block_time: plan.block_time,
             stalled_after: plan.stalled_after,
             reference_stale_after: 0,
+            is_irregular: plan.is_irregular,
+            final_after: None,
             references: BTreeMap::new(),
             own: BTreeMap::new(),
             partners: BTreeMap::new(),
@@ -140,6 +146,9 @@ impl Chain {
             return;
         }
         self.block_time = plan.block_time;
+        self.is_irregular = plan.is_irregular;
+        let described = plan.client.as_ref().filter(|client| !client.requests.is_empty());
+        self.final_after = described.map(|client| client.spec.final_after.map_or(64, u64::from));
         self.upgrades.adopt(plan);
         self.stalled_after = plan.stalled_after;
         self.reference_stale_after = longest_interval(plan).saturating_mul(3);
@@ -298,7 +307,7 @@ impl Chain {
     fn has_current_reference(&self) -> bool {
         let known = self.own_votes().filter_map(|(_, vote)| vote.counted).max().unwrap_or(0);
         let mut heads = self.references.values().filter_map(|(_, vote)| vote.counted);
-        heads.any(|head| head.saturating_add(self.old_head().lead) > known)
+        heads.any(|head| head.saturating_add(self.old_head().lead.max(2)) > known)
     }
 
     /// Time (milliseconds) within which a running chain rises again: several blocks and polls, and half of `stalledAfter`.
@@ -309,6 +318,15 @@ impl Chain {
 
     fn slow_block(&self) -> u64 {
         crate::signal::slow_block(self.block_time)
+    }
+
+    /// Whether a voter's last head may be the newest. `within`: the longest pause between regular blocks.
+    fn is_recent(&self, vote: &Vote, within: u64) -> bool {
+        if self.is_irregular {
+            vote.last_head().is_some() && !vote.is_older_than(self.stalled_after)
+        } else {
+            vote.had_recent_block(within)
+        }
     }
 
     /// Excludes references whose block differs from that of most others: they are on another chain, whatever chain id they
@@ -325,6 +343,9 @@ impl Chain {
         let Some(head) = self.head else { return };
         let finalized = lower_median(&mut self.votes().filter_map(|vote| vote.finalized(now)).collect::<Vec<_>>());
         let (last, lowest) = match self.family {
+            _ if self.final_after.is_some() => {
+                (finalized.unwrap_or(head.height.saturating_sub(self.final_after.unwrap_or(0))), None)
+            }
             // Consensus clients report their finalized checkpoints without a request.
             Family::EthereumConsensus | Family::Other => return,
             // A block with its commit is final, and the next header contains the resulting application hash.
@@ -368,7 +389,7 @@ impl Chain {
 
     /// Whether a node had a recent block when it last answered.
     pub fn had_recent_block(&self, subject: &Voter) -> bool {
-        self.own.get(subject).is_some_and(|own| own.vote.had_recent_block(self.slow_block()))
+        self.own.get(subject).is_some_and(|own| self.is_recent(&own.vote, self.slow_block()))
     }
 
     /// Heights at which every voter should report its block.
@@ -445,7 +466,7 @@ impl Chain {
             reference,
             stands_unconfirmed: self.stands_unconfirmed,
             has_fresh_head: own.is_some_and(|vote| {
-                vote.fresh(now).is_some() && vote.had_recent_block(self.stalled_after.max(self.slow_block()))
+                vote.fresh(now).is_some() && self.is_recent(vote, self.stalled_after.max(self.slow_block()))
             }),
             witness_at: witness.map(|witness| witness.at),
             witness_within: witness.map_or(0, |witness| witness.within),
@@ -455,6 +476,7 @@ impl Chain {
             split: self.split.as_ref().is_some_and(|split| !split.decided),
             may_be_forked: self.split.as_ref().is_some_and(|split| !split.decided && split.divides_own_nodes),
             fork: self.fork,
+            is_irregular: self.is_irregular,
             block_time: self.block_time,
         }
     }
@@ -484,6 +506,9 @@ impl Chain {
                     Err(Unknown::Invalid("its block differs from that of most others: vote ignored".into()))
                 }
                 Ok(_) if age > vote.stale_after => Err(Unknown::Stale(age)),
+                Ok(_) if self.replays_old_blocks(vote) => {
+                    Err(Unknown::Invalid("its head rises, but its blocks are hours old: vote ignored".into()))
+                }
                 Ok(_) if vote.outranked => Err(Unknown::Invalid(
                     "its latest block is old, and others have recent ones: vote ignored".into(),
                 )),

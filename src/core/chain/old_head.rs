@@ -27,6 +27,9 @@ impl OldHead {
         }
     }
 
+    /// For blocks at random or on demand: the next one may come too late to wait for it.
+    pub const IRREGULAR: Self = Self { age: u64::MAX, standstill: DOUBT_AFTER, lead: 1 };
+
     pub fn is_outranked(self, vote: &Vote, recent_head: Option<u64>, now: Mono) -> bool {
         let lead = recent_head.zip(vote.fresh(now)).map_or(0, |(recent, own)| recent.saturating_sub(own));
         (lead > 0 && vote.is_older_than(self.age)) || (lead >= self.lead && vote.has_stood_for(self.standstill))

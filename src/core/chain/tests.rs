@@ -34,6 +34,8 @@ fn plan(references: &[&str]) -> NetworkPlan {
         block_time: 6_000,
         allowed_namespaces: vec![],
         references: references.iter().map(reference).collect(),
+        is_irregular: false,
+        client: None,
         stalled_after: 120_000,
         max_concurrent: 1,
         upgrades: true,

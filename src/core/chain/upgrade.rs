@@ -8,7 +8,7 @@ use crate::{
     signal::{Mono, Upgrade},
 };
 
-/// A plan that no voter reports on any more, or that an earlier process knew, counts for this long (milliseconds).
+/// A plan that no voter reports on any more, or that an earlier process knew, is in doubt after this long (milliseconds).
 const UNCONFIRMED_FOR: u64 = 60_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -45,6 +45,13 @@ impl Upgrades {
         self.next.as_ref().is_some_and(|next| planned != Some(next.height))
     }
 
+    /// Whether the next one is a plan that no voter can be asked about. It may have been changed or cancelled.
+    pub fn is_next_unconfirmed(&self, now: Mono) -> bool {
+        self.reported
+            .as_ref()
+            .is_some_and(|(plan, at)| self.next.as_ref() == Some(plan) && now.since(*at) > UNCONFIRMED_FOR)
+    }
+
     /// Takes over what an earlier process knew, once.
     pub fn restore(&mut self, next: Option<Upgrade>, passed: Option<Upgrade>, now: Mono) {
         if !std::mem::replace(&mut self.is_restored, true) {
@@ -59,15 +66,12 @@ impl Upgrades {
         if let PlanVote::Planned(plan) = vote {
             self.reported = Some((plan.clone(), now));
         }
-        let is_over = |(plan, at): &mut (Upgrade, Mono)| match vote {
+        let is_over = |(plan, _): &mut (Upgrade, Mono)| match vote {
             _ if head > Some(plan.height) => true,
-            PlanVote::Planned(_) => false,
+            // A missing answer cancels no plan.
+            PlanVote::Planned(_) | PlanVote::Unknown => false,
             // A node drops the plan when it executes that block, and the next one may be long in coming.
             PlanVote::NoPlan => highest < Some(plan.height),
-            // At the height, the nodes that could confirm it may all have exited.
-            PlanVote::Unknown => {
-                now.since(*at) > UNCONFIRMED_FOR && head.is_some_and(|head| head + 1 < plan.height)
-            }
         };
         // One that ends below its height was cancelled.
         if let Some((plan, _)) = self.reported.take_if(is_over).filter(|(plan, _)| highest >= Some(plan.height))

@@ -32,6 +32,10 @@ pub(super) struct Vote {
     reached_at: Mono,
     /// The head, if its last rise was no larger than new blocks allow.
     step: Option<u64>,
+    /// A head that it has had for half a minute or more, and the next with its time.
+    settled: (u64, u64, Mono),
+    /// The age of its last new block when it got it (milliseconds), if blocks have times.
+    age_at_rise: u64,
     /// The newest result, and when.
     pub reported: Result<u64, Unknown>,
     pub observed_at: Mono,
@@ -60,6 +64,8 @@ impl Vote {
             rose_at: None,
             reached_at: Mono(0),
             step: None,
+            settled: (0, 0, Mono(0)),
+            age_at_rise: 0,
             reported: Err(Unknown::NotYet),
             observed_at: Mono(0),
             stale_after,
@@ -90,12 +96,16 @@ impl Vote {
             Ok(head) => {
                 if let Some((before, at)) = self.head.filter(|(before, _)| *head > *before) {
                     self.rose_at = Some(*observed_at);
+                    self.age_at_rise = skew.and_then(|skew| (skew / 1000).try_into().ok()).unwrap_or(0);
                     // A jump means that the node was catching up.
                     self.step =
                         (!super::is_jump(*head - before, observed_at.since(at), block_time)).then_some(*head);
                 }
                 if self.head.is_none_or(|(before, _)| before != *head) {
                     self.reached_at = *observed_at;
+                }
+                if observed_at.since(self.settled.2) >= super::DOUBT_AFTER {
+                    self.settled = (self.settled.1, *head, *observed_at);
                 }
                 Some((*head, *observed_at))
             }
@@ -132,6 +142,16 @@ impl Vote {
     pub fn fresh(&self, now: Mono) -> Option<u64> {
         let fresh = self.head.filter(|(_, at)| now.since(*at) <= self.stale_after && !self.elsewhere);
         fresh.map(|(head, _)| head)
+    }
+
+    /// The same as of at least half a minute ago.
+    pub fn settled_head(&self, now: Mono) -> Option<u64> {
+        self.fresh(now).map(|head| head.min(self.settled.0))
+    }
+
+    /// Whether it moves, through blocks that were made longer ago than this (milliseconds).
+    pub fn has_risen_to_block_older_than(&self, age: u64) -> bool {
+        self.age_at_rise > age && !self.has_stood_for(age / 12)
     }
 
     /// Whether its head is the one that it had then.

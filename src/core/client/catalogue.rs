@@ -5,7 +5,9 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
+use mainstay_resources::ClientSpec;
 use serde::Deserialize;
+use serde_yaml::Mapping;
 
 /// In one pod, each needs those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -14,12 +16,16 @@ pub enum Software {
     Substrate,
     Solana,
     Execution,
+    /// A node of no family, with `requests` in its file.
+    OtherNode,
     OpNode,
     Beacon,
     ValidatorClient,
     Web3Signer,
     /// Horcrux and tmkms.
     CometBftSigner,
+    /// Charon and SSV.
+    DistributedValidator,
     Hermes,
     Rly,
     HyperlaneRelayer,
@@ -31,26 +37,29 @@ pub enum Software {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct Client {
-    pub name: String,
+    /// The name of its file, by which Networks and policies name it.
+    pub id: String,
+    /// The fields that a Network or a policy may have too.
+    #[serde(flatten)]
+    pub spec: ClientSpec,
+    /// The id of the client whose fields it has, unless its own file has them.
+    pub like: Option<String>,
+    pub tried_on: Trial,
     /// The repository and the version that its program, port and signing settings were checked against.
     pub read_from: String,
     /// `None` if it gets no policy.
     pub kind: Option<Software>,
     /// Why it gets none, or what its policy lacks.
     pub remark: Option<String>,
-    /// Names of its program, which are also words in the name of its image.
-    pub programs: Vec<String>,
+
     /// The names of the clients whose program or image it may have as well, as a fork does.
     pub refines: Vec<String>,
     pub namesakes: Option<Namesakes>,
-    /// Of its API, or else of its metrics.
-    pub port: Option<u16>,
+
     pub port_settings: Vec<String>,
     /// Of a beacon node that is built in.
     pub beacon_api_port: Option<u16>,
-    /// Empty for the usual ones.
-    pub api_path: String,
-    pub metrics_path: String,
+
     /// The settings without which it listens only on loopback.
     pub api_address: Option<String>,
     pub metrics_address: Option<String>,
@@ -58,6 +67,8 @@ pub struct Client {
     pub chain: String,
     /// Its own settings for that, which come before the usual ones.
     pub chain_settings: Vec<String>,
+    /// For a client of no family: the ids of its chains, by the names that its settings have for them.
+    pub chain_ids: BTreeMap<String, String>,
     pub signs: Signs,
     /// Settings that make it sign when they are on.
     pub signing_settings: Vec<String>,
@@ -77,6 +88,24 @@ pub struct Client {
     /// Files that it has, and folders that are not empty, only if it signs.
     pub signing_files: Vec<String>,
     pub signing_folders: Vec<String>,
+}
+
+impl std::ops::Deref for Client {
+    type Target = ClientSpec;
+
+    fn deref(&self) -> &ClientSpec {
+        &self.spec
+    }
+}
+
+/// What its judgement was tried on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+pub enum Trial {
+    RealProgram,
+    RecordedAnswers,
+    /// It was only read from its source or its manual.
+    #[default]
+    Nothing,
 }
 
 /// What unrelated products have in common with a client.
@@ -105,9 +134,25 @@ pub enum Signs {
 pub fn list_clients() -> &'static [Client] {
     static ALL: LazyLock<Vec<Client>> = LazyLock::new(|| {
         let files = serde_yaml::Deserializer::from_str(include_str!(concat!(env!("OUT_DIR"), "/clients.yaml")));
-        files.map(|file| Client::deserialize(file).expect("a valid file in client/clients")).collect()
+        let files: Vec<_> =
+            files.map(|file| Mapping::deserialize(file).expect("YAML in client/clients")).collect();
+        let read = |file: &Mapping| {
+            let mut fields =
+                files.iter().find(|base| base.get("id") == file.get("like")).cloned().unwrap_or_default();
+            fields.extend(file.clone());
+            serde_yaml::from_value(fields.into()).expect("a valid file in client/clients")
+        };
+        files.iter().map(read).collect()
     });
     &ALL
+}
+
+/// By its id, its name or one of its programs, in any spelling.
+pub fn find_client(name: &str) -> Option<&'static Client> {
+    let (name, all) = (super::slug(name), list_clients());
+    all.iter()
+        .find(|client| client.id == name)
+        .or_else(|| all.iter().find(|client| super::slug(&client.name) == name || client.programs.contains(&name)))
 }
 
 /// The names that any client has in one field.

@@ -12,7 +12,7 @@ mod signing;
 mod tests;
 mod volumes;
 
-pub use catalogue::{Client, Names, Namesakes, Signs, Software, collect_names, list_clients};
+pub use catalogue::{Client, Names, Namesakes, Signs, Software, Trial, collect_names, find_client, list_clients};
 pub use container::{ContainerSetup, list_config_maps, list_containers};
 use serde_json::Value;
 pub use settings::{Setting, Settings};
@@ -57,7 +57,7 @@ impl PodSetup {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             unread: unread.collect(),
-            sequencer: sequencer::SequencerSetup::read(&containers, pod_spec),
+            sequencer: sequencer::SequencerSetup::read(&containers),
             is_cosigner: containers
                 .iter()
                 .flat_map(|setup| setup.settings.programs.iter().chain(&setup.image))

@@ -1,8 +1,6 @@
 //! How a sequencer of the OP Stack starts (optimism 1.16.11, `op-node/flags` and `op-conductor/flags`).
 
-use serde_json::Value;
-
-use super::{ContainerSetup, has_words, list_command, list_containers, slug};
+use super::{ContainerSetup, has_words};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
@@ -17,17 +15,9 @@ pub struct SequencerSetup {
 }
 
 impl SequencerSetup {
-    pub(super) fn read(containers: &[ContainerSetup], pod_spec: &Value) -> Self {
-        // Go also accepts a flag with one dash.
-        let short = list_containers(pod_spec)
-            .flat_map(list_command)
-            .flat_map(str::split_whitespace)
-            .filter(|word| word.starts_with('-') && !word.starts_with("--") && !word.ends_with("=false"));
-        let short: Vec<_> = short.map(slug).collect();
-        let has = |name: &str| {
-            containers.iter().any(|container| container.settings.find_enabled(&[name]).is_some())
-                || short.iter().any(|flag| has_words(flag, name))
-        };
+    pub(super) fn read(containers: &[ContainerSetup]) -> Self {
+        let has =
+            |name: &str| containers.iter().any(|container| container.settings.find_enabled(&[name]).is_some());
         let value = |name: &str| {
             containers
                 .iter()

@@ -97,6 +97,8 @@ impl Settings {
                 let (name, value) = word.split_once('=').unwrap_or((word, next.map_or("", String::as_str)));
                 self.add(&format!("{prefix}{name}"), &expand(value, variables), Origin::Flag);
                 (is_program, is_subcommand) = (false, false);
+            } else if let Some((name, value)) = read_flag_with_one_dash(word) {
+                self.add(name, &expand(value, variables), Origin::Flag);
             } else if let Some((name, value)) = word.split_once('=') {
                 if !follows_flag
                     && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
@@ -206,6 +208,13 @@ impl Setting {
             Origin::File => format!("{} in its configuration", self.name),
         }
     }
+}
+
+/// As bitcoind and programs in Go take them. Shorter ones are those of the shell, and capitals those of Java.
+fn read_flag_with_one_dash(word: &str) -> Option<(&str, &str)> {
+    let flag = word.strip_prefix('-')?;
+    Some(flag.split_once('=').unwrap_or((flag, "")))
+        .filter(|(name, _)| name.len() > 4 && !name.contains(char::is_uppercase))
 }
 
 /// Roughly as a shell would. The end of a command is the word `;`.

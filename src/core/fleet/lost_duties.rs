@@ -29,6 +29,7 @@ impl Fleet {
                 Some(false)
             }
             Some(0) if policy.counts_attestations() && awaits_duties(target, poll, now) => None,
+            Some(0) if policy.counts_work() && !knows_the_active_set(target, now) => None,
             Some(signs) => {
                 Some(expected_duties.note(&replica, (signs > 0).then_some(address.unwrap_or_default())))
             }
@@ -66,6 +67,14 @@ impl Fleet {
     pub fn list_expected_duties(&self, policy: &Key) -> Vec<ExpectedDuty> {
         self.policies.get(policy).map(|entry| entry.expected_duties.list()).unwrap_or_default()
     }
+}
+
+/// Some nodes learn of their duties a while after their start, and forget them during a sync.
+fn knows_the_active_set(target: &TargetEntry, now: Mono) -> bool {
+    let values = &target.state.latest_values;
+    target.answers.first.is_some_and(|first| now.since(first) >= crate::work::RECOVERY)
+        && values.read(Signal::Syncing, now).whole() != Some(1)
+        && values.heads.was_near_the_head() != Some(false)
 }
 
 /// A validator client has no duties while it waits for doppelgangers, or lacks a beacon node.

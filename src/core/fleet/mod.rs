@@ -63,6 +63,7 @@ mod port_search;
 mod priority;
 mod probes;
 mod queries;
+mod quorums;
 mod releases;
 mod repair_facts;
 mod replica_records;
@@ -206,7 +207,8 @@ struct TargetEntry {
     only_suspected: bool,
     /// Whether the chain has risen since the problem began that calls for a step.
     chain_has_risen: bool,
-    /// Whether a pod that it needs fails in a way that its own head does not show.
+    /// Whether a pod that it needs fails in a way that its own head does not show; for a signer without a source, whether its
+    /// validator waits for it.
     need_fails: bool,
     /// For a beacon node.
     optimism: optimism::Optimism,
@@ -303,6 +305,10 @@ impl Fleet {
         let values = &mut target.state.latest_values;
         if values.rank_of(Signal::Reachable) == Some(rank) {
             let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
+            if matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(error))) if entry.policy.is_answer_of_a_start(error))
+            {
+                target.answers = Answers::new(true);
+            }
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
         target.note_missing_work(&entry.policy, now);
@@ -335,7 +341,7 @@ impl Fleet {
                 }
             }
         }
-        if entry.policy.role == Role::Validator {
+        if entry.policy.role == Role::Validator || entry.policy.counts_work() {
             self.note_validator_poll(key, source, poll, now);
             self.note_duties(key, source, poll, now);
         } else if signers::shows_key(poll) {
@@ -407,7 +413,9 @@ impl TargetEntry {
             && crate::policy::reads_op_node(&policy.sources);
         state.work.is_starting =
             self.answers.last.is_none() && state.latest_values.rank_of(Signal::Reachable).is_some();
-        state.missing_work = if self.need_fails && !policy.needs.is_empty() {
+        state.missing_work = if self.need_fails && policy.has_signers_without_source() {
+            Some(MissingWork::new(crate::cause::Cause::Hung, needs::remote_signers::UNANSWERED))
+        } else if self.need_fails && !policy.needs.is_empty() {
             Some(MissingWork::unexplained("a pod that it needs fails"))
         } else if policy.sources.is_empty() {
             (!self.pod.ready).then_some(MissingWork::unexplained("its pod is not ready"))

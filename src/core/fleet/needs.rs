@@ -19,6 +19,7 @@ use crate::{
     work::optimism,
 };
 
+pub(super) mod remote_signers;
 #[cfg(test)]
 mod tests;
 mod trials;
@@ -125,10 +126,16 @@ impl Fleet {
     pub(super) fn note_failing_needs(&mut self, now: Mono) {
         let at = Now { mono: now, wall: Wall(0), server: Server(0) };
         let mut changed = Vec::new();
-        for (key, entry) in self.policies.iter().filter(|(_, of)| !of.policy.needs.is_empty()) {
+        for (key, entry) in self
+            .policies
+            .iter()
+            .filter(|(_, entry)| !entry.policy.needs.is_empty() || entry.policy.has_signers_without_source())
+        {
             let partners = self.partners(entry, &[], at);
             let fails = |target| {
-                if entry.voting.is_some() {
+                if entry.policy.has_signers_without_source() {
+                    partners.is_awaited_signer(target)
+                } else if entry.voting.is_some() {
                     partners.find_rewound_partner(target).is_some()
                 } else {
                     partners.find_dependency(target).is_some_and(|of| of.until.is_none())
@@ -251,6 +258,7 @@ impl<'a> Partners<'a> {
     pub fn find_restart_reason(&self, target: &'a TargetEntry) -> Option<String> {
         self.links.iter().find_map(|link| match (link.is_reverse, link.matching) {
             (false, Matching::Serving) => self.find_old_connection(target, link),
+            (true, _) if self.is_awaited_signer(target) => Some(remote_signers::UNANSWERED.into()),
             (true, _) => self.find_trial(target, link),
             (false, _) => self.find_rewound_partner(target).map(|partner| {
                 format!("{} has come back with fewer blocks, and gets none from it", partner.pod.name)
@@ -450,6 +458,8 @@ impl Member<'_> {
             health.critical().filter(|of| of.firing || !has_worked || now.since(of.breach_since) >= PAUSE);
         if self.target.pod.terminating {
             Some("its pod is being deleted".into())
+        } else if self.target.need_fails && self.entry.policy.has_signers_without_source() {
+            Some("it gives no signature".into())
         } else if health.kind == HealthState::Unknown {
             is_new.then(|| "it has not been seen to work yet".into())
         } else {

@@ -64,7 +64,7 @@ impl Fleet {
         let chain = known.map(|known| &known.chain);
         let far_faster =
             chain.and_then(Chain::measured_block_time).filter(|measured| 3 * measured < 2 * plan.block_time);
-        let settled = chain.and_then(Chain::settled_block_time).or(stored);
+        let settled = chain.and_then(Chain::settled_block_time).or(stored).filter(|_| !plan.is_irregular);
         let learned = settled.filter(|_| plan.block_time == DEFAULT_BLOCK_TIME.as_millis());
         let Some(measured) = far_faster.or(learned.map(|time| time.min(LONGEST_LEARNED))) else { return plan };
         let used = known.map_or(plan.block_time, |known| known.plan.block_time);

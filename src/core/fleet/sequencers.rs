@@ -17,6 +17,11 @@ impl TargetEntry {
     }
 }
 
+fn has_unread_flags(entry: &PolicyEntry, target: &TargetEntry) -> bool {
+    let node = entry.policy.node_container(&target.pod).map(|container| &container.name);
+    target.pod.details.setup.unread.iter().any(|unread| Some(&unread.container) == node)
+}
+
 impl Fleet {
     /// By the uids of their pods. The policy of an execution client may watch the same pod, and knows less.
     fn list_sequencers<'a>(&'a self, network: &'a str) -> BTreeMap<&'a str, &'a TargetEntry> {
@@ -33,6 +38,21 @@ impl Fleet {
             .all(|other| other.pod.uid == target.pod.uid || active_at(other) < active_at(target))
     }
 
+    /// If op-conductor runs in its pod: all members, and the others that are ready.
+    pub(super) fn count_conductors(&self, entry: &PolicyEntry, target: &TargetEntry) -> Option<(usize, usize)> {
+        let mut others = target.is_sequencer().then(|| self.list_sequencers(&entry.policy.network))?;
+        let own = others.remove(target.pod.uid.as_str()).unwrap_or(target).state.work.sequencing;
+        // A member whose pod is gone still counts.
+        let ordinals = others
+            .values()
+            .chain([&target])
+            .filter_map(|member| super::needs::ordinal(&member.pod).parse::<usize>().ok());
+        let ready = others.values().filter(|other| other.pod.ready && !other.pod.terminating).count();
+        (target.pod.details.setup.sequencer.hosts_conductor
+            || (has_unread_flags(entry, target) && own.has_conductor))
+            .then_some((ordinals.fold(others.len(), usize::max) + 1, ready))
+    }
+
     pub(super) fn find_sequencer_obstacle(
         &self,
         entry: &PolicyEntry,
@@ -46,23 +66,7 @@ impl Fleet {
         let (mut others, setup) =
             (self.list_sequencers(&entry.policy.network), target.pod.details.setup.sequencer);
         let own = others.remove(target.pod.uid.as_str()).unwrap_or(target).state.work.sequencing;
-        let node = entry.policy.node_container(&target.pod).map(|container| &container.name);
-        let has_unread_flags =
-            target.pod.details.setup.unread.iter().any(|unread| Some(&unread.container) == node);
-        if setup.hosts_conductor || (has_unread_flags && own.has_conductor) {
-            // A member whose pod is gone still counts.
-            let ordinals = others
-                .values()
-                .chain([&target])
-                .filter_map(|member| super::needs::ordinal(&member.pod).parse::<usize>().ok());
-            let members = ordinals.fold(others.len(), usize::max) + 1;
-            let left = others.values().filter(|other| other.pod.ready && !other.pod.terminating).count();
-            if members > 1 && 2 * left <= members {
-                return Some(
-                    "op-conductor runs in its pod, and would lose its quorum: repair the other members first",
-                );
-            }
-        }
+
         if setup.has_conductor || own.has_conductor {
             return None;
         }
@@ -71,7 +75,7 @@ impl Fleet {
                 "its execution client has lost blocks, and after a restart it would build others: copy them from a replica first",
             );
         }
-        if has_unread_flags && !entry.policy.only_sequencer {
+        if has_unread_flags(entry, target) && !entry.policy.only_sequencer {
             return Some(
                 "Mainstay cannot read all its flags, so the sequencer may start stopped: restart it yourself, or write onlySequencer: true if it starts active",
             );

@@ -1,5 +1,5 @@
 //! Whether the keys of validators sign, by what the chain has recorded: the commits of `CometBFT`, of which one serves all
-//! validators of a policy, and the vote accounts of Solana.
+//! validators of a policy, and the vote accounts of Solana. Elsewhere their own counters take that place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,7 @@ use crate::{
     work::{Downtime, Loss, ValidatorWork},
 };
 
+pub(super) mod counted;
 pub(super) mod vote_accounts;
 
 /// Shortest time between two commits while all keys sign (milliseconds).
@@ -83,10 +84,10 @@ struct KeyRecord {
     usually_absent: usize,
     /// Whether another replica has the same key, so that a miss does not show which of them is at fault.
     is_shared: bool,
-    /// Whether it is a Solana identity that is not known to have stake.
+    /// Whether it is not known to have stake or duties.
     is_unstaked: bool,
-    /// Whether it is a Solana identity that has stopped voting with much of the stake.
-    misses_with_many: bool,
+    doubt: Option<crate::work::MissingWork>,
+    counted: Option<Box<counted::CountedKey>>,
     /// While it signs: a time after which it has signed.
     signed_at: Option<Mono>,
     polled_at: Mono,
@@ -210,6 +211,16 @@ impl Signatures {
         self.duty_of(target).map(|key| &key.address)
     }
 
+    /// Whether it may have to sign, and nothing shows whether it does.
+    pub fn is_unchecked(&self, target: &TargetEntry, policy: &Policy, block_time: u64, now: Mono) -> bool {
+        if let Some(work) = crate::policy::WorkMetrics::find(&policy.sources) {
+            return self
+                .find_counted(target)
+                .is_none_or(|counted| !counted.is_fresh(now) || !counted.counters.are_duties_known(work));
+        }
+        self.address_of(target).is_some() && self.fresh(block_time, now).is_none()
+    }
+
     /// Its `last_signed_age` (milliseconds).
     pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
         self.fresh(block_time, now).and(self.duty_of(target)).map(|key| key.unsigned_for)
@@ -226,12 +237,14 @@ impl Signatures {
     }
 
     pub fn find_work(&self, target: &TargetEntry, block_time: u64, now: Mono) -> ValidatorWork {
-        let Some(&KeyRecord { miss, misses_with_many, .. }) =
-            self.fresh(block_time, now).and(self.duty_of(target))
+        let Some(&KeyRecord { miss, doubt, .. }) = self
+            .fresh(block_time, now)
+            .and(self.duty_of(target))
+            .filter(|key| key.counted.as_ref().is_none_or(|counted| counted.has_answered))
         else {
             return ValidatorWork::default();
         };
-        ValidatorWork { is_seen_on_chain: true, miss, misses_with_many, owes_attestation: false }
+        ValidatorWork { is_seen_on_chain: true, miss, doubt, owes_attestation: false }
     }
 
     /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.

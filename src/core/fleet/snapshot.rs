@@ -159,6 +159,7 @@ live: cached(&target.pod, server),
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
             until_upgrade: chain.time_for(blocks),
+            is_upgrade_unconfirmed: blocks > 1 && chain.is_upgrade_unconfirmed(now),
             passed_upgrade: chain.passed_upgrade().cloned(),
             next_fork: chain.next_fork(),
             block_time: chain.block_time(),
@@ -183,7 +184,9 @@ live: cached(&target.pod, server),
 /// A stalled node is healthy until its second poll, so health alone does not show that a restart has helped.
 pub(super) fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
     let heads = target.first_head.zip(target.state.latest_values.peak(Signal::Head));
-    heads.is_none_or(|(first, (highest, _))| highest <= first) && has_head(policy, target)
+    heads.is_none_or(|(first, (highest, _))| highest <= first)
+        && has_head(policy, target)
+        && !target.state.latest_values.heads.awaits_irregular_block()
 }
 
 /// Relayers, signers and Ethereum's validator clients have no head of their own.
@@ -212,7 +215,7 @@ fn chain_facts(
     let near = view.upgrade.filter(|upgrade| is_near(upgrade, head, network));
     ChainFacts {
         known: view.reference.is_some() && !stops_the_other_voter,
-        risen_at: find_last_rise(view.reference, &policy.network, rises).unwrap_or_default(),
+        risen_at: find_last_rise(view.reference, network, rises, now).unwrap_or_default(),
         patience: (5 * network.plan.block_time).max(3 * every).max(5_000),
         missed_upgrade: upgrade.stop.as_ref().filter(|_| near.is_none()).map(|stop| stop.evidence.clone()),
         upgrade: near.map(|upgrade| (upgrade.name, upgrade.height)),
@@ -228,8 +231,14 @@ fn chain_facts(
 }
 
 /// `None` without a head. `rises`: by network, when the head rose without the vote of a failing upstream.
-fn find_last_rise(head: Option<ReferenceHead>, network: &str, rises: &BTreeMap<&str, Mono>) -> Option<Mono> {
-    Some(head?.risen_at.max(rises.get(network).copied().unwrap_or_default()))
+fn find_last_rise(
+    head: Option<ReferenceHead>,
+    network: &NetworkEntry,
+    rises: &BTreeMap<&str, Mono>,
+    now: Mono,
+) -> Option<Mono> {
+    let risen_at = head?.risen_at.max(rises.get(network.plan.name.as_str()).copied().unwrap_or_default());
+    Some(if network.chain.is_between_blocks(now) { now } else { risen_at })
 }
 
 /// The other networks that a policy depends on.
@@ -248,7 +257,9 @@ fn joined(
         JoinedFacts {
             network: name.clone(),
             known: head.is_some(),
-            moves: find_last_rise(head, name, rises)
+            moves: networks
+                .get(name)
+                .and_then(|network| find_last_rise(head, network, rises, now))
                 .is_some_and(|at| now.since(at) <= patience && Some(at) > breach),
             healing: false,
         }
@@ -268,6 +279,7 @@ pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: M
     entry.history.health[target.slot].is_none_or(|health| health.until <= target.first_seen)
         || awaits_first_block(&entry.policy, target)
         || awaits_first_attestation(entry, target, now)
+        || entry.signatures.awaits_first_rise(target)
 }
 
 /// Whether the rises of an unhealthy node's head were no catching up that a restart would discard.
@@ -367,6 +379,7 @@ fn target_facts(
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         bad_release: None,
         restart_obstacle: None,
+        quorum: fleet.find_quorum(entry, target, now),
         restart_has_failed: false,
         only_reconnects: false,
         outranks: Vec::new(),

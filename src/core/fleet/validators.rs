@@ -33,11 +33,11 @@ impl PolicyEntry {
         let Self { policy, targets, signatures, liveness, .. } = self;
         let Some(target) = targets.get_mut(uid) else { return };
         let work = ValidatorWork { owes_attestation, ..signatures.find_work(target, block_time, now) };
-        if let RoleWork::Validator(known) = &mut target.state.work.role {
+        if let RoleWork::Validator(known) | RoleWork::Signer(known) = &mut target.state.work.role {
             *known = work;
         }
         target.note_missing_work(policy, now);
-        let (age, rank) = if policy.reads_commits() {
+        let (age, rank) = if policy.reads_commits() || policy.counts_work() {
             (signatures.age(target, block_time, now), AFTER_SOURCES)
         } else if policy.reads_vote_accounts() {
             (signatures.age(target, block_time, now), BEFORE_SOURCES)
@@ -58,6 +58,10 @@ impl PolicyEntry {
 impl Fleet {
     /// Learns from a poll which key a validator has, and whether it follows the chain.
     pub(super) fn note_validator_poll(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono) {
+        let asked = self.policies.get(&key.policy).and_then(|entry| entry.policy.source(source));
+        if asked.is_some_and(|asked| matches!(asked.kind, SourceKind::Work { .. })) {
+            self.note_counters(key, poll, now);
+        }
         let block_time = self.policies.get(&key.policy).map_or(0, |entry| self.block_time(&entry.policy));
         let Some(entry) = self.policies.get_mut(&key.policy) else { return };
         let Some((target, source)) = entry.targets.get(&key.uid).zip(entry.policy.source(source)) else { return };
@@ -67,7 +71,9 @@ impl Fleet {
             (SourceKind::Solana { .. }, Some(identity)) => entry.signatures.note_identity(&slot, identity),
             _ => {}
         }
-        if matches!(source.kind, SourceKind::CometBft { .. } | SourceKind::Solana { .. }) {
+        if matches!(source.kind, SourceKind::CometBft { .. } | SourceKind::Solana { .. })
+            || (entry.policy.counts_work() && entry.voting == entry.policy.rank(&source.name))
+        {
             entry.signatures.note_head(&slot, poll, block_time, now);
         }
         entry.report_age(&key.uid, block_time, now);
@@ -85,6 +91,33 @@ impl Fleet {
             self.evaluate(key, &uid, now, &mut touched);
         }
         touched
+    }
+
+    /// The healthy validators of a policy whose signatures cannot be checked although the chain moves.
+    pub fn list_unchecked_validators(&self, key: &Key, now: Mono) -> Vec<String> {
+        let Some(PolicyEntry { policy, targets, signatures, .. }) = self.policies.get(key) else {
+            return Vec::new();
+        };
+        let block_time = self.block_time(policy);
+        let is_wanted = policy.rules.iter().any(|rule| rule.signal == Signal::LastSignedAge)
+            && self.networks.get(&policy.network).is_some_and(|network| {
+                network.chain.stalled_since(now).is_none() && (policy.counts_work() || !network.plan.is_irregular)
+            });
+        let is_unchecked = |target: &&TargetEntry| {
+            target.state.healthy_since().is_some()
+                && now.since(target.first_seen) >= crate::work::RECOVERY
+                && !target.pod.details.expects_no_duties
+                && signatures.is_unchecked(target, policy, block_time, now)
+        };
+        let mut pods: Vec<_> = targets
+            .values()
+            .filter(|_| is_wanted)
+            .map(AsRef::as_ref)
+            .filter(is_unchecked)
+            .map(|target| target.pod.name.clone())
+            .collect();
+        pods.sort();
+        pods
     }
 
     /// Whether a validator signs in spite of what is wrong with `failing`: itself, or a pod that it needs.
@@ -123,7 +156,8 @@ impl Fleet {
                 })
             };
         let mut firing = target.state.health().firing().peekable();
-        firing.peek().is_some()
+        entry.policy.role == mainstay_resources::policy::Role::Validator
+            && firing.peek().is_some()
             && firing.all(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::RpcLatency)))
             && (self.still_signs(entry, target, target, now) || is_judged_by_signatures())
     }

@@ -40,6 +40,9 @@ pub(super) fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Obs
         {
             Observation::NotYet(format!("{pod}: it has not voted yet"))
         }
+        (HealthState::Healthy, _) if entry.signatures.awaits_first_rise(target) => {
+            Observation::NotYet(format!("{pod}: it has not signed yet"))
+        }
         (HealthState::Healthy, Some(since)) if rose => Observation::Healthy { pod, lasted: now.since(since) },
         (HealthState::Healthy, _) => Observation::NotYet(format!("{pod}: its head has not risen yet")),
         // An unverified step is the last, and this pod is a reason to fail over.

@@ -22,6 +22,8 @@ pub struct Proposal {
     pub ends: jiff::Timestamp,
     /// Each of our voters that could be read, with its vote if it has one.
     pub votes: Vec<(String, Option<String>)>,
+    /// The others.
+    pub unread_voters: Vec<String>,
     /// The parameters that it would set.
     pub slashing: Option<Slashing>,
 }
@@ -31,10 +33,11 @@ impl ChainGovernance {
     #[must_use]
     pub fn or(mut self, before: Option<Self>) -> Self {
         let before = before.unwrap_or_default();
-        for Proposal { id, votes, .. } in self.proposals.iter_mut().flatten() {
+        for Proposal { id, votes, unread_voters, .. } in self.proposals.iter_mut().flatten() {
             for known in before.proposals.iter().flatten().filter(|of| of.id == *id).flat_map(|of| &of.votes) {
                 if votes.iter().all(|(voter, _)| *voter != known.0) {
                     votes.push(known.clone());
+                    unread_voters.retain(|voter| *voter != known.0);
                 }
             }
         }
@@ -54,8 +57,14 @@ mod tests {
     fn unreadable_vote_keeps_its_last_value() {
         let read = |votes: &[(&str, Option<&str>)]| {
             let votes = votes.iter().map(|(voter, vote)| ((*voter).into(), vote.map(Into::into))).collect();
-            let proposal =
-                Proposal { id: 1, title: String::new(), ends: jiff::Timestamp::MAX, votes, slashing: None };
+            let proposal = Proposal {
+                unread_voters: Vec::new(),
+                id: 1,
+                title: String::new(),
+                ends: jiff::Timestamp::MAX,
+                votes,
+                slashing: None,
+            };
             ChainGovernance { proposals: Some(vec![proposal]), ..ChainGovernance::default() }
         };
         let merged = read(&[("a", Some("yes"))]).or(Some(read(&[("a", None), ("b", None)])));

@@ -94,6 +94,7 @@ impl TargetState {
     pub fn evaluate(&mut self, view: &NetworkView, now: Mono) -> bool {
         let before = self.outline();
         self.has_fresh_head = view.has_fresh_head;
+        self.latest_values.heads.is_irregular = view.is_irregular;
         let head = self.latest_values.last_known(Signal::Head).next();
         if let Some(head) = head {
             self.latest_values.heads.note(head, view.reference.map(|head| head.height), view.block_time, now);

@@ -300,16 +300,18 @@ impl Outages {
 
     /// op-conductor still counts a member whose pod is gone, so the pods do not show its quorum.
     fn note_missing_conductors(&self, snapshot: &mut PolicySnapshot) {
-        let Some((member, _)) =
-            self.all().find(|(_, outage)| matches!(outage.state, State::Absent | State::Missing))
-        else {
-            return;
-        };
-        for target in
-            snapshot.targets.iter_mut().filter(|target| target.pod.details.setup.sequencer.hosts_conductor)
+        let missing =
+            self.all().filter(|(_, outage)| matches!(outage.state, State::Absent | State::Missing)).count();
+        let members = snapshot.targets.len() + missing;
+        let majority = (members / 2 + 1).try_into().ok();
+        for target in snapshot
+            .targets
+            .iter_mut()
+            .filter(|target| missing > 0 && target.pod.details.setup.sequencer.hosts_conductor)
         {
-            target.facts.restart_obstacle =
-                Some(format!("op-conductor runs in its pod, and may lose its quorum: {member} has no pod"));
+            let quorum =
+                target.facts.quorum.get_or_insert(crate::snapshot::QuorumFacts { threshold: None, others: 0 });
+            quorum.threshold = quorum.threshold.max(majority);
         }
     }
 

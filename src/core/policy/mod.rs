@@ -1,5 +1,6 @@
 //! PURE. Policies and networks after validation: all defaults and presets are filled in, and no `Option` means "default".
 
+mod client;
 mod duties;
 mod escalation;
 mod key;
@@ -18,6 +19,7 @@ mod validate_sources;
 mod window;
 pub mod words;
 
+pub use client::{ClientPlan, Counter, LabelValue, MetricQuery, Request, Term, WorkMetrics, fill_in_height};
 pub use duties::DutyLimits;
 pub use escalation::*;
 pub use key::Key;
@@ -61,6 +63,9 @@ pub struct Policy {
     pub needs: Vec<Need>,
     /// The family of its network.
     pub family: Family,
+    /// It only leads to sources, rules and limits.
+    #[serde(skip)]
+    pub client: Option<std::sync::Arc<ClientPlan>>,
     pub role: Role,
     pub mode: Mode,
     /// If several policies select a pod, the one with the highest priority acts.
@@ -193,6 +198,8 @@ pub struct Limits {
     /// For validators whose proposals can be known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duties: Option<DutyLimits>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorum: Option<mainstay_resources::policy::QuorumGuard>,
     /// Maximum numbers of actions per period.
     pub budget: Vec<BudgetLimit>,
     /// The same for one target.

@@ -1,10 +1,19 @@
 //! A network after validation.
 
-use mainstay_resources::{Family, Network, Upgrades, Witnesses};
+use std::sync::Arc;
+
+use mainstay_resources::{
+    BlockTiming, ClientSpec, DEFAULT_BLOCK_TIME, DEFAULT_STALLED_AFTER, Family, Network, Upgrades, Witnesses,
+};
 use serde::{Deserialize, Serialize};
 
-use super::BudgetLimit;
+use super::{BudgetLimit, ClientPlan};
 use crate::policy::upgrade::Declared;
+
+/// A gap of so many average block times comes by chance once in 500 million blocks.
+const LONGEST_RANDOM_GAP: u64 = 20;
+/// Ten years (milliseconds).
+const NEVER: u64 = 3_650 * 86_400_000;
 
 /// A validated network. All times in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -17,6 +26,11 @@ pub struct NetworkPlan {
     pub chain_id: String,
     /// Expected time between two blocks.
     pub block_time: u64,
+    /// Whether blocks come at random or on demand, so that a pause says little.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_irregular: bool,
+    #[serde(skip)]
+    pub client: Option<Arc<ClientPlan>>,
     /// Namespaces whose policies may use it.
     pub allowed_namespaces: Vec<String>,
     /// Namespaces whose pods on the host's network are polled and acted on.
@@ -78,6 +92,8 @@ pub enum NetworkProblem {
     Witnesses(String),
     #[error("spec.governance needs the family CometBFT, and a reference with a `rest` address")]
     Governance,
+    #[error(transparent)]
+    Client(#[from] super::Problem),
 }
 
 fn check_witnesses(Witnesses { parties, endpoints, heartbeats }: &Witnesses) -> Result<(), String> {
@@ -98,6 +114,17 @@ fn check_witnesses(Witnesses { parties, endpoints, heartbeats }: &Witnesses) -> 
         }
     }
     Ok(())
+}
+
+fn validate_client(written: &ClientSpec, family: Family) -> Result<Arc<ClientPlan>, super::Problem> {
+    let client = ClientPlan::validate(written, None)?;
+    if family == Family::Other && client.requests.is_empty() {
+        return Err(super::Problem::new(
+            "spec.client",
+            "it has no requests: name a signer in its policy, and give a node of a known family that family",
+        ));
+    }
+    Ok(client)
 }
 
 fn is_plain(url: &str) -> bool {
@@ -133,20 +160,35 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         let actions = u32::try_from(budget.actions).map_err(|_| NetworkProblem::Budget)?;
         Ok(BudgetLimit { actions, per: budget.per.as_millis() })
     });
+    let client = spec.client.as_ref().map(|client| validate_client(client, spec.family)).transpose()?;
+    let usual = client.as_ref().map(|client| &client.spec);
+    let block_time = usual
+        .and_then(|usual| usual.block_time)
+        .filter(|_| spec.block_time == DEFAULT_BLOCK_TIME)
+        .unwrap_or(spec.block_time)
+        .as_millis();
+    let timing = spec.blocks.or_else(|| usual?.blocks).unwrap_or_default();
+    let shortest_halt = match timing {
+        BlockTiming::Random => block_time.saturating_mul(LONGEST_RANDOM_GAP),
+        BlockTiming::OnDemand if spec.stalled_after == DEFAULT_STALLED_AFTER => NEVER,
+        BlockTiming::OnDemand | BlockTiming::Regular => 0,
+    };
     let plan = NetworkPlan {
         name: network.metadata.name.clone().unwrap_or_default(),
         uid: network.metadata.uid.clone().unwrap_or_default(),
         family: spec.family,
         chain_id: spec.chain_id.clone(),
-        block_time: spec.block_time.as_millis(),
+        block_time,
+        is_irregular: timing != BlockTiming::Regular,
+        client,
         allowed_namespaces: spec.allowed_namespaces.clone(),
         host_network_namespaces: spec.host_network_namespaces.clone(),
         references,
-        stalled_after: spec.stalled_after.as_millis(),
-        budget: budget.collect::<Result<_, _>>()?,
+        stalled_after: spec.stalled_after.as_millis().max(shortest_halt),
+        budget: budget.collect::<Result<_, NetworkProblem>>()?,
         upgrades: spec.upgrades == Upgrades::FromChain,
         declared: Declared::all_of(spec),
         max_concurrent: u32::try_from(spec.max_concurrent).map_err(|_| NetworkProblem::MaxConcurrent)?,
     };
-    Ok(plan.with_block_time(spec.block_time.as_millis()))
+    Ok(plan.with_block_time(block_time))
 }

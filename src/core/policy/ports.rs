@@ -88,6 +88,8 @@ impl SourceKind {
             | Self::Hermes(port)
             | Self::Chainlink(port)
             | Self::Scrape { port, .. }
+            | Self::Api { port, .. }
+            | Self::Work { port, .. }
             | Self::HttpJson { port, .. } => *port = other,
             Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => {}
         }
@@ -120,6 +122,8 @@ impl SourceKind {
                 Exporter::Machine => &[9100],
             },
             Self::Scrape { .. }
+            | Self::Api { .. }
+            | Self::Work { .. }
             | Self::HttpJson { .. }
             | Self::Feed { .. }
             | Self::Wallet { .. }
@@ -130,10 +134,11 @@ impl SourceKind {
     /// The declared ports at which this source may be tried: first the usual ones, and last those with only a fitting name.
     pub fn list_likely_ports<'a>(&self, declared: &'a [DeclaredPort]) -> Vec<&'a DeclaredPort> {
         let usual = self.usual_ports();
-        let fits = if matches!(self, Self::Scrape { .. }) { is_metrics_name } else { is_api_name };
+        let fits =
+            if matches!(self, Self::Scrape { .. } | Self::Work { .. }) { is_metrics_name } else { is_api_name };
         let has_number = |number: u16| usual.iter().any(|usual| is_shifted(number, *usual));
         let is_likely = |(name, number): &&DeclaredPort| {
-            !usual.is_empty()
+            (!usual.is_empty() || matches!(self, Self::Api { .. } | Self::Work { .. }))
                 && !is_private_port(name.as_deref(), *number)
                 && (has_number(*number) || name.as_deref().is_some_and(fits))
         };

@@ -14,7 +14,10 @@ impl Software {
             Self::CometBft | Self::CometBftSigner | Self::Hermes | Self::Rly => Family::CometBFT,
             Self::Substrate => Family::Substrate,
             Self::Solana => Family::Solana,
-            Self::Beacon | Self::ValidatorClient | Self::Web3Signer => Family::EthereumConsensus,
+            Self::OtherNode => Family::Other,
+            Self::DistributedValidator | Self::Beacon | Self::ValidatorClient | Self::Web3Signer => {
+                Family::EthereumConsensus
+            }
             Self::Execution
             | Self::OpNode
             | Self::HyperlaneRelayer
@@ -27,11 +30,15 @@ impl Software {
     /// `None` for a node, whose role depends on its keys.
     pub const fn role(self) -> Option<Role> {
         match self {
-            Self::CometBft | Self::Substrate | Self::Solana | Self::Execution | Self::OpNode | Self::Beacon => {
-                None
-            }
+            Self::CometBft
+            | Self::Substrate
+            | Self::Solana
+            | Self::Execution
+            | Self::OtherNode
+            | Self::OpNode
+            | Self::Beacon => None,
             Self::ValidatorClient | Self::HyperlaneValidator => Some(Role::Validator),
-            Self::Web3Signer | Self::CometBftSigner => Some(Role::Signer),
+            Self::Web3Signer | Self::DistributedValidator | Self::CometBftSigner => Some(Role::Signer),
             Self::Hermes | Self::Rly | Self::HyperlaneRelayer => Some(Role::Relayer),
             Self::Chainlink | Self::Pyth => Some(Role::Oracle),
         }
@@ -49,6 +56,7 @@ impl Software {
         match self {
             _ if is_metrics => metrics(port),
             Self::CometBft => SourceKind::CometBft { port, rest: None },
+            Self::OtherNode => SourceKind::Api { port, requests: Vec::new() },
             Self::Substrate => SourceKind::Substrate(port),
             Self::Solana => SourceKind::Solana { port, vote_account: None },
             Self::Execution => SourceKind::Execution(port),
@@ -71,7 +79,9 @@ impl Software {
             Self::Rly => Exporter::Rly,
             Self::HyperlaneRelayer | Self::HyperlaneValidator => Exporter::Hyperlane,
             Self::Pyth => Exporter::Pyth,
-            Self::Solana | Self::OpNode | Self::Chainlink => return None,
+            Self::Solana | Self::OpNode | Self::OtherNode | Self::DistributedValidator | Self::Chainlink => {
+                return None;
+            }
         })
     }
 
@@ -102,6 +112,8 @@ impl Software {
             Self::ValidatorClient => "validator client",
             Self::Web3Signer => "Web3Signer",
             Self::CometBftSigner => "remote signer",
+            Self::OtherNode => "node",
+            Self::DistributedValidator => "distributed validator",
             Self::Hermes => "Hermes",
             Self::Rly => "rly",
             Self::HyperlaneRelayer => "Hyperlane relayer",

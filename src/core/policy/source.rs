@@ -80,6 +80,10 @@ pub enum SourceKind {
         /// The values to read, by JSON pointer.
         picks: Vec<Pick>,
     },
+    /// The requests of a client.
+    Api { port: PortName, requests: Vec<super::Request> },
+    /// The metrics that show its work.
+    Work { port: PortName, metrics: Box<super::WorkMetrics> },
     /// A query to the Prometheus server in the operator's configuration, sent once for all targets.
     Prometheus {
         query: String,
@@ -309,6 +313,8 @@ impl SourceKind {
             | Self::Hermes(port)
             | Self::Chainlink(port)
             | Self::Scrape { port, .. }
+            | Self::Api { port, .. }
+            | Self::Work { port, .. }
             | Self::HttpJson { port, .. } => Some(port),
             Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => None,
         }
@@ -337,15 +343,24 @@ impl SourceKind {
                 let picked = picks.iter().map(|pick| pick.signal);
                 distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(picked))
             }
+            Self::Api { requests, .. } => {
+                let hash = requests.iter().find_map(|request| request.hash.as_ref().map(|_| Signal::BlockHash));
+                let picked = self.picks().into_iter().map(|pick| pick.signal);
+                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(picked).chain(hash))
+            }
+            Self::Work { metrics, .. } => {
+                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(metrics.list_signals()))
+            }
             Self::Prometheus { signal, .. } => vec![*signal],
         }
     }
 
     /// The values that the policy names itself.
-    pub fn picks(&self) -> &[Pick] {
+    pub fn picks(&self) -> Vec<&Pick> {
         match self {
-            Self::Scrape { picks, .. } | Self::HttpJson { picks, .. } => picks,
-            _ => &[],
+            Self::Scrape { picks, .. } | Self::HttpJson { picks, .. } => picks.iter().collect(),
+            Self::Api { requests, .. } => requests.iter().flat_map(|request| &request.picks).collect(),
+            _ => Vec::new(),
         }
     }
 
@@ -370,6 +385,8 @@ impl SourceKind {
             Self::Wallet { .. } => "wallet",
             Self::Scrape { .. } => "scrape",
             Self::HttpJson { .. } => "httpJson",
+            Self::Api { .. } => "api",
+            Self::Work { .. } => "work",
             Self::Prometheus { .. } => "prometheus",
         }
     }

@@ -37,10 +37,10 @@ impl Problem {
 /// Validates a policy against its network and fills in every default.
 pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Result<Policy, Problem> {
     let spec = &object.spec;
-    let chain = chain.into();
+    let chain = chain.into().with_client_of(spec)?;
     let family = chain.family;
-    let base = preset(chain, spec.role);
-    let sources = validate_sources::compile(&spec.telemetry, base.sources.clone(), family, spec.role)?;
+    let base = preset(&chain, spec.role);
+    let sources = validate_sources::compile(&spec.telemetry, base.sources.clone(), &chain, spec.role)?;
     let base = base.with_sources(spec.role, sources);
     let sources = base.sources;
     let usual_rules: Vec<_> = base.rules.into_iter().map(|(rule, _)| rule).collect();
@@ -75,6 +75,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         joins: spec.joins.clone(),
         needs: needs(object)?,
         family,
+        client: chain.client,
         role: spec.role,
         mode: spec.mode,
         priority: spec.priority,
@@ -188,10 +189,11 @@ fn rules(written: &[HealthRule], mut rules: Vec<Rule>, sources: &[Source]) -> Re
 /// Whether a source of the policy, or the kubelet, provides the signal.
 fn offered(signal: Signal, sources: &[Source]) -> bool {
     let of = if signal == Signal::DutiesLost { Signal::Signing } else { signal.input() };
-    let is_in_commits =
-        |source: &Source| of == Signal::LastSignedAge && matches!(source.kind, SourceKind::CometBft { .. });
+    let is_derived = |source: &Source| {
+        of == Signal::LastSignedAge && matches!(source.kind, SourceKind::CometBft { .. } | SourceKind::Work { .. })
+    };
     POD_SIGNALS.contains(&of)
-        || sources.iter().any(|source| source.kind.signals().contains(&of) || is_in_commits(source))
+        || sources.iter().any(|source| source.kind.signals().contains(&of) || is_derived(source))
 }
 
 fn compile(rule: &HealthRule, place: &str) -> Result<Rule, Problem> {
@@ -307,7 +309,11 @@ fn limits(written: &Guard, base: Limits) -> Result<Limits, Problem> {
             cooldown: storm.cooldown.as_millis(),
         }),
     };
+    if written.quorum.is_some_and(|quorum| !(1..=quorum.members).contains(&quorum.threshold)) {
+        return Err(Problem::new("spec.guard.quorum", "write a threshold from 1 to the number of members"));
+    }
     Ok(Limits {
+        quorum: written.quorum,
         duties: super::duties::validate(written.duties.as_ref(), base.duties)?,
         budget_per_target,
         storm,

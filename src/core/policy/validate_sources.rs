@@ -18,7 +18,7 @@ const SCRAPED_WITHIN: u64 = 150_000;
 pub(super) fn compile(
     written: &[TelemetrySource],
     mut sources: Vec<Source>,
-    family: Family,
+    chain: &super::ChainKind,
     role: Role,
 ) -> Result<Vec<Source>, Problem> {
     let (every, timeout) = sources.first().map_or((5_000, 2_000), |base| (base.every, base.timeout));
@@ -28,10 +28,14 @@ pub(super) fn compile(
         if !seen.insert(&source.name) {
             return Err(Problem::new(place, "two sources have this name: give each its own"));
         }
+        let (kind, options) = match find_source_of_client(source, chain, role, &place)? {
+            Some(usual) => (usual.kind, usual.options),
+            None => (kind(source, chain.family, role, &place)?, Options::of(source, &place)?),
+        };
         let made = Source {
             name: source.name.clone(),
-            kind: kind(source, family, role, &place)?,
-            options: Options::of(source, &place)?,
+            kind,
+            options,
             every: source.every.map_or(every, Duration::as_millis),
             timeout: source.timeout.map_or(timeout, Duration::as_millis),
         };
@@ -41,12 +45,58 @@ pub(super) fn compile(
         if !(100..=30_000).contains(&made.timeout) {
             return Err(Problem::new(format!("{place}.timeout"), "write 100ms to 30s"));
         }
-        match sources.iter().position(|known| known.name == source.name) {
+        // A client has one API and one page of metrics, whatever their sources are named.
+        let is_of_client = source.api.is_some() || source.work.is_some();
+        match sources
+            .iter()
+            .position(|known| known.name == source.name || (is_of_client && known.kind.name() == made.kind.name()))
+        {
             Some(index) => sources[index] = made,
             None => sources.push(made),
         }
     }
     Ok(sources)
+}
+
+/// For `api` and `work`: the client's own source, at the port and the path that are written.
+fn find_source_of_client(
+    source: &TelemetrySource,
+    chain: &super::ChainKind,
+    role: Role,
+    place: &str,
+) -> Result<Option<Source>, Problem> {
+    let (client, port) = (chain.client.as_deref(), PortName::Number(1));
+    let (written, usual, empty) = match (&source.api, &source.work) {
+        (Some(api), _) => (
+            api,
+            client.and_then(super::ClientPlan::find_api_source),
+            SourceKind::Api { port, requests: Vec::new() },
+        ),
+        (_, Some(_)) if !matches!(role, Role::Validator | Role::Signer) => {
+            return Err(Problem::new(place, "work is for the roles Validator and Signer"));
+        }
+        (_, Some(work)) => (
+            work,
+            client.and_then(super::ClientPlan::find_work_source),
+            SourceKind::Work { port, metrics: Box::default() },
+        ),
+        _ => return Ok(None),
+    };
+    // A Network that is not at hand may have the client.
+    let usual = usual.or_else(|| chain.block_time.is_none().then(|| Source::new("", empty, 0, 0)));
+    let mut usual = usual.ok_or_else(|| {
+        Problem::new(
+            place,
+            "api needs a client with requests, and work one with work: write spec.client here or in the Network",
+        )
+    })?;
+    if let Some(port) = &written.port {
+        usual.kind = usual.kind.at_port(port.clone());
+    }
+    if let Some(own) = &written.path {
+        usual.options.path = path(own, place)?;
+    }
+    Ok(Some(usual))
 }
 
 fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Result<SourceKind, Problem> {
@@ -68,6 +118,8 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         http_json,
         prometheus,
         signals,
+        api: _,
+        work: _,
         validators: _,
         every: _,
         timeout: _,
@@ -168,7 +220,7 @@ fn op_node_kind(port: PortName, family: Family, place: &str) -> Result<SourceKin
     Ok(SourceKind::OpNode(port))
 }
 
-fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {
+pub(super) fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, Problem> {
     written
         .iter()
         .map(|of| {
@@ -204,7 +256,7 @@ fn offered(of: &SignalSource, place: &str) -> Result<Signal, Problem> {
     })
 }
 
-fn path(path: &str, place: &str) -> Result<String, Problem> {
+pub(super) fn path(path: &str, place: &str) -> Result<String, Problem> {
     if path.starts_with('/') && !path.contains(['#', ' ']) && !path.contains(char::is_control) {
         return Ok(path.to_owned());
     }

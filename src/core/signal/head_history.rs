@@ -49,6 +49,8 @@ pub struct HeadHistory {
     overtaken_at: Option<Mono>,
     stands: bool,
     is_far_behind: bool,
+    /// Whether blocks come at random or on demand.
+    pub is_irregular: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -66,7 +68,7 @@ impl HeadHistory {
         }
         let Some(network) = network else {
             if self.last.is_some_and(|last| head.since.since(last.at) > MINUTE) {
-                *self = Self::default();
+                *self = Self { is_irregular: self.is_irregular, ..Self::default() };
             }
             return;
         };
@@ -77,8 +79,9 @@ impl HeadHistory {
         }
         self.overtaken_at = (lag > 0).then(|| self.overtaken_at.unwrap_or(now));
         // On a chain with a block every few minutes, the third would come far too late.
-        let (blocks, lacks_for) = if block_time >= MINUTE { (1, MINUTE) } else { (3, POLLED_APART) };
-        self.stands = self.last.is_some_and(|last| lag.saturating_sub(last.blocks) >= blocks)
+        let (blocks, lacks_for) =
+            if block_time >= MINUTE || self.is_irregular { (1, MINUTE) } else { (3, POLLED_APART) };
+        self.stands = self.last.is_some_and(|last| lag.saturating_sub(last.blocks) >= blocks || self.is_irregular)
             && head.until.since(head.since) >= DOUBT_AFTER
             && self.overtaken_at.is_some_and(|at| head.until.since(at) >= lacks_for);
     }
@@ -116,6 +119,11 @@ impl HeadHistory {
     /// Whether its last block was a recent one when it got it; `None` if no other head was known.
     pub fn was_near_the_head(&self) -> Option<bool> {
         self.last.map(|_| !self.is_far_behind)
+    }
+
+    /// Whether it has all blocks of a chain whose next one may take long.
+    pub const fn awaits_irregular_block(&self) -> bool {
+        self.is_irregular && self.overtaken_at.is_none()
     }
 
     pub const fn overtaken_at(&self) -> Option<Mono> {

@@ -22,6 +22,8 @@ pub use head_history::{DOUBT_AFTER, HeadHistory, Progress, slow_block};
 pub use latest_values::{Fault, Latest, LatestValues};
 pub use past_numbers::LastKnown;
 pub use peer_observation::PeerObservation;
-pub use reported::{AppState, Block, Hash, Identity, Position, Reported, ShortHash, Upgrade};
+pub use reported::{
+    AppState, Block, CounterReading, Hash, Identity, Position, QuorumReport, Reported, ShortHash, Upgrade,
+};
 pub use sample::{Poll, Reading, Sample, Timeout, Unknown, Value};
 pub use time::{Mono, Now, Server, Wall};

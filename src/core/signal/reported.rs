@@ -33,6 +33,28 @@ pub struct Reported {
     pub has_first_block: Option<bool>,
     /// The address of its key in capital digits, if that has voting power; for Solana, its identity.
     pub address: Option<String>,
+    /// In the order of its client's file.
+    pub counters: Vec<CounterReading>,
+    pub quorum: Option<Box<QuorumReport>>,
+}
+
+/// Each part is `None` if it is not on the page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CounterReading {
+    /// It changes with each signature.
+    pub count: Option<u64>,
+    pub has_duties: Option<bool>,
+    /// It changes while the other validators do the same work.
+    pub progress: Option<u64>,
+}
+
+/// A quorum as one of its members sees it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct QuorumReport {
+    pub threshold: Option<u32>,
+    pub own_name: String,
+    /// The other members that take part, wherever they run.
+    pub others: std::collections::BTreeSet<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

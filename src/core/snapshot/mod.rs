@@ -16,6 +16,6 @@ pub use policy::{GroupView, Peers, PolicySnapshot, TargetSnapshot};
 pub use releases::{Rollout, RolloutState, UpgradeFacts, UpgradeStop};
 pub use repairs::{Claim, Inspection, Machine, RepairFacts, VolumeSnapshot};
 pub use target::{
-    Blocked, ChainFacts, Dependency, EphemeralData, JoinedFacts, OutageFacts, Pace, Plan, Start, SyncFacts,
-    TargetFacts, Trigger,
+    Blocked, ChainFacts, Dependency, EphemeralData, JoinedFacts, OutageFacts, Pace, Plan, QuorumFacts, Start,
+    SyncFacts, TargetFacts, Trigger,
 };

@@ -30,6 +30,8 @@ pub struct NetworkSnapshot {
     pub upgrade: Option<(Upgrade, bool)>,
     /// The time until then (milliseconds); 0 if the head is unknown.
     pub until_upgrade: u64,
+    /// Whether its plan can no longer be read, and the chain is not at its height.
+    pub is_upgrade_unconfirmed: bool,
     pub passed_upgrade: Option<Upgrade>,
     /// The Unix time in seconds of the next fork that a client knows.
     pub next_fork: Option<u64>,

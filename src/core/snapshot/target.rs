@@ -79,6 +79,9 @@ pub struct TargetFacts {
     /// Why the restart of this sequencer would do harm, or nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart_obstacle: Option<String>,
+    /// For a member of a quorum, unless it is known to take no part.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorum: Option<QuorumFacts>,
     /// How it has failed since its release changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bad_release: Option<String>,
@@ -316,4 +319,13 @@ impl Blocked {
     pub(crate) fn until(at: Mono, why: impl Into<String>) -> Option<Self> {
         Some(Self { why: why.into(), until: Some(at) })
     }
+}
+
+/// A quorum without one of its members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct QuorumFacts {
+    pub threshold: Option<u32>,
+    /// The other members that are known to take part, wherever they run.
+    pub others: u32,
 }

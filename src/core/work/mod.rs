@@ -1,5 +1,6 @@
 //! PURE. Whether a pod does the work of its role: one file for each role, and one record of what was lost.
 
+mod counters;
 mod expected_duties;
 mod node;
 pub mod optimism;
@@ -13,6 +14,7 @@ mod signer;
 mod tests;
 mod validator;
 
+pub use counters::{Circumstances, Counters};
 pub use expected_duties::ExpectedDuties;
 pub use node::Observed;
 pub use record::{Downtime, Episode, Loss, PAUSE, RECOVERY, REPEATED, WorkRecord};
@@ -34,7 +36,8 @@ pub type Networks<'a> = &'a dyn Fn(&str) -> Option<(&'a NetworkPlan, &'a Chain)>
 pub enum RoleWork {
     #[default]
     Node,
-    Signer,
+    /// With what its counters show, if it has any.
+    Signer(ValidatorWork),
     Sequencer,
     Validator(ValidatorWork),
     Relayer(Box<relayer::RelayerWork>),
@@ -65,7 +68,7 @@ impl RoleWork {
     pub fn new(policy: &Policy) -> Self {
         match policy.role {
             Role::FullNode | Role::Sentry => Self::Node,
-            Role::Signer => Self::Signer,
+            Role::Signer => Self::Signer(ValidatorWork::default()),
             Role::Validator if reads_op_node(&policy.sources) => Self::Sequencer,
             Role::Validator => Self::Validator(ValidatorWork::default()),
             Role::Relayer => Self::Relayer(Box::default()),
@@ -101,7 +104,7 @@ impl RoleWork {
                 .failed_poll
                 .or_else(|| observed.find_old_head())
                 .or_else(|| observed.find_unconfirmed_stall()),
-            Self::Signer => signer::find_downtime(observed),
+            Self::Signer(counted) => signer::find_downtime(observed).or(counted.miss),
             Self::Sequencer => sequencer::find_missing_blocks(observed),
             Self::Validator(validator) => validator.find_downtime(observed),
             Self::Relayer(_) | Self::Oracle(_) => observed.failed_poll,
@@ -117,8 +120,8 @@ impl RoleWork {
         now: Mono,
     ) -> Option<MissingWork> {
         match self {
-            Self::Node | Self::Signer | Self::Sequencer => None,
-            Self::Validator(validator) => validator.find_missing_work(),
+            Self::Node | Self::Sequencer => None,
+            Self::Validator(validator) | Self::Signer(validator) => validator.find_missing_work(),
             Self::Relayer(relayer) => relayer.find_missing_work(policy, values, answers_since, now),
             Self::Oracle(oracle) => oracle.find_missing_work(policy, values),
         }

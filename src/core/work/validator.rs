@@ -6,12 +6,12 @@ use super::{Downtime, MissingWork, Observed};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ValidatorWork {
-    /// Whether the chain shows each of its signatures. Its answers then say nothing about its work.
+    /// Whether the chain or its counters show each of its signatures. Its answers then say nothing about its work.
     pub is_seen_on_chain: bool,
     /// What the newest commit or vote shows it to have missed alone.
     pub miss: Option<Downtime>,
-    /// Whether it has stopped voting on Solana with much of the stake.
-    pub misses_with_many: bool,
+    /// What is wrong with its signatures, and is no reason for a restart.
+    pub doubt: Option<MissingWork>,
     /// Whether it replaces a client that had stopped attesting, and has not attested either.
     pub owes_attestation: bool,
 }
@@ -22,13 +22,9 @@ impl ValidatorWork {
     }
 
     pub(super) fn find_missing_work(&self) -> Option<MissingWork> {
-        if self.misses_with_many {
-            let what =
-                "it has stopped voting, and so has at least 5% of the stake: see the announcements of the cluster";
-            return Some(MissingWork::unexplained(what));
-        }
-        self.owes_attestation
-            .then_some(MissingWork::new(Cause::Stalled, "it has not attested since its restart either"))
+        self.doubt.or(self
+            .owes_attestation
+            .then_some(MissingWork::new(Cause::Stalled, "it has not attested since its restart either")))
     }
 }
 

@@ -5,6 +5,8 @@ mod beacon;
 mod beacon_duties;
 mod cometbft;
 mod cosmos_rest;
+mod counters;
+pub(crate) mod described;
 mod execution;
 mod op_node;
 pub(crate) mod repairs;

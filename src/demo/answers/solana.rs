@@ -33,7 +33,7 @@ fn vote_accounts(node: &Node, address: Option<&str>) -> Value {
         let accounts =
             found.iter().filter(|(_, vote)| (node.head.saturating_sub(*vote) > TOLERATED) == is_delinquent);
         accounts
-            .map(|(of, vote)| json!({"votePubkey": address.unwrap_or(of), "nodePubkey": of, "lastVote": vote, "activatedStake": 42}))
+            .map(|(of, vote)| json!({"votePubkey": address.unwrap_or(of), "nodePubkey": of, "lastVote": vote, "activatedStake": 42, "epochCredits": [[0, 16 * vote.saturating_sub(UNFINALIZED), 0]]}))
             .collect()
     };
     json!({"current": list(false), "delinquent": list(true)})
@@ -44,7 +44,7 @@ pub(super) fn call(node: &Node, method: &str, params: &Value) -> Option<CallResu
     let behind = node.known_tip().saturating_sub(node.head);
     Some(Ok(match method {
         "getGenesisHash" => json!(node.chain_id()),
-        "getVersion" => json!({"feature-set": 2_891_131_721_u32, "solana-core": "2.1.6"}),
+        "getVersion" => json!({"feature-set": 2_891_131_721_u32, "solana-core": "3.1.12"}),
         "getSlot" if matches!(params[0]["commitment"].as_str(), Some("processed" | "confirmed")) => {
             json!(node.head)
         }

@@ -19,7 +19,9 @@ pub(super) const fn stall(peers: Option<u8>) -> Event {
 /// A client of an upstream keeps its connection until one of the two processes ends. Any other uses all pods.
 pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
     // No validator may attest to a block that is not verified.
-    let serves = |node: &Node<'_>| node.work(at) == Work::Works && !node.is_optimistic;
+    let serves = |node: &Node<'_>| {
+        if node.quorum.is_some() { node.can_sign(at) } else { node.work(at) == Work::Works && !node.is_optimistic }
+    };
     for client in 0..nodes.len() {
         let used = nodes[client].workload.and_then(|workload| drill.workloads[workload].uses.as_ref());
         let Some(used) = drill.workloads.iter().position(|workload| Some(&workload.name) == used) else {
@@ -37,6 +39,7 @@ pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
         };
         let (node, stall) = (&mut nodes[client], &STALLS[usize::from(!is_connected)]);
         node.connection = connection;
+        node.awaits_signer = !is_served && drill.workloads[used].role == mainstay_resources::policy::Role::Signer;
         if is_served {
             node.end_fault(FROM_UPSTREAM);
         } else if !node.has(&stall.fault) {

@@ -104,6 +104,7 @@ impl<'a> Fleet<'a> {
         let mut nodes = Vec::new();
         for (index, workload) in drill.workloads.iter().enumerate() {
             let software = workload.software(&drill.network);
+            let sources = std::sync::Arc::new(drill.list_described_sources(Some(workload)));
             for name in workload.pod_names() {
                 let mut node = Node::new(name, Some(index), software, at);
                 (node.is_archive, node.init_message) =
@@ -111,6 +112,8 @@ impl<'a> Fleet<'a> {
                 node.is_op_geth = workload.execution_of.is_some() && drill.execution_network().is_none();
                 node.is_sequencer = workload.is_sequencer() && node.name.ends_with("-0");
                 node.hides_last_lines = drill.has_default_rights;
+                node.sources = std::sync::Arc::clone(&sources);
+                node.has_irregular_blocks = drill.network.timing() != mainstay_resources::BlockTiming::Regular;
                 nodes.push(node);
             }
         }
@@ -118,6 +121,7 @@ impl<'a> Fleet<'a> {
             for name in network.reference_names() {
                 let mut node = Node::new(name, None, network.software(Role::FullNode), at);
                 node.start(0, true, at);
+                node.sources = drill.list_described_sources(None).into();
                 nodes.push(node);
             }
         }
@@ -246,6 +250,7 @@ impl<'a> Fleet<'a> {
                 occurrence.node == Some(node) && occurrence.needs_restarts.contains(other)
             };
             is_partner
+                || (self.nodes[node].lacks_quorum() && self.nodes[node].workload == self.nodes[*other].workload)
                 || workload_of(*other).is_some_and(|workload| Some(&workload.name) == used)
                 || self.occurrences.iter().any(ends_its_fault)
         })

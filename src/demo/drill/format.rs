@@ -44,6 +44,10 @@ pub struct Drill {
 pub(super) struct Network {
     pub family: Option<Family>,
     pub block_time: Option<Duration>,
+    pub client: Option<mainstay_resources::ClientSpec>,
+    #[serde(skip)]
+    pub client_plan: std::sync::OnceLock<Option<std::sync::Arc<mainstay_core::policy::ClientPlan>>>,
+    pub blocks: Option<mainstay_resources::BlockTiming>,
     pub references: usize,
     pub upgrades: Vec<DeclaredUpgrade>,
     /// Fields of the spec of the user's own Network.
@@ -87,6 +91,10 @@ pub(super) struct Workload {
     pub watched: Option<bool>,
     /// The workload without which its pods do not work.
     pub uses: Option<String>,
+    /// How many members a signature needs, and how many sound ones run elsewhere.
+    pub threshold: Option<usize>,
+    #[serde(default)]
+    pub outside: usize,
     /// The beacon nodes whose execution clients its pods are.
     pub execution_of: Option<String>,
     /// Whether it is a second container in their pods.
@@ -252,9 +260,8 @@ impl Drill {
             family: Some(Family::EthereumExecution),
             block_time: Some(self.network.block_time()),
             references: self.network.references,
-            upgrades: Vec::new(),
-            own_spec: Map::new(),
             prefix: EXECUTION.into(),
+            ..Network::default()
         })
     }
 
@@ -301,15 +308,17 @@ impl Drill {
 
 impl Network {
     pub fn family(&self) -> Family {
-        self.family.unwrap_or(Family::CometBFT)
+        self.family.unwrap_or(if self.client.is_some() { Family::Other } else { Family::CometBFT })
     }
 
     pub fn block_time(&self) -> Duration {
-        self.block_time.unwrap_or(Duration::from_millis(match self.family() {
-            Family::EthereumExecution | Family::EthereumConsensus => 12 * SECOND,
-            Family::Solana => 400,
-            Family::CometBFT | Family::Substrate | Family::Other => 6 * SECOND,
-        }))
+        self.block_time.or_else(|| self.find_client()?.spec.block_time).unwrap_or(Duration::from_millis(
+            match self.family() {
+                Family::EthereumExecution | Family::EthereumConsensus => 12 * SECOND,
+                Family::Solana => 400,
+                Family::CometBFT | Family::Substrate | Family::Other => 6 * SECOND,
+            },
+        ))
     }
 
     pub fn chain_id(&self) -> &str {
@@ -335,7 +344,8 @@ impl Network {
             (_, Family::EthereumConsensus) => Software::Lighthouse,
             (_, Family::Substrate) => Software::Polkadot,
             (_, Family::Solana) => Software::Agave,
-            (_, Family::CometBFT | Family::Other) => Software::CometBft { signs: role == Role::Validator },
+            (_, Family::Other) => Software::Described,
+            (_, Family::CometBFT) => Software::CometBft { signs: role == Role::Validator },
         }
     }
 }

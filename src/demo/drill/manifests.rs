@@ -85,6 +85,10 @@ fn network(network: &Network, namespaces: &BTreeSet<&str>, has_rest: bool, zero:
         })
     });
     spec["declaredUpgrades"] = declared.collect();
+    spec["blocks"] = json!(network.timing());
+    if let Some(client) = &network.client {
+        spec["client"] = json!(client);
+    }
     (spec["family"], spec["chainId"]) = (json!(network.family()), json!(network.chain_id()));
     (spec["blockTime"], spec["allowedNamespaces"]) = (json!(network.block_time()), json!(namespaces));
     json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "Network", "metadata": {"name": name_of(network)}, "spec": spec})
@@ -258,7 +262,9 @@ fn ports(drill: &Drill, workload: &Workload) -> Vec<Value> {
     };
     let sources = workload.policy.get("telemetry").and_then(Value::as_array).into_iter().flatten();
     let kinds = sources.filter_map(Value::as_object).flat_map(serde_json::Map::values);
-    let ports: Vec<_> = kinds.flat_map(|kind| [&kind["port"], &kind["rest"]]).collect();
+    let described: Vec<_> =
+        drill.list_described_sources(Some(workload)).iter().map(|source| json!(source.kind.port())).collect();
+    let ports: Vec<_> = kinds.flat_map(|kind| [&kind["port"], &kind["rest"]]).chain(&described).collect();
     let numbers: BTreeSet<_> =
         ports.iter().filter_map(|port| port.as_u64()).chain([usual]).chain(further).collect();
     let names: BTreeSet<_> = ports.iter().filter_map(|port| port.as_str()).collect();

@@ -1,5 +1,6 @@
 //! Drills: the operator against simulated incidents, in virtual time. `docs/drills.md` describes their format.
 
+mod clients;
 mod connections;
 mod control_plane;
 mod default_probes;
@@ -13,6 +14,7 @@ mod own_policies;
 mod pairs;
 mod player;
 mod process;
+mod quorums;
 mod referee;
 mod repairs;
 mod report;

@@ -1,11 +1,13 @@
 //! PURE. One node of a drill over time: its container, its head, and the symptoms of its faults. Times are milliseconds
 //! since the cluster was created.
 
+mod script;
+
 use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use mainstay_apiserver::controllers::ContainerState;
-use mainstay_core::policy::two_epochs;
+use mainstay_core::policy::{WorkMetrics, two_epochs};
 
 use super::{
     MINUTE, SECOND,
@@ -17,10 +19,8 @@ use super::{
     upgrade::FIRST_IMAGE,
 };
 use crate::{
-    Condition,
     chain::{CATCHES_UP, Software},
-    machine::Script,
-    symptoms::{RequestFault, Symptoms},
+    symptoms::RequestFault,
 };
 
 /// Blocks per block time of the fault `syncing`.
@@ -118,6 +118,15 @@ pub(super) struct Node<'a> {
     pub hides_last_lines: bool,
     /// The termination message of its init containers.
     pub init_message: String,
+    /// See [`crate::symptoms::Symptoms`].
+    pub awaits_signer: bool,
+    pub quorum: Option<(usize, Vec<(String, bool)>)>,
+    pub sources: Arc<Vec<mainstay_core::policy::Source>>,
+    pub has_irregular_blocks: bool,
+    /// For a client with counters: the height since which it cannot sign.
+    unsigned_since: Option<u64>,
+    /// When it last had every block.
+    level_at: u64,
     /// `None` while it has no pod, or that is not scheduled.
     process: Option<Process>,
     /// `None` at the head of the chain.
@@ -153,6 +162,12 @@ impl<'a> Node<'a> {
             stops_at: None,
             hides_last_lines: false,
             init_message: String::new(),
+            awaits_signer: false,
+            quorum: None,
+            sources: Arc::default(),
+            has_irregular_blocks: false,
+            unsigned_since: None,
+            level_at: 0,
             process,
             head,
             import_time,
@@ -322,6 +337,9 @@ impl<'a> Node<'a> {
         if !self.software.imports_blocks() {
             self.advance_head(at);
         }
+        self.level_at = if self.head.is_none() { at.now } else { self.level_at };
+        let is_idle = WorkMetrics::find(&self.sources).is_some() && !self.can_sign(at);
+        self.unsigned_since = is_idle.then(|| self.unsigned_since.unwrap_or(self.height()));
     }
 
     fn advance_head(&mut self, at: Moment) {
@@ -473,61 +491,21 @@ impl<'a> Node<'a> {
     }
 
     /// When the metrics of a validator client first show that it misses attestations: two epochs after its fault or its start.
-    /// For an oracle, when its feed does. 0 for every other node.
+    /// Likewise for the counters of any client, the feed of an oracle, and a stall between irregular blocks. Else 0.
     pub fn misses_show_at(&self) -> u64 {
         let misses =
             self.faults.iter().find(|of| matches!(of.event.fault, Fault::MissesDuties {} | Fault::Stalled { .. }));
-        let (Software::ValidatorClient(_), Some(fault), Some(process)) = (self.software, misses, &self.process)
-        else {
+        let (Some(fault), Some(process)) = (misses, &self.process) else {
             return misses.map_or(0, |_| self.feed_is_late_at);
         };
-        fault.since.max(process.since + process.starts_in) + two_epochs(self.last.block_time)
-    }
-
-    /// What its pod does; `None` while that is not scheduled.
-    pub fn script(&self, now: u64) -> Option<Script> {
-        let Process { mut container, since_height: started_at, .. } = self.process.clone()?;
-        container.init_message.clone_from(&self.init_message);
-        let mut symptoms = Symptoms {
-            request_faults: self.request_faults(now),
-            started_at,
-            is_optimistic: self.is_optimistic,
-            is_archive: self.is_archive,
-            is_sequencing: self.is_sequencer && !super::pairs::has_own_stall(self),
-            has_halted: self.has_stopped(),
-            ..Symptoms::default()
-        };
-        let mut syncs = self.syncs_after_start && !self.has_stopped();
-        for ActiveFault { event, height, .. } in &self.faults {
-            match event.fault {
-                Fault::Stalled { syncing, peers, .. } => (syncs, symptoms.peers) = (syncing, peers.map(u64::from)),
-                Fault::Lagging { syncing, .. } => syncs = syncing,
-                Fault::Syncing { first } => (syncs, symptoms.is_in_first_sync) = (true, first),
-                Fault::Forked {} => symptoms.forked_at = Some(height + 1),
-                Fault::WrongState {} if matches!(self.software, Software::CometBft { .. }) => {
-                    (syncs, symptoms.has_wrong_state) = (false, true);
-                }
-                Fault::WrongState {} => (syncs, symptoms.forked_at) = (false, Some(*height)),
-                Fault::MissesDuties {} => symptoms.last_duty = Some(*height),
-                Fault::LosesKey {} => (symptoms.last_duty, symptoms.lacks_key) = (Some(*height), true),
-                Fault::Backlog {} => symptoms.backlog_since = Some(*height),
-                Fault::LosesL1 {} => symptoms.lost_l1_at = Some(*height),
-                Fault::Unready {} => symptoms.is_unready = true,
-                Fault::Terminating {} | Fault::MachineLost {} | Fault::KubeletDown {} => {
-                    symptoms.cannot_be_removed = true;
-                }
-                _ => {}
+        let started_at = process.since + process.starts_in;
+        match (self.software, WorkMetrics::find(&self.sources)) {
+            (Software::ValidatorClient(_), _) => fault.since.max(started_at) + two_epochs(self.last.block_time),
+            (_, Some(work)) if work.longest_pause(0) > MINUTE => {
+                fault.since.max(started_at + work.start_delay) + work.longest_pause(0)
             }
+            _ if self.has_irregular_blocks => self.level_at,
+            _ => self.feed_is_late_at,
         }
-        let is_stalled =
-            self.faults.iter().any(|of| matches!(of.event.fault, Fault::Stalled { .. } | Fault::WrongState {}));
-        let condition = match self.head {
-            None if !is_stalled => Condition::Well,
-            _ if syncs => Condition::Syncing(self.height()),
-            _ => Condition::Stuck(self.height()),
-        };
-        let machine = self.pod.as_ref().map(|pod| pod.machine.clone()).unwrap_or_default();
-        let (name, software, symptoms) = (self.name.clone(), self.software, Arc::new(symptoms));
-        Some(Script { name, software, machine, container, condition, symptoms })
     }
 }

@@ -40,15 +40,27 @@ fn fields(object: Value) -> Map<String, Value> {
 impl OwnPolicies {
     /// `policies` are those of this network.
     pub fn new(spec: &NetworkSpec, policies: &[NodeHealthPolicy]) -> Result<Self, String> {
-        if spec.family == Family::Other {
-            return Err("drills cannot simulate nodes of the family Other: use `mainstay demo --node`".into());
+        if spec.family == Family::Other && spec.client.is_none() {
+            return Err("drills simulate the family Other only with a client in the Network: write one, or use `mainstay demo --node`".into());
         }
         let (mut own_spec, mut left_out) = (fields(json!(spec)), Vec::new());
         for field in ["witnesses", "governance"] {
             left_out.extend(own_spec.remove(field).map(|_| format!("the Network's {field}")));
         }
-        let (family, block_time, references) = (Some(spec.family), Some(spec.block_time), spec.references.len());
-        let network = Network { family, block_time, references, own_spec, ..Network::default() };
+        let (family, block_time, references) = (
+            Some(spec.family),
+            policy::ChainKind::from(spec).block_time.map(mainstay_resources::Duration::from_millis),
+            spec.references.len(),
+        );
+        let network = Network {
+            family,
+            block_time,
+            references,
+            own_spec,
+            client: spec.client.as_deref().cloned(),
+            blocks: spec.blocks,
+            ..Network::default()
+        };
         let mut own = Self { network, policies: Vec::new(), left_out, protection: Vec::new() };
         for object in policies {
             let role = object.spec.role;
@@ -163,7 +175,8 @@ impl OwnPolicies {
                 is_concerned = true;
             }
         }
-        let has_family = drill.network.family.is_none_or(|family| family == self.network.family());
+        let has_family = drill.network.client.is_none()
+            && drill.network.family.is_none_or(|family| family == self.network.family());
         // A pair takes two policies of one role, and `needs`.
         let has_pairs = drill.workloads.iter().any(|workload| workload.execution_of.is_some());
         (has_family && !has_pairs && is_concerned && validate::check(&own).is_ok()).then_some(own)
@@ -198,6 +211,7 @@ fn answers(software: Software, source: &TelemetrySource) -> bool {
             && source.scrape.as_ref().is_some_and(|of| of.reads.is_none_or(|of| of == exporter))
     };
     match software {
+        _ if source.api.is_some() || source.work.is_some() => true,
         Software::CometBft { .. } | Software::Signer => source.cometbft.is_some(),
         Software::Geth | Software::Besu => source.execution.is_some(),
         Software::Lighthouse => source.consensus.is_some(),

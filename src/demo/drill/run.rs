@@ -144,6 +144,7 @@ impl<'a> Run<'a> {
             id: Some(network.chain_id().into()),
             execution_id: drill.execution_network().map(|of| of.chain_id().into()),
             first_height: FIRST_HEIGHT,
+            block_times: Arc::new(network.draw_block_times(ZERO + drill.length.as_millis(), seed)),
             block_time: network.block_time().as_millis(),
             ethereum_block_time: network.block_time().as_millis(),
             follows_clock: network.family() == Family::EthereumConsensus,
@@ -237,6 +238,8 @@ impl<'a> Run<'a> {
                 );
             }
         }
+        // After the changes, so that the referee judges a removal by the quorum before it.
+        super::quorums::follow(drill, &mut self.fleet.nodes, at);
         self.repairs.follow_resources(&self.cluster, &pods, &mut self.fleet, &mut self.referee, now);
         if let Some(request) = self.control_plane.take_fatal_request() {
             self.referee.note(now, format!("Mainstay is killed at {request}"));

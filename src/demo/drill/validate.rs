@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_core::policy::{self, ChainKind};
+use mainstay_core::policy;
 use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, Size, policy::Role};
 
 use super::{
@@ -28,13 +28,17 @@ fn check_name(name: &str, longest: usize) -> Result<(), String> {
 pub(super) fn check(drill: &Drill) -> Result<(), String> {
     let network = &drill.network;
     check_name(&drill.name, 80)?;
+    if let Some(client) = &network.client {
+        policy::ClientPlan::validate(client, None)
+            .map_err(|problem| problem.to_string().replacen("spec", "network", 1))?;
+    }
     require(
-        network.family() != Family::Other,
-        "network.family: drills cannot simulate nodes of the family Other",
+        network.family() != Family::Other || !drill.list_described_sources(None).is_empty(),
+        "network.client: the family Other needs one with requests, such as {name: bitcoin}",
     )?;
     require(
-        (100..=2 * MINUTE).contains(&network.block_time().as_millis()),
-        "network.blockTime: write 100ms to 2m",
+        (100..=10 * MINUTE).contains(&network.block_time().as_millis()),
+        "network.blockTime: write 100ms to 10m",
     )?;
     require(network.references <= 16, "network.references: write 0 to 16")?;
     require((1..=10).contains(&drill.workloads.len()), "workloads: write 1 to 10")?;
@@ -78,6 +82,13 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
         require(names.insert(name.clone()), &format!("name: {name} is used already: choose another name"))?;
     }
     check_pair(drill, workload)?;
+    require(
+        workload.outside <= 50
+            && workload.threshold.map_or(workload.outside == 0, |threshold| {
+                (1..=workload.pods + workload.outside).contains(&threshold)
+            }),
+        "threshold: write 1 to the sum of pods and outside, which is at most 50",
+    )?;
     check_name(&workload.namespace, 40).map_err(|problem| problem.replacen("name", "namespace", 1))?;
     require(
         drill
@@ -134,7 +145,7 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
         return require(workload.policy.is_empty(), "policy: the workload is not watched: leave one of them out");
     }
     let object = NodeHealthPolicy::decode_strictly(manifests::policy(drill, workload));
-    let chain = ChainKind { family: network.family(), block_time: Some(network.block_time().as_millis()) };
+    let chain = network.kind();
     let validated = object.and_then(|object| policy::validate(&object, chain).map_err(|error| error.to_string()));
     validated.map(drop).map_err(|problem| format!("policy: {problem}"))
 }
@@ -221,8 +232,9 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
         let software = workload.software(&drill.network);
         let (fits, needed) = match event.fault {
             Fault::LosesKey {} => (
-                matches!(software, Software::CometBft { signs: true } | Software::ValidatorClient(_)),
-                "a CometBFT validator or a validator client",
+                matches!(software, Software::CometBft { signs: true } | Software::ValidatorClient(_))
+                    || policy::WorkMetrics::find(&drill.list_described_sources(Some(workload))).is_some(),
+                "a CometBFT validator, a validator client, or a client with counters",
             ),
             Fault::Backlog {} => (matches!(software, Software::Hermes | Software::Hyperlane), "a relayer"),
             Fault::LosesL1 {} => (software == Software::OpNode, "`client: opNode`"),

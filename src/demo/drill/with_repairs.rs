@@ -1,6 +1,6 @@
 //! PURE. A drill whose owner has turned on every repair.
 
-use mainstay_core::policy::{self, ChainKind};
+use mainstay_core::policy;
 use mainstay_resources::{DecodeStrictly, NodeHealthPolicy, policy::Role};
 use serde_json::json;
 
@@ -56,7 +56,7 @@ impl Drill {
     /// Keeps the steps that its policy has, by its preset or as written.
     pub(super) fn add_steps(&self, workload: &mut super::format::Workload, mut steps: serde_json::Value) {
         let network = self.network_of(workload);
-        let chain = ChainKind { family: network.family(), block_time: Some(network.block_time().as_millis()) };
+        let chain = network.kind();
         let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload));
         let Some(mut policy) = object.ok().and_then(|object| policy::validate(&object, chain).ok()) else {
             return;

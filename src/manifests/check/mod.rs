@@ -11,6 +11,7 @@ use std::{
     fmt,
 };
 
+use mainstay_core::policy::ChainKind;
 use mainstay_core::signal::text::line;
 use mainstay_resources::Family;
 
@@ -20,13 +21,13 @@ use object::{Kinds, Object};
 /// The families of the networks in the files, and one for all others.
 #[derive(Clone, Debug)]
 struct Families {
-    known: BTreeMap<String, Family>,
+    known: BTreeMap<String, ChainKind>,
     others: Family,
 }
 
 impl Families {
-    fn of(&self, network: &str) -> Family {
-        self.known.get(network).copied().unwrap_or(self.others)
+    fn of(&self, network: &str) -> ChainKind {
+        self.known.get(network).cloned().unwrap_or_else(|| self.others.into())
     }
 }
 

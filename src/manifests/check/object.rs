@@ -53,10 +53,12 @@ impl Object {
     }
 
     /// Name and family, if the object is a network.
-    pub fn network_family(&self) -> Option<(String, Family)> {
+    pub fn network_family(&self) -> Option<(String, policy::ChainKind)> {
         let value = &self.document.value;
-        let family = serde_json::from_value(value["spec"]["family"].clone()).ok()?;
-        (text(value, "/kind") == "Network").then(|| (text(value, "/metadata/name").to_owned(), family))
+        let family: Family = serde_json::from_value(value["spec"]["family"].clone()).ok()?;
+        let network = serde_json::from_value::<Network>(without_nulls(value.clone()));
+        let kind = network.map_or_else(|_| family.into(), |network| (&network.spec).into());
+        (text(value, "/kind") == "Network").then(|| (text(value, "/metadata/name").to_owned(), kind))
     }
 
     /// Finds everything that would be refused.
@@ -130,6 +132,9 @@ impl Object {
             "Network" => match serde_json::from_value::<Network>(value) {
                 Ok(object) => match policy::validate_network(&object) {
                     Ok(_) => self.network = Some(object),
+                    Err(policy::NetworkProblem::Client(problem)) => {
+                        return Some(self.error(&problem.place, problem.help));
+                    }
                     Err(problem) => return Some(self.error("", problem.to_string())),
                 },
                 Err(error) => return Some(self.error("", error.to_string())),

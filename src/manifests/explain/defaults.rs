@@ -16,7 +16,8 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         network,
         joins,
         needs,
-        family,
+        family: _,
+        client: _,
         role,
         mode,
         priority,
@@ -33,7 +34,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         limits,
         sinks,
     } = policy;
-    let disabled = preset(*family, *role).rules.into_iter().map(|(rule, _)| rule).filter(|of| {
+    let disabled = preset(policy, *role).rules.into_iter().map(|(rule, _)| rule).filter(|of| {
         let written = object.spec.rules.iter().any(|rule| rule.name == of.name && rule.disabled);
         written && rules.iter().all(|rule| rule.name != of.name)
     });
@@ -63,6 +64,9 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     if !needs.is_empty() {
         spec["needs"] = json!(needs);
         remove_unwritten_limits(&mut spec, policy);
+    }
+    if let Some(client) = &object.spec.client {
+        spec["client"] = json!(client);
     }
     if let Some(volume) = volume {
         spec["volume"] = json!(volume);
@@ -118,6 +122,8 @@ pub fn source(source: &Source) -> Value {
         | SourceKind::Solana { port, vote_account: None }
         | SourceKind::Web3Signer(port)
         | SourceKind::Hermes(port)
+        | SourceKind::Api { port, .. }
+        | SourceKind::Work { port, .. }
         | SourceKind::Chainlink(port) => json!({"port": port}),
         SourceKind::CometBft { port, rest } => json!({"port": port, "rest": rest}),
         SourceKind::Solana { port, vote_account } => json!({"port": port, "voteAccount": vote_account}),
@@ -228,6 +234,7 @@ fn guard(limits: &Limits, written: &Guard) -> Value {
         new_incident_after,
         progress_within,
         duties,
+        quorum,
         budget,
         budget_per_target,
         storm,
@@ -253,6 +260,9 @@ fn guard(limits: &Limits, written: &Guard) -> Value {
     if let Some(duties) = duties {
         value["duties"] =
             json!({"clearFor": duration(duties.clear_for), "waitAtMost": duration(duties.wait_at_most)});
+    }
+    if let Some(quorum) = quorum {
+        value["quorum"] = json!(quorum);
     }
     if !budget_per_target.is_empty() {
         value["budgetPerTarget"] = json!(limits(budget_per_target));

@@ -11,9 +11,11 @@ use mainstay_resources::{Network, NodeHealthPolicy};
 use serde_json::Value;
 
 /// Explains one policy in which `check` found no error.
-pub fn explain(object: &NodeHealthPolicy, chain: ChainKind) -> String {
+pub fn explain(object: &NodeHealthPolicy, chain: &ChainKind) -> String {
     match policy::validate(object, chain) {
-        Ok(policy) => words::explain(object, &policy, chain),
+        Ok(policy) => {
+            words::explain(object, &policy, ChainKind { client: policy.client.clone(), ..chain.clone() })
+        }
         Err(problem) => format!("{problem}\n"),
     }
 }
@@ -57,7 +59,7 @@ mod tests {
         assert_eq!(report.errors(), 0, "{report}");
         let (object, chain) = (&policies(text)[0], Family::CometBFT.into());
         match output {
-            Output::Text => explain(object, chain),
+            Output::Text => explain(object, &chain),
             Output::Yaml => serde_yaml::to_string(&fill_defaults(object, chain).unwrap()).unwrap(),
         }
     }

@@ -126,6 +126,15 @@ impl Page {
     fn guards(&mut self, object: &NodeHealthPolicy, policy: &Policy) {
         self.title("Guards");
         let (written, limits) = (&object.spec.guard, &policy.limits);
+        if let Some(quorum) = limits.quorum {
+            self.line(
+                &format!(
+                    "{} of the {} members of the quorum must take part besides the one that is acted on",
+                    quorum.threshold, quorum.members
+                ),
+                true,
+            );
+        }
         let share = match limits.min_healthy {
             HealthyShare::Count(count) => format!("{count} of the other targets must be healthy"),
             HealthyShare::Percent(percent) => {
@@ -241,6 +250,8 @@ fn asked(kind: &SourceKind) -> String {
             format!("metrics{known}{more} on port {}{path}", port(of))
         }
         SourceKind::HttpJson { port: of, path, .. } => format!("JSON on port {}{path}", port(of)),
+        SourceKind::Api { port: at, .. } => format!("the requests of its client on port {}", port(at)),
+        SourceKind::Work { port: at, .. } => format!("the counters of its client on port {}", port(at)),
         SourceKind::Prometheus { query, .. } => format!("query {query}, once for all targets,"),
     }
 }

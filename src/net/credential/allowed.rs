@@ -1,5 +1,7 @@
 //! The requests that may carry a credential. A policy chooses its requests, and must not spend or change anything with it.
 
+use mainstay_core::client::list_clients;
+use mainstay_resources::ClientSpec;
 use serde_json::Value;
 
 /// What the built-in sources call. All of them only read.
@@ -32,7 +34,7 @@ impl AllowedRequests {
     /// With neither list, those of the built-in sources; otherwise only what is written.
     pub fn new(methods: Option<Vec<String>>, paths: Option<Vec<String>>) -> Result<Self, String> {
         if methods.is_none() && paths.is_none() {
-            return Ok(Self { methods: METHODS.map(Into::into).into(), paths: PATHS.map(Into::into).into() });
+            return Ok(Self::for_clients(list_clients().iter().map(|client| &client.spec)));
         }
         let (methods, paths) = (methods.unwrap_or_default(), paths.unwrap_or_default());
         if let Some(method) = methods.iter().find(|method| method.is_empty() || method.contains(['*', ' '])) {
@@ -47,6 +49,20 @@ impl AllowedRequests {
             ));
         }
         Ok(Self { methods, paths })
+    }
+
+    /// Those of the built-in sources and of these clients.
+    pub fn for_clients<'a>(clients: impl Iterator<Item = &'a ClientSpec>) -> Self {
+        let mut allowed = Self { methods: METHODS.map(Into::into).into(), paths: PATHS.map(Into::into).into() };
+        for (client, request) in
+            clients.flat_map(|client| client.requests.iter().map(move |request| (client, request)))
+        {
+            let path = request.path.as_ref().unwrap_or(&client.api_path).split('?').next().unwrap_or_default();
+            let path = path.split_once('{').map_or_else(|| path.to_owned(), |(start, _)| format!("{start}*"));
+            allowed.paths.push(if request.method.is_some() { format!("POST {path}") } else { path });
+            allowed.methods.extend(request.method.clone());
+        }
+        allowed
     }
 
     /// `path` has no query. With a body, the request is a POST.

@@ -23,7 +23,7 @@ fn name_lease(group: &FailoverGroup, site: &str) -> String {
     format!("{}.{}.{site}", group.namespace().unwrap_or_default(), group.name_any())
 }
 
-/// With its resourceVersion. One that cannot be decoded has no members.
+/// With its resourceVersion. One that cannot be decoded may have named a second signer, and blocks as that would.
 pub async fn read_report(
     arbiter: &Client,
     group: &FailoverGroup,
@@ -32,7 +32,15 @@ pub async fn read_report(
     let leases = Api::<Lease>::default_namespaced(arbiter.clone());
     Ok(find("read the report of a site", leases.get(&name_lease(group, site))).await?.map(|lease| {
         let report = lease.annotations().get(REPORT).and_then(|text| serde_json::from_str(text).ok());
-        (lease.resource_version().unwrap_or_default(), report.unwrap_or_default())
+        (
+            lease.resource_version().unwrap_or_default(),
+            report.unwrap_or_else(|| SiteReport {
+                key_elsewhere: Some(format!(
+                    "the report of site {site} cannot be read, and may name one: run the same version at all sites"
+                )),
+                ..SiteReport::default()
+            }),
+        )
     }))
 }
 

@@ -20,13 +20,8 @@ const BRIDGED_GAP: Duration = Duration::from_secs(15);
 pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Reference, asks: Asks) {
     let block_time = Duration::from_millis(network.block_time);
     let (every, without_lead) = choose_intervals(block_time);
-    let source = AnySource::of_reference(
-        network.family,
-        &network.chain_id,
-        &reference,
-        &ctx.probes,
-        every.min(LONGEST_POLL),
-    );
+    let source =
+        AnySource::of_reference(&network, &network.chain_id, &reference, &ctx.probes, every.min(LONGEST_POLL));
     let Some(source) = source else { return };
     let shared = SharedAnswers::new(network.block_time);
     let mut source = source.schedule(Demand { shared, is_reference: true, ..Demand::default() });

@@ -27,6 +27,8 @@ pub struct Guard {
     pub progress: Option<ProgressGuard>,
     /// For validators: delays the restart of one that still signs, and of what it needs, past its next proposal.
     pub duties: Option<DutyGuard>,
+    /// The targets are members of one quorum: one that takes part is restarted only if the threshold holds without it.
+    pub quorum: Option<QuorumGuard>,
     /// Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action.
     #[schemars(length(max = 4))]
     pub budget: Option<Vec<Budget>>,
@@ -59,6 +61,18 @@ pub struct Approvals {
     /// count. Default: 1.
     #[schemars(range(min = 1, max = 5))]
     pub required: i32,
+}
+
+/// A quorum that its program does not report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct QuorumGuard {
+    /// How many members have to take part.
+    #[schemars(range(min = 1, max = 100))]
+    pub threshold: u8,
+    /// All members, those outside this cluster included.
+    #[schemars(range(min = 1, max = 100))]
+    pub members: u8,
 }
 
 /// When a node that catches up makes progress.

@@ -17,7 +17,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use forecast::{Anomalies, Forecast, Level};
-pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, Schedule, Storm, Window};
+pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, QuorumGuard, Schedule, Storm, Window};
 pub use needs::{Matching, Need};
 pub use releases::{Rollout, Upgrade};
 pub use remediation::*;
@@ -96,6 +96,9 @@ pub struct NodeHealthPolicySpec {
     #[serde(default)]
     #[schemars(range(min = -1000, max = 1000))]
     pub priority: i32,
+    /// The software of its pods, such as `{name: horcrux}`, whose metrics show their work. Default for nodes: the Network's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client: Option<Box<crate::ClientSpec>>,
     /// Sources in addition to the preset's; a source of the same name replaces the preset's.
     #[serde(default)]
     #[schemars(length(max = 8))]

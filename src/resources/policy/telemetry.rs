@@ -9,7 +9,7 @@ use super::SignalSource;
 use crate::{Duration, schema::inline_schema};
 
 /// Fields of a source, of which exactly one is set.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 16] = [
     "cometbft",
     "execution",
     "consensus",
@@ -24,6 +24,8 @@ const KINDS: [&str; 14] = [
     "scrape",
     "httpJson",
     "prometheus",
+    "api",
+    "work",
 ];
 
 /// One endpoint of each target, or one query. The pod's own status needs no source: it is always observed.
@@ -70,6 +72,10 @@ pub struct TelemetrySource {
     pub http_json: Option<HttpJsonSource>,
     /// A query from the operator's configuration, executed once for all targets.
     pub prometheus: Option<PrometheusSource>,
+    /// The `requests` of the client. The preset's source of this kind is named `rpc`.
+    pub api: Option<PortSource>,
+    /// The metrics in the `work` of the client. The preset's source of this kind is named `work`.
+    pub work: Option<PortSource>,
     /// The signals to read, for sources without fixed signals.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -88,9 +94,10 @@ pub struct TelemetrySource {
 impl TelemetrySource {
     /// The port as it is written.
     pub fn port(&self) -> Option<&PortName> {
-        let Self { execution, consensus, op_node, substrate, web3signer, hermes, chainlink, .. } = self;
-        let plain =
-            [execution, consensus, op_node, substrate, web3signer, hermes, chainlink].into_iter().flatten();
+        let Self { execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work, .. } = self;
+        let plain = [execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work]
+            .into_iter()
+            .flatten();
         let ports = plain.map(|of| &of.port).chain(self.cometbft.iter().map(|of| &of.port));
         let ports =
             ports.chain(self.solana.iter().map(|of| &of.port)).chain(self.scrape.iter().map(|of| &of.port));

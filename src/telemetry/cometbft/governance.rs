@@ -160,13 +160,14 @@ async fn proposals(
         gaps.push(format!("more than {MOST} proposals are open, and only the first {MOST} are read"));
     }
     for open in page.proposals.into_iter().take(MOST) {
-        let (id, mut cast) = (open.id.0, Vec::new());
+        let (id, mut cast, mut unread_voters) = (open.id.0, Vec::new(), Vec::new());
         for voter in voters {
             let name = excerpt(voter.as_bytes());
             match vote(session, module, id, voter).await {
                 Ok(vote) => cast.push((name, vote)),
                 Err(error) => {
                     gaps.push(format!("failed to read the vote of {name} on proposal {id}: {}", error.unknown()));
+                    unread_voters.push(name);
                 }
             }
         }
@@ -175,6 +176,7 @@ async fn proposals(
             title: excerpt(open.find_title().as_bytes()),
             ends: open.voting_end_time,
             votes: cast,
+            unread_voters,
             slashing: open.find_slashing(slashing),
         });
     }

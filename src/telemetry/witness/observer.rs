@@ -21,6 +21,9 @@ const FAILURES: u32 = 4;
 /// The nodes of a chain that has halted stand at most so many blocks apart.
 const HALT_SPREAD: u64 = 10;
 
+/// Also where a halt takes hours (milliseconds).
+const LONGEST_LAG: u64 = 600_000;
+
 pub struct Observer {
     network: NetworkPlan,
     /// Has only the network, whose head is found as in the operator.
@@ -39,15 +42,15 @@ struct Address {
     failures: u32,
     /// Why the last round failed.
     cause: Option<String>,
-    /// Its last height, and since when.
-    head: (u64, Mono),
+    /// The head of the chain that it has yet to reach, and since when the chain has had it.
+    awaited: Option<(u64, Mono)>,
 }
 
 impl Observer {
     pub fn new(mut network: NetworkPlan, listed: &Witnesses, client: &Client, clock: &dyn Clock) -> Self {
         let node = |url: &String| {
             let reference = Reference { name: String::new(), url: url.trim_end_matches('/').into(), rest: None };
-            AnySource::of_reference(network.family, &network.chain_id, &reference, client, TIMEOUT)
+            AnySource::of_reference(&network, &network.chain_id, &reference, client, TIMEOUT)
         };
         let references = network.references.iter().filter_map(|reference| node(&reference.url)).collect();
         let addresses = listed
@@ -56,13 +59,7 @@ impl Observer {
             .map(|url| (url, node(url)))
             .chain(listed.heartbeats.iter().map(|url| (url, None)));
         let addresses = addresses
-            .map(|(url, node)| Address {
-                url: url.clone(),
-                node,
-                failures: 0,
-                cause: None,
-                head: (0, clock.mono()),
-            })
+            .map(|(url, node)| Address { url: url.clone(), node, failures: 0, cause: None, awaited: None })
             .collect();
         // A rise of the head shows only over several rounds.
         network.stalled_after = network.stalled_after.max(3_000 * EVERY.as_secs());
@@ -118,15 +115,19 @@ impl Observer {
             }
         }
         let chain = self.fleet.network(&self.network.name, now).and_then(|chain| {
-            let claim = chain.stalled_since.map(|_| Claim::Down).or(chain.head?.rise().map(|_| Claim::Up))?;
+            let claim = chain
+                .stalled_since
+                .map(|_| Claim::Down)
+                .or((chain.head?.rise().is_some() || self.network.is_irregular).then_some(Claim::Up))?;
             Some(statement(CHAIN, claim, Some(chain.head?.height)))
         });
         let chain = chain.filter(|chain| !is_disproved(chain, answers.iter().flatten().flatten().copied()));
+        let allowed = self.network.stalled_after.min(LONGEST_LAG);
         let rising = chain.as_ref().filter(|chain| chain.claim == Claim::Up).and_then(|chain| chain.height);
         let addresses = self.addresses.iter_mut().zip(answers).filter_map(|(address, answer)| {
             let answer = match answer {
-                Ok(Some(height)) if address.behind_for(height, rising, now) > self.network.stalled_after => {
-                    Err(Unknown::Invalid(format!("its head is stuck at {height} while the chain advances")))
+                Ok(Some(height)) if address.behind_for(height, rising, allowed, now) > allowed => {
+                    Err(Unknown::Invalid(format!("its head is behind at {height} while the chain advances")))
                 }
                 answer => answer,
             };
@@ -153,12 +154,19 @@ fn is_disproved(chain: &Statement, mut heights: impl Iterator<Item = u64>) -> bo
 }
 
 impl Address {
-    /// For how many milliseconds it has been stuck below the head of a rising chain.
-    fn behind_for(&mut self, height: u64, chain: Option<u64>, now: Mono) -> u64 {
-        if height != self.head.0 || chain <= Some(height) {
-            self.head = (height, now);
+    /// For how many milliseconds it has lacked a block of a rising chain, whether it stands or moves.
+    fn behind_for(&mut self, height: u64, chain: Option<u64>, allowed: u64, now: Mono) -> u64 {
+        let Some(head) = chain.filter(|head| *head > height) else {
+            self.awaited = None;
+            return 0;
+        };
+        let (awaited, since) = *self.awaited.get_or_insert((head, now));
+        // One that has made up for less than half of its lag is still late, and does not begin anew.
+        if height >= awaited {
+            let keeps_pace = now.since(since) > allowed && head - height > head.saturating_sub(awaited) / 2;
+            self.awaited = Some((head, if keeps_pace { since } else { now }));
         }
-        now.since(self.head.1)
+        self.awaited.map_or(0, |(_, since)| now.since(since))
     }
 
     /// The height, if it is a node.
@@ -191,9 +199,21 @@ mod tests {
 
     #[test]
     fn standing_head_counts_only_while_the_chain_rises() {
-        let mut address = Address { url: String::new(), node: None, failures: 0, cause: None, head: (7, Mono(0)) };
-        assert_eq!(address.behind_for(7, Some(9), Mono(10)), 10);
-        assert_eq!(address.behind_for(8, Some(9), Mono(20)), 0);
-        assert_eq!(address.behind_for(8, None, Mono(30)), 0);
+        let mut address = Address { url: String::new(), node: None, failures: 0, cause: None, awaited: None };
+        assert_eq!(address.behind_for(7, Some(9), 30, Mono(0)), 0);
+        assert_eq!(address.behind_for(7, Some(10), 30, Mono(10)), 10);
+        assert_eq!(address.behind_for(10, Some(11), 30, Mono(20)), 0);
+        assert_eq!(address.behind_for(10, None, 30, Mono(30)), 0);
+    }
+
+    #[test]
+    fn node_that_moves_far_behind_the_chain_is_late_and_one_a_block_behind_is_not() {
+        for (lag, is_late) in [(1, false), (100, true), (5_000, true)] {
+            let mut address = Address { url: String::new(), node: None, failures: 0, cause: None, awaited: None };
+            for time in 0..300 {
+                let behind_for = address.behind_for(time, Some(time + lag), 30, Mono(time));
+                assert_eq!(behind_for > 30, is_late && time > 30, "lag {lag} at {time}");
+            }
+        }
     }
 }

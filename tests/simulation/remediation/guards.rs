@@ -69,6 +69,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::Rotation => Test("the_last_pod_of_a_service_is_restarted_instead"),
         Guard::SigningKey => Test("a_pod_that_has_shown_voting_power_is_neither_moved_nor_resynced"),
         Guard::EphemeralData => Test("pod_with_data_on_an_empty_dir_is_paged_and_removed_only_with_consent"),
+        Guard::Quorum => Test("member_that_takes_part_is_restarted_only_if_the_threshold_holds_without_it"),
         Guard::Precondition => Test("a_volume_at_its_largest_size_is_paged"),
         Guard::Failover => Test("an_alert_is_sent_once_when_a_failover_cannot_help"),
         Guard::Standby => Test("manifests_that_are_applied_again_stop_the_failover_and_are_paged"),

@@ -83,6 +83,8 @@ fn network(rng: &mut Rng) -> NetworkPlan {
         block_time: 2 * SECOND,
         allowed_namespaces: vec!["cosmos".into()],
         references: vec![Reference { name: "outside".into(), url: "http://x".into(), rest: None }],
+        is_irregular: false,
+        client: None,
         stalled_after: 30 * SECOND,
         max_concurrent: 1 + rng.u32(..2),
         budget: Vec::new(),

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod catalogue;
+mod described_chains;
 mod duties;
 mod first_alerts;
 mod hard_faults;
@@ -18,11 +19,13 @@ mod random_fleets;
 mod random_messy;
 mod random_partners;
 mod random_repairs;
+mod random_signers;
 mod real_faults;
 mod relayers;
 mod repairs;
 mod rollups;
 mod scenarios;
+mod signers;
 mod slow_nodes;
 mod sound_data;
 mod trials;

@@ -30,6 +30,21 @@ fn promises_hold_on_random_messy_fleets() {
     check_promises(super::random_messy::random_messy, number("RUNS", 300) / 2);
 }
 
+#[test]
+fn promises_hold_on_random_validators_of_every_family() {
+    check_promises(super::random_signers::random_validators, number("RUNS", 300) / 10);
+}
+
+#[test]
+fn promises_hold_on_random_signers_with_a_threshold() {
+    check_promises(super::random_signers::random_quorum, number("RUNS", 300) / 15);
+}
+
+#[test]
+fn promises_hold_on_random_nodes_of_described_chains() {
+    check_promises(super::random_signers::random_described_chain, number("RUNS", 300) / 15);
+}
+
 /// The end of a partition, a stall of most nodes beside a hang, lone nodes without references, and validators that flap.
 #[test]
 fn promises_hold_on_messy_fleets_with_rare_coincidences() {

@@ -13,6 +13,7 @@ pub enum Motion {
 impl Chain {
     /// What the votes show of the last `span` milliseconds.
     pub fn motion(&self, span: u64, now: Mono) -> Motion {
+        let span = if self.is_irregular { span.max(self.stalled_after) } else { span };
         let (Some(head), since) = (self.head, self.whole.stands_since()) else { return Motion::Unknown };
         // Among few votes, the one that does not rise may be the faulty one. Among many, only new blocks of an own node count.
         let rises = || {
@@ -36,6 +37,11 @@ impl Chain {
         } else {
             Motion::Stands { since }
         }
+    }
+
+    /// Whether the lack of a new block says nothing, because blocks are irregular and the pause is no halt yet.
+    pub fn is_between_blocks(&self, now: Mono) -> bool {
+        self.is_irregular && self.stalled_since(now).is_none()
     }
 
     pub(super) fn has_stood_for(&self, span: u64, now: Mono) -> bool {

@@ -1,34 +1,48 @@
 //! Excludes the votes that say nothing about the present.
 
 use super::Chain;
+use crate::chain::vote::Vote;
 use crate::{
     chain::{Comparison, Voter, Who, old_head::OldHead, quorum::ENOUGH_REFERENCES},
     signal::Mono,
 };
 
+/// Milliseconds.
+const HOURS_OLD: u64 = 3_600_000;
+
 impl Chain {
     pub(super) fn old_head(&self) -> OldHead {
-        OldHead::new(self.block_time, self.slow_block())
+        if self.is_irregular { OldHead::IRREGULAR } else { OldHead::new(self.block_time, self.slow_block()) }
+    }
+
+    /// A node that catches up need not say so. Where no voter has had a recent block, the chain's own clock may be late.
+    pub(super) fn replays_old_blocks(&self, vote: &Vote) -> bool {
+        let is_old = |vote: &Vote| vote.has_risen_to_block_older_than(HOURS_OLD.max(self.slow_block()));
+        is_old(vote)
+            && (self.own.is_empty()
+                || self.votes().any(|other| !is_old(other) && other.last_head() > vote.last_head()))
     }
 
     /// Excludes votes for an old head, if a voter that agrees with the others' blocks has a recent and higher one.
     pub(super) fn outrank_old_votes(&mut self, now: Mono) {
         let (recent, old) = (self.slow_block(), self.old_head());
         let (mut verified, mut unverified) = (None, None);
+        // A block may still be on its way to the others.
+        let head_of = |vote: &Vote| if self.is_irregular { vote.settled_head(now) } else { vote.fresh(now) };
         if self.votes().any(|vote| old.is_outranked(vote, Some(u64::MAX), now)) {
             let references = self.references.iter().map(|(name, (_, vote))| (Who::Reference(name.clone()), vote));
             let own = self.own_votes().map(|(voter, vote)| (Who::Own(voter.clone()), vote));
-            for (who, vote) in references.chain(own).filter(|(_, vote)| vote.had_recent_block(recent)) {
+            for (who, vote) in references.chain(own).filter(|(_, vote)| self.is_recent(vote, recent)) {
                 match self.blocks.block(&who) {
                     Some(Comparison::Same { .. }) if self.split.is_none() => {
-                        verified = verified.max(vote.fresh(now));
+                        verified = verified.max(head_of(vote));
                     }
                     // A comparison takes two others, and the only other may be the one that stands.
                     None if self.split.is_none() && self.blocks.shares_block(&who) => {
-                        verified = verified.max(vote.fresh(now));
+                        verified = verified.max(head_of(vote));
                     }
                     Some(Comparison::Differs { .. }) => {}
-                    _ => unverified = unverified.max(vote.fresh(now)),
+                    _ => unverified = unverified.max(head_of(vote)),
                 }
             }
         }
@@ -40,6 +54,10 @@ impl Chain {
             vote.outranked_by = ahead.filter(|ahead| is_own && vote.fresh(now) <= ahead.checked_sub(old.lead));
         }
         self.outrank_overtaken_references(now);
+        let replaying: Vec<_> = self.references.values().map(|(_, vote)| self.replays_old_blocks(vote)).collect();
+        for ((_, vote), replays) in self.references.values_mut().zip(replaying) {
+            vote.outranked |= replays;
+        }
         let counted = self.references.values().filter(|(_, vote)| vote.counted.is_some());
         self.unverified_head = unverified.filter(|_| counted.count() < ENOUGH_REFERENCES);
     }

@@ -11,7 +11,7 @@ impl Chain {
     pub(super) fn follow_upgrades(&mut self, now: Mono) {
         let head = self.head.map(|head| head.height);
         let at_head = self.votes().find(|vote| head.is_some() && vote.counted == head);
-        if let Some((height, made_at)) = head.zip(at_head.and_then(Vote::made_at)) {
+        if let Some((height, made_at)) = head.zip(at_head.and_then(Vote::made_at)).filter(|_| !self.is_irregular) {
             self.measured.note(height, made_at);
         }
         let least = head.map(|head| head.saturating_sub(self.slow_block() / self.block_time()));
@@ -56,6 +56,10 @@ impl Chain {
     /// The next upgrade by height, as of the last refresh.
     pub fn upgrade(&self) -> Option<&Upgrade> {
         self.upgrades.next.as_ref()
+    }
+
+    pub fn is_upgrade_unconfirmed(&self, now: Mono) -> bool {
+        self.upgrades.is_next_unconfirmed(now)
     }
 
     pub fn is_upgrade_unplanned(&self) -> bool {

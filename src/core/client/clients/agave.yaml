@@ -11,3 +11,4 @@ homeSettings: [ledger]
 partSettings: [tower]
 fetchSettings: [known-validator]
 identityFiles: [validator-keypair.json]
+triedOn: RealProgram

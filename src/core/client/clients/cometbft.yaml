@@ -9,3 +9,4 @@ archiveValues: {pruning: [nothing]}
 homeSettings: [home, daemon-home, chain-home, cmthome, tmhome]
 partSettings: [db-dir, db-path, priv-validator-state-file]
 identityFiles: [node_key.json, priv_validator_key.json, keyring-file, keyring-test, keyring-os]
+triedOn: RealProgram

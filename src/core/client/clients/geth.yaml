@@ -14,3 +14,4 @@ archiveSwitches: [eth-nopruning]
 homeSettings: [datadir, geth-datadir]
 partSettings: [datadir-ancient]
 identityFiles: [nodekey, jwtsecret]
+triedOn: RealProgram

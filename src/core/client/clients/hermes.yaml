@@ -4,3 +4,4 @@ kind: Hermes
 programs: [hermes]
 namesakes: Programs
 port: 3001
+triedOn: RealProgram

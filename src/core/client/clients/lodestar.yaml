@@ -11,3 +11,4 @@ partSettings: [validatorsdbdir]
 fetchSettings: [checkpointsyncurl]
 identityFiles: [peer-id.json, enr, jwt]
 signingFolders: [validator-db, keystores, remoteKeys]
+triedOn: RealProgram

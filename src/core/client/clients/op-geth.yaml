@@ -8,3 +8,4 @@ metricsPath: /debug/metrics/prometheus
 chain: "10"
 apiAddress: http-addr
 signs: OnlyByFlag
+triedOn: RealProgram

@@ -9,3 +9,4 @@ signs: BySetting
 signingSettings: [sequencer-enabled, p2p-sequencer-key]
 hasNoData: true
 identityFiles: [opnode_p2p_priv.txt, jwt.txt]
+triedOn: RealProgram

@@ -3,3 +3,4 @@ readFrom: iqlusioninc/tmkms 0.15.0
 kind: CometBftSigner
 programs: [tmkms]
 signs: Always
+triedOn: RealProgram

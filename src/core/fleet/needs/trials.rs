@@ -44,7 +44,7 @@ impl<'a> Partners<'a> {
         })
     }
 
-    fn serves_a_working_client(&self, needed: &TargetEntry) -> bool {
+    pub(super) fn serves_a_working_client(&self, needed: &TargetEntry) -> bool {
         let mut clients =
             self.links.iter().filter(|link| link.is_reverse).flat_map(|link| link.partners_of(needed));
         clients.any(|client| !client.is_failing())
@@ -141,7 +141,11 @@ impl Fleet {
         // Those of a sequencer may exist nowhere else.
         let target = entry.targets.get(uid).filter(|target| !target.is_sequencer())?;
         let Member { entry, target } = self.partners(entry, &[], now).find_partner_below(target)?;
-        let may_restart = entry.policy.mode == Mode::Enforce && entry.policy.escalation.restart.is_some();
+        let may_restart = entry.policy.mode == Mode::Enforce
+            && entry.policy.escalation.restart.is_some()
+            && entry.policy.limits.pause.is_empty()
+            && crate::policy::closed(&entry.policy.limits.windows, now.server.0).is_none()
+            && !target.pod.ignored;
         (may_restart && !target.state.health().quarantined())
             .then(|| (Arc::clone(&entry.policy), Arc::clone(&target.pod)))
     }

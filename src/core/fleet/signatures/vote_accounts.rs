@@ -9,7 +9,7 @@ use crate::{
     fleet::{Fleet, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
     policy::{Key, Policy},
     signal::Mono,
-    work::Downtime,
+    work::{Downtime, MissingWork},
 };
 
 /// A vote may be this many slots old, because of skipped slots and short forks.
@@ -18,6 +18,15 @@ pub const VOTE_LANDS_WITHIN: u64 = 32;
 const SLOTS_OF_A_LEADER: u64 = 4;
 /// From this share of the stake on (percent), missing votes are the network's. Agave's `exit` waits at the same.
 const SHARED_FROM: u64 = 5;
+/// In percent of a typical validator's. Votes that land seven slots late earn less.
+const FEWEST_CREDITS: u64 = 75;
+const STOPPED_WITH_MANY: MissingWork = MissingWork::unexplained(
+    "it has stopped voting, and so has at least 5% of the stake: see the announcements of the cluster",
+);
+const EARNS_LITTLE: MissingWork = MissingWork::new(
+    crate::cause::Cause::Stalled,
+    "it votes, and earns less than three quarters of the usual credits",
+);
 
 /// What one node knows at a slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,6 +41,8 @@ pub struct LastVote {
     pub slot: u64,
     /// The share of the stake (percent) whose other owners have stopped voting at about that slot, or later.
     pub stopped_stake: u64,
+    /// Its recent vote credits in percent of those of a typical validator.
+    pub earned: Option<u64>,
 }
 
 impl Policy {
@@ -86,13 +97,18 @@ impl Fleet {
         for key in signatures.keys.values_mut() {
             let vote = read.votes.get(&key.address);
             let slots = vote.map_or(0, |vote| read.slot.saturating_sub(vote.slot));
+            // Votes that have earned nothing for a minute are as good as none.
+            let slots =
+                slots.max(if vote.is_some_and(|vote| vote.earned == Some(0)) { 60_000 / SOLANA_SLOT } else { 0 });
             let (age, misses) = (slots.saturating_mul(slot_time), slots > VOTE_LANDS_WITHIN);
             (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
-            key.misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
-            key.unsigned_for = if misses && !key.misses_with_many { age } else { 0 };
+            let misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
+            key.unsigned_for = if misses && !misses_with_many { age } else { 0 };
+            let earns_little = vote.and_then(|vote| vote.earned).is_some_and(|percent| percent < FEWEST_CREDITS);
+            key.doubt = misses_with_many.then_some(STOPPED_WITH_MANY).or(earns_little.then_some(EARNS_LITTLE));
             // A vote that is only late may be so for the whole cluster.
             let miss = Downtime { is_proven: misses, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
-            key.miss = (slots > SLOTS_OF_A_LEADER && !key.misses_with_many).then_some(miss);
+            key.miss = (slots > SLOTS_OF_A_LEADER && !misses_with_many).then_some(miss);
             key.last_signed_at = Mono(now.0.saturating_sub(age));
             key.signed_at = (!misses).then_some(key.last_signed_at);
         }

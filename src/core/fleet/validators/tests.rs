@@ -59,7 +59,8 @@ impl Validators {
         for _ in 0..seconds / 10 {
             let slot = self.now.0 / 400;
             self.poll(Some(identity), &[(Signal::Head, slot), (Signal::Syncing, syncing.into())]);
-            let votes = [("staked".into(), LastVote { slot: slot - behind, stopped_stake: 0 })].into();
+            let votes =
+                [("staked".into(), LastVote { earned: None, slot: slot - behind, stopped_stake: 0 })].into();
             self.fleet.file_votes(&self.key, &LastVotes { slot, votes }, self.now).unwrap();
         }
         self.facts()

@@ -127,6 +127,9 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
             let diagnosis = Diagnosis::new(Cause::Configuration, format!("Mainstay cannot ask it: {why}"));
             return Some(Diagnosis { lasting: false, ..diagnosis });
         }
+        Some(Unknown::Invalid(why)) if case.policy.is_answer_of_a_start(why) => {
+            return Some(Diagnosis::new(Cause::Starting, format!("it answers that it starts: {why}")));
+        }
         Some(Unknown::Invalid(why)) => {
             return Some(Diagnosis::new(Cause::Failing, format!("it answers with errors: {why}")));
         }

@@ -8,6 +8,7 @@ pub(crate) mod job;
 pub(crate) mod overload;
 pub(crate) mod peers;
 mod progress;
+pub(crate) mod quorum;
 pub(crate) mod rotation;
 pub(crate) mod start;
 pub(crate) mod trial;
@@ -121,6 +122,8 @@ guards! {
     Progress { _ => progress::progress }
     /// A validator that still signs is about to propose, and it is the target or needs it.
     Duty { _ => |facts| facts.target.duty.clone().filter(|_| !facts.target.by_hand) }
+    /// The target may still take part in a quorum, whose threshold would not hold without it.
+    Quorum {}
     /// The pod left its Services a short time ago, and may recover by itself.
     Rerouted { _ => rotation::settling }
     /// Chain data or slashing protection would end with the pod.

@@ -33,6 +33,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             Blocked::because(format!("{}; {}", data.loss, data.container.as_ref().err()?))
         }),
         (Guard::Precondition, sequencer_may_start),
+        (Guard::Quorum, crate::plan::guards::quorum::threshold_holds),
         (Guard::TelemetryLost, trial::telemetry_lost),
         (Guard::NetworkStalled, trial::network_stalled),
         (Guard::Exhausted, escalation::restarts_exhausted),

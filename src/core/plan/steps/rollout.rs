@@ -47,6 +47,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     checks: &[
         (Guard::EphemeralData, checks::ephemeral_data),
         (Guard::Precondition, super::restart::sequencer_may_start),
+        (Guard::Quorum, crate::plan::guards::quorum::threshold_holds),
         (Guard::TelemetryLost, |facts| checks::telemetry_lost(facts).filter(|_| !is_unhealthy(facts))),
         // A lone node has nothing to show that the chain moves.
         (Guard::NetworkStalled, |facts| checks::network_stalled(facts).filter(|_| facts.chain.known)),

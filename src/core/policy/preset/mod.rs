@@ -1,6 +1,7 @@
 //! The defaults of policies: one preset per family and role. The origin of every number stands next to it; `mainstay
 //! explain` shows it.
 
+mod client;
 mod nodes;
 mod others;
 mod pieces;
@@ -33,39 +34,58 @@ pub struct Preset {
 }
 
 /// What presets depend on of a network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainKind {
     pub family: Family,
     /// In milliseconds; `None` if the network is not known.
     pub block_time: Option<u64>,
+    pub client: Option<std::sync::Arc<super::ClientPlan>>,
 }
 
 impl From<Family> for ChainKind {
     fn from(family: Family) -> Self {
-        Self { family, block_time: None }
+        Self { family, block_time: None, client: None }
     }
 }
 
 impl From<&NetworkPlan> for ChainKind {
     fn from(network: &NetworkPlan) -> Self {
-        Self { family: network.family, block_time: Some(network.block_time) }
+        Self { family: network.family, block_time: Some(network.block_time), client: network.client.clone() }
     }
 }
 
 impl From<&NetworkSpec> for ChainKind {
     fn from(network: &NetworkSpec) -> Self {
-        Self { family: network.family, block_time: Some(network.block_time.as_millis()) }
+        let plan = super::validate_network(&mainstay_resources::Network::new("", network.clone()));
+        plan.as_ref().map_or_else(|_| network.family.into(), Self::from)
+    }
+}
+
+impl From<&super::Policy> for ChainKind {
+    fn from(policy: &super::Policy) -> Self {
+        Self { client: policy.client.clone(), ..policy.family.into() }
+    }
+}
+
+impl From<&Self> for ChainKind {
+    fn from(chain: &Self) -> Self {
+        chain.clone()
     }
 }
 
 pub fn preset(chain: impl Into<ChainKind>, role: Role) -> Preset {
-    let ChainKind { family, block_time } = chain.into();
-    match role {
+    let chain = chain.into();
+    let ChainKind { family, block_time, .. } = chain;
+    let mut preset = match role {
         Role::FullNode | Role::Sentry | Role::Validator => nodes::preset(family, block_time, role),
         Role::Signer => others::signer(family),
         Role::Relayer => others::relayer(family),
         Role::Oracle => others::oracle(family),
+    };
+    if let Some(client) = &chain.client {
+        preset.adapt_to_client(client, role, block_time.unwrap_or(0));
     }
+    preset
 }
 
 impl Preset {
@@ -114,7 +134,9 @@ mod tests {
     #[test]
     fn thresholds_in_blocks_grow_on_fast_chains() {
         let thresholds = |block_time| {
-            let rules = preset(ChainKind { family: Family::EthereumExecution, block_time }, Role::FullNode).rules;
+            let rules =
+                preset(ChainKind { client: None, family: Family::EthereumExecution, block_time }, Role::FullNode)
+                    .rules;
             ["preset/behind", "preset/unfinal"]
                 .map(|name| rules.iter().find(|(rule, _)| rule.name == name).unwrap().0.condition)
         };

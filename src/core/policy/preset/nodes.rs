@@ -42,6 +42,9 @@ impl Numbers {
                 *number = (blocks(time), origin);
             }
         }
+        if family == Family::Other && block_time >= 2 * MINUTE {
+            (self.lagging, self.behind) = ((1, "a block takes minutes"), (3, "a block takes minutes"));
+        }
         // 6 s is the default of `blockTime`, which networks of Ethereum itself may have.
         if family == Family::EthereumExecution && block_time < 6 * SECOND {
             self.finality = Some((
@@ -92,9 +95,7 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
         }),
         (rule("fatal", Signal::FatalExit, Condition::Above(0), 0).quarantine(), FATAL),
     ];
-    if family != Family::Other {
-        rules.push((rule("forked", Signal::BlockHash, Condition::Diverged, 0).quarantine(), FORKED));
-    }
+    rules.push((rule("forked", Signal::BlockHash, Condition::Diverged, 0).quarantine(), FORKED));
     if family == Family::CometBFT {
         rules.push((
             rule("corrupt", Signal::AppHash, Condition::Diverged, 0).quarantine(),
@@ -130,18 +131,31 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
     }
 }
 
+pub(super) const UNSIGNED_FOR: u64 = 48 * SECOND;
+
+pub(super) fn describe_lost_duties() -> (Rule, &'static str) {
+    (
+        rule("inactive", Signal::DutiesLost, Condition::Above(0), MINUTE).quarantine(),
+        "a restart could load keys that now sign elsewhere",
+    )
+}
+
+pub(super) fn describe_lost_beacon_nodes() -> (Rule, &'static str) {
+    (
+        rule("disconnected", Signal::BeaconNodes, Condition::Below(ONE), 2 * MINUTE),
+        "a validator may be without work for 2 min; a restart gives it no beacon node",
+    )
+}
+
 /// Rules about the work of a validator.
 fn signatures(family: Family, block_time: Option<u64>) -> Vec<(Rule, &'static str)> {
     let mut rules = Vec::new();
     if matches!(family, Family::CometBFT | Family::EthereumConsensus | Family::Solana) {
-        rules.push((
-            rule("inactive", Signal::DutiesLost, Condition::Above(0), MINUTE).quarantine(),
-            "a restart could load keys that now sign elsewhere",
-        ));
+        rules.push(describe_lost_duties());
     }
     if family == Family::CometBFT {
         // The signature that ends a miss shows only in a later commit.
-        let hold = (48 * SECOND).max(3 * block_time.unwrap_or(0));
+        let hold = UNSIGNED_FOR.max(3 * block_time.unwrap_or(0));
         rules.push((
             rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), hold),
             "only blocks that it missed alone count; a compaction may take a minute",
@@ -153,10 +167,7 @@ fn signatures(family: Family, block_time: Option<u64>) -> Vec<(Rule, &'static st
             rule("unsigned", Signal::LastSignedAge, Condition::Above(longest_pause * ONE), 30 * SECOND),
             "two epochs: a key attests once in each, at a slot that is drawn anew",
         ));
-        rules.push((
-            rule("disconnected", Signal::BeaconNodes, Condition::Below(ONE), 2 * MINUTE),
-            "a validator may be without work for 2 min; a restart gives it no beacon node",
-        ));
+        rules.push(describe_lost_beacon_nodes());
     }
     if family == Family::Solana {
         rules.push((

@@ -129,6 +129,7 @@ impl Restarts {
             new_incident_after: HOUR,
             progress_within: 20 * MINUTE,
             duties: None,
+            quorum: None,
             budget: vec![
                 BudgetLimit { actions: self.hourly, per: HOUR },
                 BudgetLimit { actions: self.daily, per: 24 * HOUR },

@@ -25,6 +25,8 @@ use super::{
     text,
 };
 
+use mainstay_resources::BlockTiming;
+
 /// An outage ends after this much work.
 const OUTAGE_ENDS_AFTER: u64 = MINUTE;
 /// The `for` of the presets' rules, and two minutes for polls and the status.
@@ -233,7 +235,14 @@ impl<'a> Referee<'a> {
         if let Some(since) = self.halted_since {
             self.halt_paged_at = self.pages.is_firing_for(Subject::Chain).then_some(now);
             self.last_outage = Some(now);
-            if now - since.max(self.last_obstructed) > SILENT_FOR && !self.pages.is_firing_for(Subject::Chain) {
+            let longest_gap = match self.drill.network.timing() {
+                BlockTiming::Regular => 0,
+                BlockTiming::Random => 20 * at.block_time,
+                BlockTiming::OnDemand => now,
+            };
+            if now - since.max(self.last_obstructed) > SILENT_FOR + longest_gap
+                && !self.pages.is_firing_for(Subject::Chain)
+            {
                 self.break_promise(Promise::NeverSilent, now, "the chain stands, and no page is firing".into());
             }
         }

@@ -30,6 +30,7 @@ impl Referee<'_> {
             self.histories[beacon].was_restarted_in_vain() && fleet.nodes[beacon].answers(now)
         });
         let harm = match history.work {
+            _ if fleet.nodes[index].is_needed_by_quorum() => Some("although its quorum needed it"),
             _ if is_needed => None,
             Some(Work::Progresses) => Some("while it started or synced"),
             _ if history.signed_while_slow_at.is_some_and(|at| now - at < SHORT_MISS) => {

@@ -84,7 +84,7 @@ impl Page {
             if let Some(grace) = policy.escalation.restart.and_then(|restart| restart.grace_if_hung) {
                 self.line(&format!("  a pod that has hung for two minutes gets {} s to end", grace / 1_000), true);
             }
-            let grace = preset(policy.family, policy.role).least_grace;
+            let grace = preset(policy, policy.role).least_grace;
             self.origin(
                 &format!("  its pods should have terminationGracePeriodSeconds of {grace} or more"),
                 "preset: with less time, databases of this family lose blocks or break",

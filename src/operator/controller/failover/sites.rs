@@ -69,6 +69,12 @@ pub fn find_mismatch(of: &Controller, group: &FailoverGroup) -> Option<String> {
         ));
     }
     let (identity, identities) = (&group.spec.identity, &of.ctx.stores.failover.as_ref()?.identities);
+    if !identities.is_ready() {
+        return Some(
+            "the SigningIdentities of this cluster have not been listed yet: if this lasts, check the API server"
+                .into(),
+        );
+    }
     (identities.get("", identity).is_some() || identities.unreadable("", identity).is_some()).then(|| {
         format!("this cluster has a SigningIdentity {identity} of its own, and two records of one key would sign twice: see docs/failover/regions.md#move-a-group")
     })
@@ -212,7 +218,7 @@ impl SiteMemory {
         if self.signers_asked.is_some_and(|at| ctx.clock.mono().since(at) < REPORT_EVERY) {
             return;
         }
-        self.unfit_signers.clear();
+        let before = std::mem::take(&mut self.unfit_signers);
         for (_, pod) in pods {
             let why = match SignerMetrics::read(ctx, pod).await {
                 Some(metrics) if metrics.lacks_the_record() == Some(true) => {
@@ -222,6 +228,8 @@ impl SiteMemory {
                     "its signer has the token of another account: see its log"
                 }
                 Some(metrics) if metrics.needs_a_person() == Some(true) => "its signer is locked out: see its log",
+                // A missing answer does not end what it has said.
+                None if before.contains_key(&pod.uid) => before[&pod.uid],
                 _ => continue,
             };
             self.unfit_signers.insert(pod.uid.clone(), why);

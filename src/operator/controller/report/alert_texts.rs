@@ -8,7 +8,7 @@ use super::alerts::ConditionAlert;
 use crate::notify::Severity;
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 14] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 15] = [
     caused(Cause::Key, ConditionType::DoubleSigned),
     // A pod is gone for a moment when it is replaced.
     ConditionAlert { after: 60_000, ..caused(Cause::Configuration, ConditionType::ReplicasReset) },
@@ -21,6 +21,7 @@ pub(super) const POLICY: [ConditionAlert<'static>; 14] = [
     warning(ConditionType::Backlog),
     ConditionAlert { after: 3_600_000, ..warning(ConditionType::SignalsMissing) },
     ConditionAlert { after: 900_000, ..warning(ConditionType::Optimistic) },
+    ConditionAlert { after: 600_000, ..warning(ConditionType::SignaturesUnknown) },
     warning(ConditionType::Invalid),
     warning(ConditionType::Anomalous),
     lasting(ConditionType::MemoryExhausted),

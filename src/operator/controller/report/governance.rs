@@ -29,8 +29,9 @@ pub(super) fn conditions(
         let Some(proposals) = &read.proposals else { return kept(kind) };
         listed(proposals.iter().filter_map(|of| {
             let left = u64::try_from(of.ends.as_millisecond() - now.wall.0).ok()?;
-            (due == (left < NOTICE && of.votes.iter().any(|(_, vote)| vote.is_none())))
-                .then(|| proposal(of, left, network.block_time))
+            (due == (left < NOTICE
+                && (of.votes.iter().any(|(_, vote)| vote.is_none()) || !of.unread_voters.is_empty())))
+            .then(|| proposal(of, left, network.block_time))
         }))
     };
     let slashing =
@@ -68,6 +69,7 @@ fn proposal(proposal: &Proposal, left: u64, block_time: u64) -> String {
         .into_iter()
         .chain(effect)
         .chain(votes)
+        .chain(proposal.unread_voters.iter().map(|voter| format!("the vote of {voter} cannot be read")))
         .collect::<Vec<_>>()
         .join(", ")
 }

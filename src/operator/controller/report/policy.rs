@@ -478,7 +478,7 @@ fn find_problem(stores: &Stores, object: &NodeHealthPolicy) -> Option<String> {
         return Some(describe_missing_network(name));
     }
     match stores.networks.get("", name).and_then(|network| validate_network(&network).ok()) {
-        Some(network) => validate(object, network.family).err().map(|problem| problem.to_string()),
+        Some(network) => validate(object, &network).err().map(|problem| problem.to_string()),
         None => stores.networks.is_ready().then(|| format!("network {name} is invalid: its status says why")),
     }
 }

@@ -26,13 +26,18 @@ pub(super) fn conditions(
         .iter()
         .map(|target| &target.facts.health)
         .any(|health| health.kind != HealthState::Healthy && now.since(health.since) < LONGEST_PATIENCE);
-    let kept = || Some(ConditionType::SignalsMissing.find_true(known).filter(|_| is_unclear)?.message.clone());
+    let kept = |kind: ConditionType| Some(kind.find_true(known).filter(|_| is_unclear)?.message.clone());
     let all = [
         (ConditionType::Backlog, ConditionReason::PacketsWait, backlog(snapshot)),
         (
             ConditionType::SignalsMissing,
             ConditionReason::NoSource,
-            missing_signals(ctx, snapshot, now).or_else(kept),
+            missing_signals(ctx, snapshot, now).or_else(|| kept(ConditionType::SignalsMissing)),
+        ),
+        (
+            ConditionType::SignaturesUnknown,
+            ConditionReason::ReadFailed,
+            describe_unchecked_signatures(ctx, snapshot, now).or_else(|| kept(ConditionType::SignaturesUnknown)),
         ),
         (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
     ];
@@ -67,6 +72,19 @@ fn missing_signals(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Optio
         (!missing.is_empty()).then(|| format!("{} has no value of {}", target.pod.name, missing.join(", ")))
     });
     listed(of_targets).map(|list| format!("{list}; check the policy's sources with `mainstay probe`"))
+}
+
+fn describe_unchecked_signatures(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<String> {
+    let policy = &snapshot.policy;
+    let advice = if policy.counts_work() {
+        "its metrics cannot be read, or lack those of its client: check the port of the source `work` and spec.client, or disable preset/unsigned"
+    } else {
+        crate::controller::commits::is_wanted(ctx, policy).then_some(
+            "no node returns the commits or the vote accounts: check that their RPC allows these requests",
+        )?
+    };
+    let pods = listed(ctx.fleet().list_unchecked_validators(&Key::of(policy), now).into_iter())?;
+    Some(format!("{pods} may miss duties unnoticed: {advice}"))
 }
 
 fn optimism(snapshot: &PolicySnapshot) -> Option<String> {

@@ -48,12 +48,16 @@ pub(super) async fn conditions(
     // The nodes may run where no policy watches them.
     let lacks_image =
         readiness.is_empty() && upgrade.halts && network.plan.images_of(&upgrade.name).next().is_none();
-    let is_unprepared =
-        (lacks_image || !readiness.is_ready()) && is_within(MESSAGE_AHEAD, ConditionType::UpgradeUnprepared);
+    let is_unprepared = (lacks_image || !readiness.is_ready() || network.is_upgrade_unconfirmed)
+        && is_within(MESSAGE_AHEAD, ConditionType::UpgradeUnprepared);
     let is_at_risk =
         network.plan.upgrades && readiness.is_at_risk() && is_within(page_ahead, ConditionType::UpgradeAtRisk);
     let advice = lacks_image.then(|| "no image is declared: name it in spec.declaredUpgrades".to_owned());
-    let outlook = listed(readiness.explain().chain(advice)).unwrap_or_default();
+    let doubt = network.is_upgrade_unconfirmed.then(|| {
+        "its plan can no longer be read, and may have changed: check the REST API of the nodes and references"
+            .to_owned()
+    });
+    let outlook = listed(doubt.into_iter().chain(readiness.explain()).chain(advice)).unwrap_or_default();
     let message = format!("{upgrade}, in {}: {outlook}", countdown(left));
     let message_if = |holds: bool| holds.then(|| message.clone());
     conditions.extend(present([

@@ -1,0 +1,40 @@
+//! tmkms has no port, and stays ready when it hangs. Its validator shows that: the RPC answers, and consensus does not
+//! (`CometBFT` 0.38.25 asks its signer 50 times while it holds that lock).
+
+use mainstay_resources::policy::Role;
+
+use super::{Member, PAUSE, Partners};
+use crate::{fleet::TargetEntry, policy::Policy, signal::Signal};
+
+pub(in crate::fleet) const UNANSWERED: &str = "its validator misses blocks while it waits for a signature";
+
+impl Policy {
+    pub(in crate::fleet) fn has_signers_without_source(&self) -> bool {
+        self.role == Role::Signer && self.sources.is_empty()
+    }
+}
+
+impl Partners<'_> {
+    /// Consensus may also be stuck by itself. So a signer that has started since is not blamed, and the validator is next.
+    pub fn is_awaited_signer(&self, signer: &TargetEntry) -> bool {
+        let waits = |validator: &Member<'_>| {
+            let state = &validator.target.state;
+            let misses = state
+                .health()
+                .critical()
+                .filter(|finding| finding.signal == Some(Signal::LastSignedAge) && !finding.clearing);
+            let is_older = |since| signer.first_seen < since && self.now.mono.since(since) >= PAUSE;
+            misses.map(|finding| finding.breach_since).any(is_older)
+                && validator.answers(self.now.mono)
+                && state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
+        };
+        self.entry.policy.has_signers_without_source()
+&& !signer.pod.details.setup.is_cosigner
+&& self.links.iter().filter(|link| link.is_reverse).any(|link| {
+let has_no_other = |validator: &Member<'_>| self.entry.targets.values().filter(|other| validator.target.pod.uses(&other.pod, link.matching)).count() == 1;
+link.partners_of(signer).iter().any(|validator| waits(validator) && has_no_other(validator))
+})
+// One tmkms may sign for several chains.
+&& !self.serves_a_working_client(signer)
+    }
+}

@@ -1,0 +1,104 @@
+//! Who takes part in a quorum: the members of a threshold signer, and the conductors of a rollup. One that is not known to
+//! take part does not count, and one that is not known to have stopped is protected.
+
+use mainstay_resources::policy::Role;
+
+use super::{Fleet, PolicyEntry, TargetEntry};
+use crate::{
+    health::HealthState,
+    policy::WorkMetrics,
+    signal::{Mono, QuorumReport, Signal},
+    snapshot::QuorumFacts,
+};
+
+impl Fleet {
+    /// A step hits the whole pod, whose member may have another policy.
+    pub(super) fn find_quorum(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Option<QuorumFacts> {
+        if let Some((members, others)) = self.count_conductors(entry, target) {
+            let threshold = entry.policy.limits.quorum.map_or(members / 2 + 1, |quorum| quorum.threshold.into());
+            return (threshold > 1)
+                .then(|| QuorumFacts { threshold: Some(to_count(threshold)), others: to_count(others) });
+        }
+        let uid = &target.pod.uid;
+        let watchers = self.selecting.get(uid)?.iter().filter_map(|key| self.policies.get(key));
+        let of_member = watchers
+            .filter(|entry| entry.has_member(target))
+            .max_by_key(|entry| (entry.policy.counts_work(), entry.policy.limits.quorum.is_some()))?;
+        of_member.find_quorum(of_member.targets.get(uid)?, now)
+    }
+}
+
+fn to_count(number: usize) -> u32 {
+    number.try_into().unwrap_or(u32::MAX)
+}
+
+impl PolicyEntry {
+    fn has_member(&self, target: &TargetEntry) -> bool {
+        let policy = &self.policy;
+        policy.limits.quorum.is_some()
+            || WorkMetrics::find(&policy.sources).is_some_and(|work| work.has_quorum)
+            || (target.pod.details.setup.is_cosigner && matches!(policy.role, Role::Signer | Role::Validator))
+    }
+
+    fn find_quorum(&self, target: &TargetEntry, now: Mono) -> Option<QuorumFacts> {
+        let (declared, own) = (self.policy.limits.quorum, self.signatures.find_counted(target));
+        let working: Vec<_> = self
+            .targets
+            .values()
+            .filter(|other| other.pod.uid != target.pod.uid && self.takes_part(other, now))
+            .collect();
+        let breach_of = |signal| {
+            target
+                .state
+                .health()
+                .firing()
+                .find(|finding| finding.signal == Some(signal) && !finding.clearing)
+                .map(|finding| finding.breach_since)
+        };
+        let is_idle = breach_of(Signal::LastSignedAge).is_some() && own.is_none_or(|own| own.is_idle_alone);
+        if is_idle || target.pod.finished || target.pod.is_pending() {
+            return None;
+        }
+        let last_report = own.and_then(|own| own.quorum.as_deref());
+        let threshold =
+            last_report.and_then(|report| report.threshold).max(declared.map(|quorum| quorum.threshold.into()));
+        // A member whose port is silent may still sign. Only the others can show that.
+        let silent_since = breach_of(Signal::Reachable);
+        let others = if WorkMetrics::find(&self.policy.sources).is_some_and(|work| !work.members.is_empty()) {
+            // The pods of one policy may belong to several quorums, so only names count. A sibling takes the target's place in its list.
+            let lists_target =
+                |report: &&QuorumReport| last_report.is_some_and(|own| report.others.contains(&own.own_name));
+            let report = self
+                .find_report(target, now)
+                .or_else(|| working.iter().filter_map(|other| self.find_report(other, now)).find(lists_target));
+            report.map(|report| report.others.len()).or(silent_since.is_none().then_some(0))?
+        } else {
+            let are_all_here = declared.is_some_and(|quorum| usize::from(quorum.members) <= self.targets.len());
+            // Signatures that were under way when it fell silent prove nothing.
+            let has_signed = |since: Mono| {
+                working
+                    .iter()
+                    .filter_map(|other| self.signatures.find_counted(other))
+                    .any(|other| other.has_signed_since(since.plus(crate::work::RECOVERY)))
+            };
+            silent_since.is_none_or(|since| are_all_here && has_signed(since)).then_some(())?;
+            // With more pods than members, those that work may belong to another quorum.
+            working.len().saturating_sub(
+                declared.map_or(0, |quorum| self.targets.len().saturating_sub(quorum.members.into())),
+            )
+        };
+        Some(QuorumFacts { threshold, others: to_count(others) })
+    }
+
+    fn takes_part(&self, member: &TargetEntry, now: Mono) -> bool {
+        let counted = self.signatures.find_counted(member);
+        !member.pod.terminating
+            && counted.map_or(member.state.health().kind == HealthState::Healthy, |key| {
+                key.signs && key.has_answered && key.is_fresh(now) && key.has_signed_since(member.first_seen)
+            })
+    }
+
+    fn find_report(&self, member: &TargetEntry, now: Mono) -> Option<&QuorumReport> {
+        self.signatures.find_counted(member).filter(|key| key.has_answered && key.is_fresh(now))?.quorum.as_deref()
+    }
+}

@@ -1,0 +1,113 @@
+//! Gives the counters of a validator or a signer the meaning that commits have elsewhere.
+
+use super::{LONGEST_BLOCK, NewestCommit, Signatures, missed_for};
+use crate::{
+    cause::Cause,
+    fleet::{Fleet, TargetEntry, TargetKey, slot_of},
+    policy::WorkMetrics,
+    signal::{Mono, Poll, QuorumReport, Signal},
+    work::{Circumstances, Counters, MissingWork},
+};
+
+/// A single failed poll does not end what the counters have shown (milliseconds).
+const VALID_FOR: u64 = 30_000;
+const NO_COUNTER: MissingWork = MissingWork::new(
+    Cause::Stalled,
+    "it has duties, and the counter of its signatures is not on its page of metrics",
+);
+
+#[derive(Debug, Default)]
+pub(in crate::fleet) struct CountedKey {
+    pub(super) counters: Counters,
+    /// The uid of its pod, and the restarts of that.
+    process: (String, u64),
+    /// At the last poll.
+    pub has_answered: bool,
+    /// Whether its pause is an ordinary one.
+    pub signs: bool,
+    /// Whether it has had more than that while other members signed. Without a quorum, the counters of sound members stand too.
+    pub is_idle_alone: bool,
+    others_sign_since: Option<Mono>,
+    pub quorum: Option<Box<QuorumReport>>,
+}
+
+impl CountedKey {
+    pub fn is_fresh(&self, now: Mono) -> bool {
+        !self.process.0.is_empty() && now.since(self.counters.read_at) <= VALID_FOR
+    }
+
+    pub fn has_signed_since(&self, time: Mono) -> bool {
+        self.counters.find_last_rise() >= Some(time)
+    }
+}
+
+impl Signatures {
+    pub(in crate::fleet) fn find_counted(&self, target: &TargetEntry) -> Option<&CountedKey> {
+        self.keys.first_key_value()?;
+        self.keys.get(&*slot_of(&target.pod))?.counted.as_deref()
+    }
+
+    /// Whether its replica has duties, and no counter has risen in this pod.
+    pub fn awaits_first_rise(&self, target: &TargetEntry) -> bool {
+        self.find_counted(target)
+            .is_some_and(|key| key.counters.find_pause().is_some() && !key.has_signed_since(target.first_seen))
+    }
+}
+
+impl Fleet {
+    /// Follows a poll of the source `work`.
+    pub(in crate::fleet) fn note_counters(&mut self, key: &TargetKey, poll: &Poll, now: Mono) -> Option<()> {
+        let entry = self.policies.get_mut(&key.policy)?;
+        let (network, work) =
+            (self.networks.get(&entry.policy.network)?, WorkMetrics::find(&entry.policy.sources)?);
+        // The next pod of a Deployment may run beside the last.
+        let target = entry.targets.get(&key.uid).filter(|target| !target.pod.terminating)?;
+        let (signatures, slot, block_time) =
+            (&mut entry.signatures, slot_of(&target.pod), network.plan.block_time);
+        let siblings = entry.targets.values().filter(|other| work.has_quorum && other.pod.uid != key.uid);
+        let others_sign = siblings
+            .map(|other| signatures.find_counted(other).is_some_and(|other| other.signs && other.is_fresh(now)))
+            .max()
+            .unwrap_or(true);
+
+        signatures.keys.retain(|_, key| now.since(key.polled_at) <= super::KEPT);
+        let record = signatures.keys.entry(slot.into_owned()).or_default();
+        let (counted, longest_pause) = (record.counted.get_or_insert_default(), work.longest_pause(block_time));
+        (record.polled_at, counted.has_answered) = (now, !poll.reported.counters.is_empty());
+        if !counted.has_answered {
+            record.is_unstaked |= !counted.is_fresh(now);
+            return None;
+        }
+        let process = (key.uid.clone(), target.pod.restarts);
+        if std::mem::replace(&mut counted.process, process) != counted.process {
+            counted.counters.note_new_process();
+        }
+        let is_hindered =
+            [Signal::BeaconNodes, Signal::SignerAnswers].into_iter().any(|signal| poll.whole(signal) == Some(0));
+        let (head, longest_block) = (network.chain.last_head(), LONGEST_BLOCK.max(2 * block_time));
+        counted.counters.note(
+            &poll.reported.counters,
+            work,
+            Circumstances { head, longest_block, is_hindered, now },
+        );
+
+        let pause = counted.counters.find_pause().filter(|_| !target.pod.details.expects_no_duties);
+        let (misses, is_absent) = (pause > Some(longest_pause), counted.counters.is_any_absent_for(longest_pause));
+        counted.signs = pause.is_some() && !misses && !is_absent && !is_hindered;
+        counted.others_sign_since = others_sign.then(|| counted.others_sign_since.unwrap_or(now));
+        counted.is_idle_alone =
+            misses && counted.others_sign_since.is_some_and(|since| now.since(since) > longest_pause);
+        counted.quorum.clone_from(&poll.reported.quorum);
+        (record.is_unstaked, record.unsigned_for) = (pause.is_none(), pause.unwrap_or(0));
+        record.miss = misses.then(|| missed_for(LONGEST_BLOCK, now));
+        record.doubt = is_absent.then_some(NO_COUNTER);
+        record.last_signed_at = counted.counters.find_last_rise().unwrap_or_default();
+        record.signed_at = counted.signs.then_some(record.last_signed_at);
+        signatures.newest = Some(NewestCommit {
+            height: network.chain.head().map_or(0, |head| head.height),
+            time: 0,
+            read_at: now,
+        });
+        Some(())
+    }
+}

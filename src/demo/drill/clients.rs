@@ -1,0 +1,66 @@
+//! PURE. What the files of clients mean for a drill: which requests its nodes answer, and when blocks come.
+
+use std::sync::Arc;
+
+use mainstay_core::policy::{self, ChainKind, ClientPlan, Source, SourceKind};
+use mainstay_resources::{BlockTiming, DecodeStrictly, NodeHealthPolicy};
+
+use super::{
+    MINUTE,
+    format::{Drill, Network, Workload},
+    manifests,
+};
+
+/// On demand, so many blocks come in a row on average, and then none for about so long.
+const BURST: (u32, u64) = (10, 10 * MINUTE);
+
+impl Network {
+    pub fn find_client(&self) -> Option<&Arc<ClientPlan>> {
+        self.client_plan.get_or_init(|| ClientPlan::validate(self.client.as_ref()?, None).ok()).as_ref()
+    }
+
+    pub fn kind(&self) -> ChainKind {
+        ChainKind {
+            family: self.family(),
+            block_time: Some(self.block_time().as_millis()),
+            client: self.find_client().cloned(),
+        }
+    }
+
+    pub fn timing(&self) -> BlockTiming {
+        self.blocks.or_else(|| self.find_client()?.spec.blocks).unwrap_or_default()
+    }
+
+    /// Up to `end`; none if they are regular.
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        clippy::cast_precision_loss,
+        reason = "milliseconds"
+    )]
+    pub fn draw_block_times(&self, end: u64, seed: u64) -> Vec<u64> {
+        let (mut random, mut times, mut now) = (fastrand::Rng::with_seed(seed), Vec::new(), 0);
+        while now < end && self.timing() != BlockTiming::Regular {
+            let is_idle = self.timing() == BlockTiming::OnDemand && random.u32(..BURST.0) == 0;
+            let mean = if is_idle { BURST.1 } else { self.block_time().as_millis() };
+            now += (-(1.0 - random.f64()).ln() * mean as f64) as u64;
+            times.push(now);
+        }
+        times
+    }
+}
+
+impl Drill {
+    /// The sources `api` and `work` of a workload, or else of a reference.
+    pub(super) fn list_described_sources(&self, workload: Option<&Workload>) -> Vec<Source> {
+        let Some(workload) = workload else {
+            return self.network.find_client().and_then(|client| client.find_api_source()).into_iter().collect();
+        };
+        let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload)).ok();
+        let sources = object
+            .and_then(|object| policy::validate(&object, self.network_of(workload).kind()).ok())
+            .into_iter()
+            .flat_map(|policy| policy.sources);
+        sources.filter(|source| matches!(source.kind, SourceKind::Api { .. } | SourceKind::Work { .. })).collect()
+    }
+}
