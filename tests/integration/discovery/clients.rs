@@ -42,13 +42,55 @@ fn every_client_gets_its_policy_or_is_named_with_its_reason() {
 }
 
 mod docs {
+    use mainstay_core::client::{Client, Software, Trial};
+
     use super::{Signs, Write, list_clients};
+
+    const INTRODUCTION: &str = "# Clients
+
+Generated from `src/core/client/clients/`, which has one file for each. [`discover`](discover.md) also recognises other
+software of these kinds by its answers.
+
+Signatures, votes and [counters](signals/work.md) count for validators and signers, which are not re-routed. The repairs are
+those of the presets; [others](limits.md#repairs-by-role) need your consent.
+
+| client | is watched as | is judged by | is repaired by | tried on | port | signs | read from |
+|---|---|---|---|---|--:|---|---|
+";
+
+    fn describe_judgement(client: &Client, kind: Software) -> String {
+        let has_hash = client.requests.iter().any(|request| request.hash.is_some());
+        let of_kind = match kind {
+            Software::CometBft => "answers, head, forks, signatures",
+            Software::Solana => "answers, head, forks, votes and their credits",
+            Software::OtherNode if !has_hash => "answers, head",
+            Software::Substrate | Software::Execution | Software::Beacon | Software::OtherNode => {
+                "answers, head, forks"
+            }
+            Software::OpNode => "answers, head, derivation",
+            Software::ValidatorClient => "answers, attestations",
+            Software::CometBftSigner if client.port.is_none() => "the signatures of its validator",
+            Software::CometBftSigner | Software::DistributedValidator | Software::HyperlaneValidator => "answers",
+            Software::Web3Signer => "answers, its health check",
+            Software::Hermes | Software::Rly | Software::HyperlaneRelayer => "answers, events, backlog",
+            Software::Chainlink | Software::Pyth => "answers, updates of its feed",
+        };
+        format!("{of_kind}{}", if client.work.is_some() { ", counters" } else { "" })
+    }
+
+    fn describe_repairs(client: &Client, kind: Software) -> &'static str {
+        if client.work.as_ref().is_some_and(|work| work.quorum.is_some()) {
+            "restart, within its quorum"
+        } else if kind.is_node() {
+            "re-routing, restart"
+        } else {
+            "restart"
+        }
+    }
 
     #[test]
     fn page_of_clients_is_current() {
-        let mut page = "# Clients\n\nGenerated from `src/core/client/clients/`, which has one file for each. [`discover`](discover.md) also \
-                        recognises other\nsoftware of these kinds by its answers.\n\n\
-                        | client | is watched as | port | signs | read from |\n|---|---|--:|---|---|\n".to_owned();
+        let mut page = INTRODUCTION.to_owned();
         for client in list_clients() {
             let kind = client.kind.map_or("nothing", |kind| kind.name());
             let remark = client.remark.as_ref().map(|remark| format!("; {remark}")).unwrap_or_default();
@@ -60,8 +102,19 @@ mod docs {
                 Signs::BySetting => "by a setting",
                 Signs::OnlyByFlag => "only by a flag",
             };
-            writeln!(page, "| {} | {kind}{remark} | {port} | {signs} | {} |", client.name, client.read_from)
-                .unwrap();
+            let judged = client.kind.map(|kind| describe_judgement(client, kind)).unwrap_or_default();
+            let repaired = client.kind.map_or("", |kind| describe_repairs(client, kind));
+            let tried = match client.tried_on {
+                Trial::RealProgram => "the real program",
+                Trial::RecordedAnswers => "recorded answers",
+                Trial::Nothing => "only read from its source",
+            };
+            writeln!(
+                page,
+                "| {} | {kind}{remark} | {judged} | {repaired} | {tried} | {port} | {signs} | {} |",
+                client.name, client.read_from
+            )
+            .unwrap();
         }
         crate::docs::assert_current("clients.md", &page);
     }
