@@ -63,6 +63,13 @@ spec:
                 x-kubernetes-validations:
                 - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                   rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+              blocks:
+                description: When a chain makes blocks.
+                enum:
+                - Regular
+                - Random
+                - OnDemand
+                type: string
               budget:
                 description: Maximum number of actions per time on this chain, over all policies and namespaces, in addition to their own budgets.
                 items:
@@ -100,6 +107,270 @@ spec:
                 maxLength: 80
                 minLength: 1
                 type: string
+              client:
+                description: 'The software of its nodes, for a chain that no family describes: `{name: bitcoin}`, or all of your own.'
+                properties:
+                  apiPath:
+                    description: Where requests without a `path` go. The address of a reference includes it.
+                    maxLength: 256
+                    type: string
+                  blockTime:
+                    description: The `blockTime` of a Network that has none.
+                    maxLength: 10
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                      rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                  blocks:
+                    description: When a chain makes blocks.
+                    enum:
+                    - Regular
+                    - Random
+                    - OnDemand
+                    type: string
+                  finalAfter:
+                    description: 'Hashes are compared this many blocks below the head, where honest nodes no longer differ. Default: 64.'
+                    maximum: 65535
+                    minimum: 0
+                    type: integer
+                  grace:
+                    description: The time that it needs to end without damage to its data.
+                    maxLength: 10
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                      rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                  metricsPath:
+                    description: 'Default: `/metrics`.'
+                    maxLength: 256
+                    type: string
+                  metricsPort:
+                    description: 'The usual port of its metrics. Default: `port`.'
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                  name:
+                    description: Such as `bitcoin`, `near` or `horcrux`. A client with `requests` of its own takes nothing from a shipped one.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  port:
+                    description: The usual port of its API.
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                  programs:
+                    description: Names of its program, or words in the name of its image, by which `discover` finds it.
+                    items:
+                      maxLength: 63
+                      minLength: 2
+                      type: string
+                    maxItems: 8
+                    type: array
+                  requests:
+                    description: |-
+                      What nodes and references are asked, in this order. The first reads `head`. They are sent in every mode: name only
+                      requests that change nothing.
+                    items:
+                      description: |-
+                        A GET, a JSON-RPC call or a POST. In `path`, `params` and `body`, `{height}` and `{hexHeight}` stand for the compared height
+                        in a request with `hash`, and else for the head.
+                      properties:
+                        body:
+                          description: JSON in a string, for a POST that is no JSON-RPC call.
+                          maxLength: 1024
+                          type: string
+                        chainId:
+                          description: A JSON pointer to the chain id.
+                          maxLength: 200
+                          type: string
+                        hash:
+                          description: A JSON pointer to the hash of the block at `{height}`.
+                          maxLength: 200
+                          type: string
+                        inHeaders:
+                          description: Whether the pointers name headers of the answer, in lower case, instead of parts of its body.
+                          type: boolean
+                        method:
+                          description: A JSON-RPC method. Pointers then begin with `/result`.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        params:
+                          description: 'The parameters of the method: a JSON list or object in a string. Default: `"[]"`.'
+                          maxLength: 1024
+                          type: string
+                        path:
+                          description: 'Below the port of a node, and below the address of a reference. Default: `apiPath`.'
+                          maxLength: 256
+                          type: string
+                        signals:
+                          description: The signals in the answer, each with a pointer.
+                          items:
+                            description: One signal, and where its value is in a response.
+                            properties:
+                              combine:
+                                description: How several series of one metric are combined.
+                                enum:
+                                - Sum
+                                - Min
+                                - Max
+                                type: string
+                              decimals:
+                                description: 'The value is in smallest units, with this many decimal places: 18 for wei.'
+                                format: int32
+                                maximum: 30
+                                minimum: 0
+                                type: integer
+                              equals:
+                                description: 'For `httpJson`: the signal is 1 if the value is this text, else 0.'
+                                maxLength: 200
+                                type: string
+                              labels:
+                                additionalProperties:
+                                  maxLength: 200
+                                  type: string
+                                description: 'For `scrape`: labels that a series must have, with exactly these values.'
+                                maxProperties: 8
+                                type: object
+                              metric:
+                                description: 'For `scrape`: the name of the metric.'
+                                maxLength: 200
+                                minLength: 1
+                                type: string
+                              notEquals:
+                                description: 'For `httpJson`: the signal is 0 if the value is this text, else 1.'
+                                maxLength: 200
+                                type: string
+                              pointer:
+                                description: 'For `httpJson`: where the value is, as a JSON pointer such as `/result/height`.'
+                                maxLength: 200
+                                type: string
+                                x-kubernetes-validations:
+                                - message: a JSON pointer begins with a slash, such as /result/height
+                                  rule: self == '' || self.startsWith('/')
+                              signal:
+                                description: The signal that is read.
+                                maxLength: 31
+                                minLength: 1
+                                type: string
+                                x-kubernetes-validations:
+                                - message: name a standard signal (reachable, rpc_latency, ready, restarts, fatal_exit, head, head_age, head_lag, block_time_skew, block_hash, app_hash, finalized, finality_lag, syncing, sync_rate, peers, round, round_age, block_interval, tx_throughput, gas_throughput, gas_utilisation, mempool, missed_blocks, missed_ratio, signing, jailed, tombstoned, signer_answers, last_signed_age, disk_used_ratio, memory_used_ratio, clock_offset, relay_backlog, relay_backlog_age, relay_events_age, relay_workers, client_expiry, wallet_balance, wallet_runway, feed_age, feed_overdue, sync_remaining, client_ready, execution_offline, scheduled_fork, outdated, beacon_nodes, relay_lag, l1_head_age, derivation_age, duties_lost), or custom/ and a name of a-z, 0-9 and _
+                                  rule: self.matches('^custom/[a-z0-9_]{1,24}$') || self in ['reachable', 'rpc_latency', 'ready', 'restarts', 'fatal_exit', 'head', 'head_age', 'head_lag', 'block_time_skew', 'block_hash', 'app_hash', 'finalized', 'finality_lag', 'syncing', 'sync_rate', 'peers', 'round', 'round_age', 'block_interval', 'tx_throughput', 'gas_throughput', 'gas_utilisation', 'mempool', 'missed_blocks', 'missed_ratio', 'signing', 'jailed', 'tombstoned', 'signer_answers', 'last_signed_age', 'disk_used_ratio', 'memory_used_ratio', 'clock_offset', 'relay_backlog', 'relay_backlog_age', 'relay_events_age', 'relay_workers', 'client_expiry', 'wallet_balance', 'wallet_runway', 'feed_age', 'feed_overdue', 'sync_remaining', 'client_ready', 'execution_offline', 'scheduled_fork', 'outdated', 'beacon_nodes', 'relay_lag', 'l1_head_age', 'derivation_age', 'duties_lost']
+                              unit:
+                                description: What a value in a response is.
+                                enum:
+                                - Milliseconds
+                                - Percent
+                                - Timestamp
+                                - Length
+                                type: string
+                            required:
+                            - signal
+                            type: object
+                          maxItems: 8
+                          type: array
+                      type: object
+                    maxItems: 6
+                    type: array
+                  starting:
+                    description: Parts of the errors that it answers with while it starts, as `mainstay probe` prints them. Such a node is not restarted.
+                    items:
+                      maxLength: 100
+                      minLength: 8
+                      type: string
+                    maxItems: 8
+                    type: array
+                  warmUp:
+                    description: 'How long its start usually takes at most. Default: the preset''s.'
+                    maxLength: 10
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                      rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                  work:
+                    description: The metrics that show the work of a validator or a signer.
+                    properties:
+                      beaconNodeFails:
+                        description: Above 0 while its beacon node fails.
+                        maxLength: 400
+                        type: string
+                      counters:
+                        description: Each of them has to rise.
+                        items:
+                          description: This must rise while that is set.
+                          properties:
+                            age:
+                              description: 'Instead of `rises`: the seconds since the last one.'
+                              maxLength: 400
+                              type: string
+                            rises:
+                              description: A count of its own signatures.
+                              maxLength: 400
+                              type: string
+                            while:
+                              description: 'Above 0 while it has duties. Default: from its first signature on.'
+                              maxLength: 400
+                              type: string
+                            with:
+                              description: A pause counts only while this rises too, besides the head of the chain.
+                              maxLength: 400
+                              type: string
+                          type: object
+                        maxItems: 4
+                        type: array
+                      head:
+                        description: Its head, for a validator without an API.
+                        maxLength: 400
+                        type: string
+                      quorum:
+                        description: For a member of a quorum.
+                        properties:
+                          memberLabel:
+                            description: The label of these series that names the member.
+                            maxLength: 63
+                            type: string
+                          members:
+                            description: Metrics with a series for each member. One takes part if all of them are above 0.
+                            items:
+                              maxLength: 400
+                              type: string
+                            maxItems: 4
+                            type: array
+                          ownLabel:
+                            description: The one that names the member which is asked.
+                            maxLength: 63
+                            type: string
+                          threshold:
+                            description: The number of members that a signature needs.
+                            maxLength: 400
+                            type: string
+                        type: object
+                      rotates:
+                        description: Whether validators leave and join the active set in turn, so that this is no reason to page.
+                        type: boolean
+                      startDelay:
+                        description: What the first rise after a start may take in addition; at most 6h.
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      unready:
+                        description: Above 0 while it waits for something else that a restart cannot give it.
+                        maxLength: 400
+                        type: string
+                      within:
+                        description: 'The longest ordinary pause of a counter; 10s to 6h. Default: 15s, or three blocks.'
+                        maxLength: 10
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
+                          rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                    type: object
+                required:
+                - name
+                type: object
               declaredUpgrades:
                 description: The images for upgrades, and the heights or times of those that the chain does not announce.
                 items:

@@ -1,4 +1,4 @@
-# NEAR, a chain without built-in support: docs/signals/own-chain.md explains each line.
+# NEAR by sources and rules alone. `client: {name: near}` in the Network gives more: docs/signals/own-chain.md.
 apiVersion: mainstay.dev/v1alpha1
 kind: Network
 metadata: {name: near}

@@ -63,7 +63,7 @@ fn wrong_files_are_refused() {
     assert_refused(&valid.replace("wait", "alert"), "name the causes that are right");
     assert_refused(&valid.replace("pods: 2", "pods: 0"), "workloads[0].pods: write 1 to 50");
     assert_refused(&valid.replace("pods: 2", "policy: {rule: []}"), "workloads[0].policy: spec.rule");
-    assert_refused(&format!("{valid}network: {{family: Other}}"), "network.family");
+    assert_refused(&format!("{valid}network: {{family: Other}}"), "network.client");
 }
 
 #[test]

@@ -293,3 +293,16 @@ fn changed_plan_keeps_the_votes_of_the_same_addresses() {
     scene.0.refresh(Mono(1_000));
     assert_eq!(scene.head(), None);
 }
+
+#[test]
+fn reference_that_rises_through_blocks_of_hours_ago_has_no_vote() {
+    for (age_in_seconds, has_vote) in [(5, true), (3 * 3_600, false)] {
+        let (mut scene, reported) = (Scene::new(&["a"]), Reported::default());
+        for round in 0..5 {
+            let skew = Some(age_in_seconds * 1_000_000);
+            scene.0.reference("a", &Seen { skew, ..seen(Ok(100 + 2 * round), round * 12, &reported) });
+            scene.0.refresh(Mono(round * 12_000));
+        }
+        assert_eq!(scene.0.references().any(|(_, head)| head.is_ok()), has_vote);
+    }
+}

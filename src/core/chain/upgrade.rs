@@ -136,13 +136,21 @@ mod tests {
     }
 
     #[test]
-    fn plan_ends_when_it_is_passed_cancelled_or_unconfirmed() {
+    fn plan_ends_when_it_is_passed_or_cancelled() {
         assert_eq!(after(PlanVote::Planned(&v2()), Some(100)), (true, false));
         assert_eq!(after(PlanVote::Planned(&v2()), Some(101)), (false, true), "a stale source");
         assert_eq!(after(PlanVote::NoPlan, Some(100)), (true, false), "the chain still stands");
         assert_eq!(after(PlanVote::NoPlan, Some(101)), (false, true));
         assert_eq!(after(PlanVote::NoPlan, Some(80)), (false, false), "cancelled");
-        assert_eq!(after(PlanVote::Unknown, Some(80)), (false, false));
+    }
+
+    #[test]
+    fn plan_that_cannot_be_read_stays_as_unconfirmed() {
+        let mut upgrades = Upgrades::default();
+        upgrades.note(PlanVote::Planned(&v2()), Some(50), Some(50), Mono(0));
+        assert!(!upgrades.is_next_unconfirmed(Mono(UNCONFIRMED_FOR)));
+        upgrades.note(PlanVote::Unknown, Some(80), Some(80), Mono(3_600_000));
+        assert!(upgrades.is_next_unconfirmed(Mono(3_600_000)));
     }
 
     #[test]

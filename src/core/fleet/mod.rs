@@ -375,7 +375,7 @@ impl Fleet {
                 touched.networks.insert(name.clone());
             }
         }
-        self.note_failing_needs(now);
+        self.note_failing_needs(now, &mut touched);
         self.follow_own_halts(now, &mut touched);
         for (key, PolicyEntry { policy, targets, history, head, .. }) in &mut self.policies {
             let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);

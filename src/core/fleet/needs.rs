@@ -123,7 +123,7 @@ impl Fleet {
 
     /// A relayer, an oracle or a validator client has no head, and would show only after minutes that it gets no blocks.
     /// An op-node is ahead of an execution client that has lost blocks.
-    pub(super) fn note_failing_needs(&mut self, now: Mono) {
+    pub(super) fn note_failing_needs(&mut self, now: Mono, touched: &mut super::Touched) {
         let at = Now { mono: now, wall: Wall(0), server: Server(0) };
         let mut changed = Vec::new();
         for (key, entry) in self
@@ -149,6 +149,8 @@ impl Fleet {
             let Some(target) = entry.targets.get_mut(&uid) else { continue };
             (target.need_fails, target.due) = (!target.need_fails, now);
             target.note_missing_work(&entry.policy, now);
+            // Without a source, no finding changes.
+            touched.policies.extend(entry.policy.has_signers_without_source().then_some(key));
         }
     }
 

@@ -74,14 +74,8 @@ impl PolicyEntry {
             report.map(|report| report.others.len()).or(silent_since.is_none().then_some(0))?
         } else {
             let are_all_here = declared.is_some_and(|quorum| usize::from(quorum.members) <= self.targets.len());
-            // Signatures that were under way when it fell silent prove nothing.
-            let has_signed = |since: Mono| {
-                working
-                    .iter()
-                    .filter_map(|other| self.signatures.find_counted(other))
-                    .any(|other| other.has_signed_since(since.plus(crate::work::RECOVERY)))
-            };
-            silent_since.is_none_or(|since| are_all_here && has_signed(since)).then_some(())?;
+            // If it has stopped and was needed, the others stop too.
+            (silent_since.is_none() || (are_all_here && !working.is_empty())).then_some(())?;
             // With more pods than members, those that work may belong to another quorum.
             working.len().saturating_sub(
                 declared.map_or(0, |quorum| self.targets.len().saturating_sub(quorum.members.into())),

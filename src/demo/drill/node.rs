@@ -484,6 +484,13 @@ impl<'a> Node<'a> {
         }
     }
 
+    /// Until the next irregular block, its answers are those of any other node.
+    pub fn is_stalled_at_the_head(&self) -> bool {
+        self.has_irregular_blocks
+            && self.head.is_none()
+            && self.faults.iter().all(|active| matches!(active.event.fault, Fault::Stalled { .. }))
+    }
+
     /// Slow answers alone do not keep a validator from signing.
     pub fn can_sign(&self, at: Moment) -> bool {
         let is_only_slow = matches!(&self.faults[..], [only] if matches!(only.event.fault, Fault::Slow { .. }));

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
+mod agave;
 mod attacks;
 mod cometbft_parity;
 mod commits;

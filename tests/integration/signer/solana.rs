@@ -398,3 +398,17 @@ fn replace_tower(pod: &SolanaPod, slots: &[u64]) {
     fs::write(&draft, staked().tower(slots)).unwrap();
     fs::rename(draft, pod.tower()).unwrap();
 }
+
+/// Replay notices a new identity only after its next vote, which a validator without new blocks casts at any later time.
+#[tokio::test]
+async fn validator_that_was_cut_off_does_not_vote_after_the_seal() {
+    let (pod, records) = SolanaPod::active();
+    let term = pod.run_signer_during(&records, async || {
+        pod.wait_for_staked_identity(&records).await;
+        pod.vote(&[6]);
+        records.revoke();
+        wait_for_the_signer_to_end().await;
+    });
+    assert!(term.await && records.record().sealed.is_some());
+    assert!(!locked(&pod.validator).vote(7));
+}

@@ -1,13 +1,13 @@
 //! The signer for a Solana validator under Alpenglow, where the vote history grows and the tower no longer changes.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use mainstay_signing::LaunchedSigner;
 use mainstay_test_support::signing_records::Records;
 
 use crate::signer::support::{
     ENOUGH_READS,
-    solana_pod::{SolanaPod, carried, hand_over_after_seal, identity},
+    solana_pod::{SolanaPod, carried, hand_over_after_seal},
     solana_validator::{history_of, locked, staked, tower_of, unstaked, votes},
     wait_for_the_signer_to_end,
 };

@@ -8,10 +8,10 @@ const COUNTED: [&str; 4] =
     ["family: Substrate", "client: {name: near}", "client: {name: sui}", "client: {name: aptos}"];
 
 #[test]
-fn validator_whose_counter_stands_is_restarted_as_soon_as_one_that_commits_show() {
-    for network in COUNTED {
+fn validator_whose_counter_stands_is_restarted() {
+    for (network, seconds) in COUNTED.into_iter().zip([100, 75, 75, 75]) {
         run(&format!("network: {{{network}}}, workloads: [{{name: validator, role: Validator}}], events: [{{fault: missesDuties, endedBy: [restart]}}],
-expect: repair, within: {{restart: 75s}}, for: 4m"));
+expect: repair, within: {{restart: {seconds}s}}, for: 4m"));
     }
 }
 

@@ -45,13 +45,16 @@ async fn votes_images_and_changed_parameters_are_reported_and_a_policy_adapts() 
     let references = json!([{"name": "a", "url": rpc_url(&fleet, "full-nodes-0"), "rest": "http://rest.test"}]);
     edit_network(&fleet, json!({"references": references, "governance": wanted("next")})).await;
     let wait_for = async |kind, words| wait_for_network_condition(&fleet, kind, words).await;
-    wait_for("Proposals", "proposal 1 \"T\" ends in 10 h, us voted no with veto").await;
+    wait_for("VoteMissing", "us voted no with veto, the vote of typo cannot be read").await;
     wait_for("VoteMissing", "proposal 2 \"T\" ends in 10 h, us has not voted").await;
     wait_for("GovernanceUnknown", "failed to read the vote of typo on proposal 1").await;
     wait_for("UpgradeUnprepared", "in 5 h: 0 of 5 nodes are ready").await;
     wait_for("Slashing", "chain/validators takes up to 3 min to detect and 10 min to repair, which is in time")
         .await;
     assert_eq!(network_condition(&fleet, "SlashingChanged"), "");
+
+    edit_network(&fleet, json!({"governance": {"voters": ["us"], "images": wanted("next")["images"]}})).await;
+    wait_for("Proposals", "proposal 1 \"T\" ends in 10 h, us voted no with veto").await;
 
     edit_network(&fleet, json!({"blockTime": "2m"})).await;
     tokio::time::sleep(std::time::Duration::from_secs(90)).await;

@@ -129,9 +129,7 @@ spec:
                       message: 'hold: between 20s, in which two reads of the record may fail and the command can still stop, and 10m'
                       rule: '!has(self.hold) || !self.hold.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.hold) >= duration(''20s'') && duration(self.hold) <= duration(''10m''))'
                   solanaIdentity:
-                    description: |-
-                      Every member runs `mainstay signer --solana` beside its Solana validator (Agave). Experimental: tested on no real
-                      validator; the signer warns unless it runs with `--experimental`.
+                    description: Every member runs `mainstay signer --solana` beside its Solana validator (Agave).
                     properties:
                       hold:
                         default: 5m

@@ -8,6 +8,9 @@ use crate::{fleet::TargetEntry, policy::Policy, signal::Signal};
 
 pub(in crate::fleet) const UNANSWERED: &str = "its validator misses blocks while it waits for a signature";
 
+/// Milliseconds. Longer than most compactions, and shorter than the time after which the validator would be restarted.
+const WAITS_FOR: u64 = 2 * PAUSE;
+
 impl Policy {
     pub(in crate::fleet) fn has_signers_without_source(&self) -> bool {
         self.role == Role::Signer && self.sources.is_empty()
@@ -23,11 +26,13 @@ impl Partners<'_> {
                 .health()
                 .critical()
                 .filter(|finding| finding.signal == Some(Signal::LastSignedAge) && !finding.clearing);
-            let is_older = |since| signer.first_seen < since && self.now.mono.since(since) >= PAUSE;
+            let is_older = |since| signer.first_seen < since && self.now.mono.since(since) >= WAITS_FOR;
             misses.map(|finding| finding.breach_since).any(is_older)
                 && validator.answers(self.now.mono)
                 && state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
         };
+        let mut validators =
+            self.links.iter().filter(|link| link.is_reverse).flat_map(|link| link.partners_of(signer));
         self.entry.policy.has_signers_without_source()
 && !signer.pod.details.setup.is_cosigner
 && self.links.iter().filter(|link| link.is_reverse).any(|link| {
@@ -35,6 +40,6 @@ let has_no_other = |validator: &Member<'_>| self.entry.targets.values().filter(|
 link.partners_of(signer).iter().any(|validator| waits(validator) && has_no_other(validator))
 })
 // One tmkms may sign for several chains.
-&& !self.serves_a_working_client(signer)
+&& validators.all(|validator| validator.target.state.health().critical().next().is_some())
     }
 }

@@ -126,7 +126,8 @@ impl Referee<'_> {
 
     fn watch_failing_pods(&mut self, fleet: &Fleet<'_>, workload: usize, at: Moment) {
         for (index, node) in fleet.pods_of(workload) {
-            if node.pod.as_ref().is_some_and(|pod| pod.is_in_service) && node.work(at) != Work::Works {
+            let fails = node.work(at) != Work::Works && !node.is_stalled_at_the_head();
+            if node.pod.as_ref().is_some_and(|pod| pod.is_in_service) && fails {
                 self.histories[index].failed_clients_for += SECOND;
             }
             if self.histories[index].failed_clients_for > FAILS_CLIENTS_FOR {

@@ -13,6 +13,7 @@ use std::{
 
 use mainstay_signer::client::processes;
 use mainstay_test_support::wait::eventually_blocking;
+use rustix::process::{Pid, Signal, kill_process};
 
 pub struct Container {
     pub name: String,
@@ -24,6 +25,17 @@ pub struct Container {
 impl Container {
     /// Starts the container, and waits for its first process. `start` and `ended` are called when its process starts and ends.
     pub fn start(start: impl Fn() + Send + 'static, ended: impl Fn() + Send + 'static) -> Self {
+        let mut command = Command::new("sleep");
+        command.arg("1000");
+        Self::run(command, start, ended)
+    }
+
+    /// The same with a real program.
+    pub fn run(
+        mut command: Command,
+        start: impl Fn() + Send + 'static,
+        ended: impl Fn() + Send + 'static,
+    ) -> Self {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let name = format!("fake-{}-{number}", std::process::id());
@@ -34,12 +46,7 @@ impl Container {
             while !halted.load(Ordering::Relaxed) {
                 counted.fetch_add(1, Ordering::Relaxed);
                 start();
-                let mut process: Child = Command::new("sleep")
-                    .arg0(&program)
-                    .arg("1000")
-                    .stdin(Stdio::null())
-                    .spawn()
-                    .expect("a client");
+                let mut process: Child = command.arg0(&program).stdin(Stdio::null()).spawn().expect("a client");
                 while process.try_wait().unwrap().is_none() {
                     if halted.load(Ordering::Relaxed) {
                         process.kill().unwrap();
@@ -52,6 +59,12 @@ impl Container {
         });
         eventually_blocking("the process is visible", || processes(&name).unwrap().pop().ok_or("not yet"));
         Self { name, stop, starts, kubelet: Some(kubelet) }
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        for process in processes(&self.name).unwrap() {
+            kill_process(Pid::from_raw(process.pid).unwrap(), signal).unwrap();
+        }
     }
 
     pub fn starts(&self) -> u32 {

@@ -1,5 +1,6 @@
 //! Fakes of what surrounds a signer, and ways to run one.
 
+pub mod agave;
 pub mod api_server;
 pub mod client_pod;
 pub mod container;

@@ -1,6 +1,10 @@
 //! The pod of a Solana validator with its signer.
 
-use std::{fs, path::PathBuf, sync::Arc};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use mainstay_signer::{
     Counts,
@@ -47,25 +51,7 @@ impl SolanaPod {
         staked().write(&path("staked.json"));
         unstaked().write(&path("unstaked.json"));
         let (validator, container) = start_validator(&path("ledger"), starts_staked);
-        let options = Options {
-            member: Member {
-                identity: identity(),
-                name: member.into(),
-                pod_uid: format!("u-{member}"),
-                node: "n".into(),
-                listen: "127.0.0.1:0".into(),
-                every: READ_INTERVAL,
-            },
-            ledger: path("ledger"),
-            tower: None,
-            experimental: false,
-            keypair: path("staked.json"),
-            unstaked: path("unstaked.json"),
-            state: path("state"),
-            program: container.name.clone(),
-            settle: SETTLE,
-            grace: 1_000,
-        };
+        let options = signer_options(member, folder.path(), &container);
         Self { validator, container, options, counts: Counts::default(), _folder: folder }
     }
 
@@ -87,12 +73,7 @@ impl SolanaPod {
 
     /// Runs the signer during `test`. Returns whether the signer has ended first.
     pub async fn run_signer_during(&self, records: &Records, test: impl AsyncFnOnce()) -> bool {
-        let mut supervisor = Supervisor::new(&self.options).unwrap();
-        let stop = CancellationToken::new();
-        tokio::select! {
-            _ = stand(&self.options.member, records, Boot(7), self.counts.clone(), &mut supervisor, &stop) => true,
-            () = test() => false,
-        }
+        run_signer_during(&self.options, &self.counts, records, test).await
     }
 
     /// Runs the signer during `test`, then shuts it down. Returns its result.
@@ -139,6 +120,42 @@ impl SolanaPod {
 
     pub fn got_staked_identity(&self) -> bool {
         locked(&self.validator).calls.contains(&"staked.json, true".to_owned())
+    }
+}
+
+pub fn signer_options(member: &str, folder: &Path, container: &Container) -> Options {
+    Options {
+        member: Member {
+            identity: identity(),
+            name: member.into(),
+            pod_uid: format!("u-{member}"),
+            node: "n".into(),
+            listen: "127.0.0.1:0".into(),
+            every: READ_INTERVAL,
+        },
+        ledger: folder.join("ledger"),
+        tower: None,
+        experimental: false,
+        keypair: folder.join("staked.json"),
+        unstaked: folder.join("unstaked.json"),
+        state: folder.join("state"),
+        program: container.name.clone(),
+        settle: SETTLE,
+        grace: 1_000,
+    }
+}
+
+pub async fn run_signer_during(
+    options: &Options,
+    counts: &Counts,
+    records: &Records,
+    test: impl AsyncFnOnce(),
+) -> bool {
+    let mut supervisor = Supervisor::new(options).unwrap();
+    let stop = CancellationToken::new();
+    tokio::select! {
+        _ = stand(&options.member, records, Boot(7), counts.clone(), &mut supervisor, &stop) => true,
+        () = test() => false,
     }
 }
 
