@@ -137,7 +137,12 @@ pub(crate) fn read_chains(
     for (names, are_ids) in [(&own[..], true), (ID_SETTINGS, true), (NAME_SETTINGS, false), (LISTS, false)] {
         let mut chains = Vec::new();
         for name in settings.find_all(names).filter(is_of_its_chain).flat_map(|setting| setting.value.split(',')) {
-            let chain = if are_ids { resolve(family, name) } else { by_name(name) };
+            let chain = match client.filter(|client| !client.chain_ids.is_empty()) {
+                // Network 1 of Avalanche is not Ethereum.
+                Some(client) => client.chain_ids.get(&slug(name)).cloned(),
+                None if are_ids => resolve(family, name),
+                None => by_name(name),
+            };
             chains.extend(chain.filter(|chain| !chains.contains(chain) && chains.len() < several));
         }
         if let Some(setting) = settings.find(names).filter(|_| !chains.is_empty()) {

@@ -57,7 +57,7 @@ async fn vote_account_is_found_by_its_identity_and_the_list_is_read_once_in_ten_
     let mut reader = VoteReader::default();
     for second in (0..600).step_by(50) {
         let read = reader.read(&node, &["own".into(), "spare".into()], Mono(second * 1000)).await.unwrap();
-        assert_eq!(read.votes, [("own".into(), LastVote { slot: 9_999, stopped_stake: 0 })].into());
+        assert_eq!(read.votes, [("own".into(), LastVote { slot: 9_999, stopped_stake: 0, earned: None })].into());
     }
     assert_eq!(lists.load(Ordering::Relaxed), 1);
 }
@@ -72,7 +72,7 @@ async fn only_foreign_stake_that_stopped_in_the_same_incident_counts() {
         ("well", 9_999, 63),
     ]);
     let read = VoteReader::default().read(&node, &["own".into()], Mono(0)).await.unwrap();
-    assert_eq!(read.votes["own"], LastVote { slot: 9_000, stopped_stake: 7 });
+    assert_eq!(read.votes["own"], LastVote { slot: 9_000, stopped_stake: 7, earned: None });
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ programs: [avalanchego]
 port: 9650
 apiPath: /ext/bc/C/rpc
 chain: "43114"
+chainIds: {"1": "43114", mainnet: "43114", "5": "43113", fuji: "43113", "12345": "43112", local: "43112"}
 triedOn: RealProgram
 portSettings: [http-port]
 blockTime: 2s

@@ -3,7 +3,7 @@
 
 use mainstay_resources::policy::Role;
 
-use super::{Member, PAUSE, Partners};
+use super::{Finding, Link, Member, PAUSE, Partners};
 use crate::{fleet::TargetEntry, policy::Policy, signal::Signal};
 
 pub(in crate::fleet) const UNANSWERED: &str = "its validator misses blocks while it waits for a signature";
@@ -22,24 +22,32 @@ impl Partners<'_> {
     pub fn is_awaited_signer(&self, signer: &TargetEntry) -> bool {
         let waits = |validator: &Member<'_>| {
             let state = &validator.target.state;
-            let misses = state
-                .health()
-                .critical()
-                .filter(|finding| finding.signal == Some(Signal::LastSignedAge) && !finding.clearing);
-            let is_older = |since| signer.first_seen < since && self.now.mono.since(since) >= WAITS_FOR;
-            misses.map(|finding| finding.breach_since).any(is_older)
+            // Without other nodes or references in reach there are no commits, and only its head shows it.
+            let has_lasted = |finding: &Finding| {
+                let least = match finding.signal {
+                    Some(Signal::LastSignedAge) => WAITS_FOR,
+                    Some(Signal::Head) => 2 * WAITS_FOR,
+                    _ => return false,
+                };
+                signer.first_seen < finding.breach_since && self.now.mono.since(finding.breach_since) >= least
+            };
+            state.health().critical().any(|finding| !finding.clearing && has_lasted(finding))
                 && validator.answers(self.now.mono)
                 && state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
         };
-        let mut validators =
-            self.links.iter().filter(|link| link.is_reverse).flat_map(|link| link.partners_of(signer));
+        let mut links = self.links.iter().filter(|link| link.is_reverse);
+        let is_awaited = |link: &Link<'_>| {
+            let has_no_other = |validator: &Member<'_>| {
+                let signers = self.entry.targets.values();
+                signers.filter(|other| validator.target.pod.uses(&other.pod, link.matching)).count() == 1
+            };
+            link.partners_of(signer).iter().any(|validator| waits(validator) && has_no_other(validator))
+        };
+        // One tmkms may sign for several chains.
+        let mut validators = links.clone().flat_map(|link| link.partners_of(signer));
         self.entry.policy.has_signers_without_source()
-&& !signer.pod.details.setup.is_cosigner
-&& self.links.iter().filter(|link| link.is_reverse).any(|link| {
-let has_no_other = |validator: &Member<'_>| self.entry.targets.values().filter(|other| validator.target.pod.uses(&other.pod, link.matching)).count() == 1;
-link.partners_of(signer).iter().any(|validator| waits(validator) && has_no_other(validator))
-})
-// One tmkms may sign for several chains.
-&& validators.all(|validator| validator.target.state.health().critical().next().is_some())
+            && !signer.pod.details.setup.is_cosigner
+            && links.any(is_awaited)
+            && validators.all(|validator| validator.target.state.health().critical().next().is_some())
     }
 }

@@ -77,7 +77,7 @@ pub fn start_node(folder: &Path, node: u8) -> Container {
 
 /// Waits until the chain has a vote of the staked identity for this slot or a later one.
 pub async fn wait_for_vote(slot: u64) {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    mainstay_net::tls::install();
     let client = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(5)).build().unwrap();
     let params = json!([{"votePubkey": vote_account(1), "commitment": "processed"}]);
     let request = json!({"jsonrpc": "2.0", "id": 1, "method": "getVoteAccounts", "params": params});
