@@ -169,7 +169,7 @@ fn with_own_policies(drills: &[Drill], files: &[String], network: Option<&str>) 
     let fitting: Vec<_> = drills.iter().filter_map(|drill| own.apply(drill)).collect();
     if fitting.is_empty() {
         return Err(wrong(
-            "no drill fits the family, the roles and the references: write one, see docs/drills.md",
+            "no drill fits the family, the roles and the references: choose from --list, or write one, see docs/drills.md",
         )
         .into());
     }

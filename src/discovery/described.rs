@@ -21,6 +21,12 @@ pub(crate) fn read_own_client(network: &Value) -> Option<&'static Client> {
     Some(Box::leak(Box::new(Client { id, spec, chain, kind: Some(Software::OtherNode), ..Client::default() })))
 }
 
+pub(crate) fn has_invalid_client(network: &Value) -> bool {
+    let written = &network["spec"]["client"];
+    !written.is_null()
+        && !serde_json::from_value(written.clone()).is_ok_and(|spec| ClientPlan::validate(&spec, None).is_ok())
+}
+
 /// Chains of no family have ids such as `main`, which are unique only together with their client.
 pub(crate) fn qualify_chain(client: &Client, id: &str) -> String {
     format!("{}\n{id}", client.id)

@@ -26,6 +26,12 @@ pub(crate) fn describe_left_out<'a>(
             .or_default()
             .push(["namespace", "name"].map(|field| text(&object["metadata"][field])).join("/"));
     }
+    for network in
+        inventory.list("Network", "").iter().filter(|network| crate::described::has_invalid_client(network))
+    {
+        let reason = "the client of this Network is invalid: `mainstay check` says why";
+        by_reason.entry((0, reason.into())).or_default().push(text(&network["metadata"]["name"]).into());
+    }
     by_reason.into_iter().map(|((_, reason), names)| (reason, names)).collect()
 }
 
@@ -35,6 +41,7 @@ fn may_have_pods(object: &Value) -> bool {
     let has_field =
         ["image", "replicas", "podTemplate", "client"].iter().any(|field| !object["spec"][field].is_null());
     kind != "ReplicaSet"
+        && !text(&object["apiVersion"]).starts_with("mainstay.dev/")
         && (has_field || ["Node", "NodeSet", "Validator"].iter().any(|end| kind.ends_with(end)))
         && object["apiVersion"] != "v1"
 }

@@ -40,6 +40,11 @@ pub struct Object {
 }
 
 impl Object {
+    pub fn is_invalid_network(&self, name: &str) -> bool {
+        let value = &self.document.value;
+        self.network.is_none() && text(value, "/kind") == "Network" && text(value, "/metadata/name") == name
+    }
+
     /// For an object of another API group, the error is its kind.
     pub fn new(file: &str, document: Document) -> Result<Self, String> {
         let version = text(&document.value, "/apiVersion");

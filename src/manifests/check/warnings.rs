@@ -24,6 +24,10 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
     let mut findings = rivals(objects);
     for object in objects {
         if let Some((_, policy)) = &object.policy {
+            // Its preset depends on its Network, so that error comes first.
+            if objects.iter().any(|other| other.is_invalid_network(&policy.network)) {
+                continue;
+            }
             findings.extend(limited(object, policy, &networks));
         }
         let mut warn = |path: &str, message: String| findings.push(object.finding(Weight::Warning, path, message));

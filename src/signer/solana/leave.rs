@@ -12,15 +12,22 @@ impl Supervisor<'_> {
         now: u64,
     ) -> Result<Option<Files>, String> {
         let seen = match self.admin.remove_voters().await {
-            Ok(seen) if self.has_it(&seen) => self.admin.set_identity(&self.options.unstaked, false).await,
+            Ok(seen) if self.has_it(&seen) => {
+                self.was_killed = false;
+                self.admin.set_identity(&self.options.unstaked, false).await
+            }
             other => other,
         };
         let seen = match seen {
             Ok(seen) => seen,
             Err(error) => {
                 *quiet = None;
-                // The next process of the validator starts without the identity.
-                return Err(if late { self.end(&error.to_string()) } else { error.to_string() });
+                // The next process of the validator starts without the identity, and answers only after minutes.
+                return Err(if late && !self.was_killed {
+                    self.end(&error.to_string())
+                } else {
+                    error.to_string()
+                });
             }
         };
         if self.has_it(&seen) {
@@ -64,7 +71,7 @@ impl Supervisor<'_> {
     }
 
     /// Kills the validator, and returns a message with the reason and the result.
-    fn end(&self, why: &str) -> String {
+    fn end(&mut self, why: &str) -> String {
         let program = &self.options.program;
         match processes(program) {
             Ok(running) if running.is_empty() => format!(
@@ -73,6 +80,7 @@ impl Supervisor<'_> {
             ),
             Ok(running) => {
                 let failed: Vec<_> = running.into_iter().filter_map(|one| end(one, true).err()).collect();
+                self.was_killed = failed.is_empty();
                 failed.first().map_or_else(
                     || format!("{why}: its process is killed"),
                     |error| format!("{why}, and its process could not be killed: {error}"),

@@ -6,6 +6,7 @@
 mod clients;
 mod command;
 mod completeness;
+mod described;
 mod guesses;
 
 use mainstay_discovery::{Inventory, Proposal, examine_without_ports, propose};

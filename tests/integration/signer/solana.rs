@@ -412,3 +412,20 @@ async fn validator_that_was_cut_off_does_not_vote_after_the_seal() {
     assert!(term.await && records.record().sealed.is_some());
     assert!(!locked(&pod.validator).vote(7));
 }
+
+#[tokio::test]
+async fn validator_that_starts_slowly_after_its_kill_is_not_killed_again() {
+    let (pod, records) = SolanaPod::active();
+    let term = pod.run_signer_during(&records, async || {
+        pod.wait_for_staked_identity(&records).await;
+        let error = json!({"code": -32602, "message": "Retry once validator start up is complete"});
+        locked(&pod.validator).instead = Some(json!({"id": 1, "error": error}).to_string());
+        records.revoke();
+        until("the validator is restarted", || pod.container.starts() >= 2).await;
+        records.wait_for_reads(2 * ENOUGH_READS).await;
+        locked(&pod.validator).instead = None;
+        wait_for_the_signer_to_end().await;
+    });
+    assert!(term.await && records.record().sealed.is_some());
+    assert_eq!(pod.container.starts(), 2);
+}

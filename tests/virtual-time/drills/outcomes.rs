@@ -116,8 +116,9 @@ fn fault_that_no_policy_sees_is_silent() {
 
 #[test]
 fn validator_whose_misses_no_source_shows_is_green_and_silent() {
-    let report = run("network: {family: Substrate, references: 1}, workloads: [{name: node, role: Validator,
-        policy: {telemetry: [{name: work, work: {port: 1}}]}}], events: [{fault: missesDuties}], expect: alert, causes: [Key], for: 6m");
+    let report =
+        run("network: {family: EthereumExecution, references: 1}, workloads: [{name: node, role: Validator}],
+        events: [{fault: missesDuties}], expect: alert, causes: [Key], for: 6m");
     assert_eq!(broken_promises(&report), [Promise::NeverSilent, Promise::NeverGreenWhileDown], "{report:#?}");
 }
 
