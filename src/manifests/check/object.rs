@@ -248,8 +248,8 @@ spec: {family: CometBFT, chainId: hub-4, allowedNamespaces: [x], bogus: null, bl
              creationTimestamp, deletionGracePeriodSeconds, deletionTimestamp, finalizers, generateName, generation, \
              labels, managedFields, name, namespace, ownerReferences, resourceVersion, selfLink, uid\n\
              n.yaml:7: Network/hub: spec.bogus: unknown field \"spec.bogus\": valid fields are allowedNamespaces, \
-             blockTime, budget, chainId, declaredUpgrades, family, governance, hostNetworkNamespaces, maxConcurrent, \
-             references, stalledAfter, upgrades, witnesses\n\
+             blockTime, blocks, budget, chainId, client, declaredUpgrades, family, governance, hostNetworkNamespaces, \
+             maxConcurrent, references, stalledAfter, upgrades, witnesses\n\
              1 object checked: 3 findings, 0 warnings\n"
         );
     }

@@ -19,7 +19,10 @@ fn every_client_gets_its_policy_or_is_named_with_its_reason() {
                 && client.refines.iter().all(|name| list_clients().iter().any(|other| other.name == *name)),
             "{client:?}"
         );
-        let ports = Vec::from_iter(client.port.map(|port| ("main", port)));
+        // A validator of Sui has no API, and shows its head in its metrics.
+        let has_no_api = client.work.as_ref().is_some_and(|work| work.head.is_some());
+        let ports =
+            Vec::from_iter(client.metrics_port.filter(|_| has_no_api).or(client.port).map(|port| ("main", port)));
         let set =
             stateful_set("a", &json!([container("own-build", &format!("{} start", client.programs[0]), &ports)]));
         let proposal = guess(&join(std::slice::from_ref(&set)));

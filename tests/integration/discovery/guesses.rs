@@ -179,7 +179,7 @@ fn bor_needs_heimdall_and_horcrux_has_its_metrics_at_its_debug_port() {
     ];
     let found =
         summarise(&guess(&join(&objects.map(|(name, container)| stateful_set(name, &json!([container]))))));
-    assert!(found[0].ends_with("needs heimdall:Any") && found[2].ends_with("Signer scrape:debug"), "{found:?}");
+    assert!(found[0].ends_with("needs heimdall:Any") && found[2].ends_with("Signer work:debug"), "{found:?}");
 }
 
 #[test]

@@ -86,7 +86,13 @@ async fn broken_node_does_not_look_healthy() {
         "substrate_sub_libp2p_peers_count{chain=\"x\"} 0\nsubstrate_sub_libp2p_peers_count{chain=\"relay\"} 41\n";
     for (source, status, body, signal, expected) in [
         (health, 503, r#"{"up":false}"#, "client_ready", "0"),
-        (health, 503, r#"{"message":"no upstream"}"#, "reachable", "unusable answer: HTTP 503"),
+        (
+            health,
+            503,
+            r#"{"message":"no upstream"}"#,
+            "reachable",
+            r#"unusable answer: HTTP 503: {"message":"no upstream"}"#,
+        ),
         (call, 200, r#"{"result":0,"error":"db closed"}"#, "head", "unusable answer: RPC error: db closed"),
         (renamed, 200, "block_height 7\n", "head", "unusable answer: its metric is not on the page"),
         ("scrape: {port: 1, reads: Substrate}", 200, peers, "peers", "0"),

@@ -258,10 +258,10 @@ async fn recorded_agave_validator_votes() {
     let vote_account = Some("HJWTJUFLbeLE8ybGqSYWHSunhdsTgzk9voKh8u8Aqe69".into());
     let (kind, chain) =
         (SourceKind::Solana { port: PORT, vote_account }, "3wpoF3ceNTvzjBRzqhpPmjb7hQy36NRtpmBAtw5nBJoc");
-    let (poll, _) = polled(include_str!("solana/agave-3.json"), kind, chain, 1_798_942_200_000, &[18]).await;
+    let (poll, _) = polled(include_str!("solana/agave-3.json"), kind, chain, 1_798_942_200_000, &[]).await;
     let signals = [Signal::Head, Signal::Finalized, Signal::Syncing, Signal::Jailed, Signal::Signing];
     assert_eq!(signals.map(|signal| whole(&poll, signal)), [50, 18, 0, 0, 1]);
-    assert_eq!(poll.reported.blocks[0].height, 18);
+    assert_eq!(micros(&poll, Signal::BlockTimeSkew), 25_000_000);
 }
 
 #[tokio::test]
