@@ -22,7 +22,7 @@ fn write_series(
         match wanted {
             LabelValue::Text(text) => labels.push((label.clone(), text.clone())),
             LabelValue::SameAs(other) => {
-                labels.extend([label, other].map(|name| (name.clone(), node.name.clone())))
+                labels.extend([label, other].map(|name| (name.clone(), node.name.clone())));
             }
         }
     }

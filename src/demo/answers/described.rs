@@ -19,7 +19,7 @@ pub(crate) fn answer(sources: &[Source], node: &Node, asked: &str, body: &[u8]) 
     for source in sources {
         match &source.kind {
             SourceKind::Work { metrics, .. } if source.options.path == asked => {
-                page.extend(counters::list_lines(node, metrics))
+                page.extend(counters::list_lines(node, metrics));
             }
             SourceKind::Scrape { path, picks, .. } if path == asked => {
                 page.extend(

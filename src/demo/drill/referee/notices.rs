@@ -88,12 +88,12 @@ impl Referee<'_> {
         );
         // A page without a pod may still name its replicas. Another replica with another cause is another incident.
         let is_about_others = |page: &Page| {
-            let names = |pod: &str| page.title.split([' ', ',']).any(|word| word == pod);
+            let mentions = |pod: &str| page.title.split([' ', ',']).any(|word| word == pod);
             page.cause.as_deref() != cause
-                && fleet.nodes.iter().any(|node| names(&node.name))
+                && fleet.nodes.iter().any(|node| mentions(&node.name))
                 && body["labels"]["pod"]
                     .as_str()
-                    .is_some_and(|pod| !pod.is_empty() && !names(pod) && !page.text.contains(pod))
+                    .is_some_and(|pod| !pod.is_empty() && !mentions(pod) && !page.text.contains(pod))
         };
         let fault =
             fault.filter(|fault| *fault != PageFault::Repeated || !self.report.pages.iter().all(is_about_others));
