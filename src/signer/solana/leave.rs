@@ -3,6 +3,13 @@
 use super::{memory::Files, supervisor::Supervisor};
 use crate::client::{end, processes};
 
+/// Twice the preset's `warmUp` (milliseconds). A start that takes longer hangs, and would keep the term unsealed for ever.
+const LONGEST_START: u64 = 3_600_000;
+
+fn may_be_starting(killed_at: Option<u64>, now: u64) -> bool {
+    killed_at.is_some_and(|at| now.saturating_sub(at) < LONGEST_START)
+}
+
 impl Supervisor<'_> {
     /// The final vote state, once it is certain that the validator no longer votes with the identity.
     pub(super) async fn leave(
@@ -13,7 +20,7 @@ impl Supervisor<'_> {
     ) -> Result<Option<Files>, String> {
         let seen = match self.admin.remove_voters().await {
             Ok(seen) if self.has_it(&seen) => {
-                self.was_killed = false;
+                self.killed_at = None;
                 self.admin.set_identity(&self.options.unstaked, false).await
             }
             other => other,
@@ -23,8 +30,8 @@ impl Supervisor<'_> {
             Err(error) => {
                 *quiet = None;
                 // The next process of the validator starts without the identity, and answers only after minutes.
-                return Err(if late && !self.was_killed {
-                    self.end(&error.to_string())
+                return Err(if late && !may_be_starting(self.killed_at, now) {
+                    self.end(&error.to_string(), now)
                 } else {
                     error.to_string()
                 });
@@ -33,14 +40,14 @@ impl Supervisor<'_> {
         if self.has_it(&seen) {
             *quiet = None;
             let still = "the validator still has the staked identity";
-            return Err(if late { self.end(still) } else { still.into() });
+            return Err(if late { self.end(still, now) } else { still.into() });
         }
         if self.unexpected_identity {
             return Err(Self::UNEXPECTED_IDENTITY.into());
         }
         if self.unanswered && self.asked.as_ref() == Some(&seen.born) {
             // It may still carry out that request.
-            return Err(self.end("the validator has not answered the request to set the staked identity"));
+            return Err(self.end("the validator has not answered the request to set the staked identity", now));
         }
         let files = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
         let last = self.memory.last_vote(&files)?;
@@ -71,7 +78,7 @@ impl Supervisor<'_> {
     }
 
     /// Kills the validator, and returns a message with the reason and the result.
-    fn end(&mut self, why: &str) -> String {
+    fn end(&mut self, why: &str, now: u64) -> String {
         let program = &self.options.program;
         match processes(program) {
             Ok(running) if running.is_empty() => format!(
@@ -80,7 +87,7 @@ impl Supervisor<'_> {
             ),
             Ok(running) => {
                 let failed: Vec<_> = running.into_iter().filter_map(|one| end(one, true).err()).collect();
-                self.was_killed = failed.is_empty();
+                self.killed_at = failed.is_empty().then_some(now);
                 failed.first().map_or_else(
                     || format!("{why}: its process is killed"),
                     |error| format!("{why}, and its process could not be killed: {error}"),
@@ -88,5 +95,16 @@ impl Supervisor<'_> {
             }
             Err(error) => format!("{why}, and its processes could not be listed: {error}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn start_after_a_kill_may_take_an_hour() {
+        assert_eq!([10, 3_599_000, 3_601_000].map(|now| may_be_starting(Some(10), now)), [true, true, false]);
+        assert!(!may_be_starting(None, 10));
     }
 }

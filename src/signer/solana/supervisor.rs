@@ -31,8 +31,8 @@ pub struct Supervisor<'a> {
     pub(super) asked: Option<Value>,
     /// Whether that request is unanswered: the validator may still carry it out.
     pub(super) unanswered: bool,
-    /// Whether the last process that may have had the identity was killed.
-    pub(super) was_killed: bool,
+    /// When the last process that may have had the identity was killed (milliseconds).
+    pub(super) killed_at: Option<u64>,
     /// Whether a process had the staked identity without a request. Then its votes are unknown, and nothing is sealed.
     pub(super) unexpected_identity: bool,
     /// Slot of the last known vote.
@@ -132,7 +132,7 @@ impl<'a> Supervisor<'a> {
             ready: None,
             asked: None,
             unanswered: false,
-            was_killed: false,
+            killed_at: None,
             unexpected_identity: false,
             last: 0,
             left: None,
@@ -197,7 +197,7 @@ impl<'a> Supervisor<'a> {
     async fn give(&mut self, seen: &Seen) -> Result<(), String> {
         let needs_tower = self.memory.read()?.is_none_or(|files| self.memory.needs_tower(&files));
         self.admin.add_voters(&self.options.keypair).await.map_err(|error| error.to_string())?;
-        (self.asked, self.unanswered, self.was_killed) = (Some(seen.born.clone()), true, false);
+        (self.asked, self.unanswered, self.killed_at) = (Some(seen.born.clone()), true, None);
         let set = self.admin.set_identity(&self.options.keypair, needs_tower).await;
         self.unanswered = !matches!(set, Ok(_) | Err(AdminError::Refused { .. }));
         let now = set.map_err(|error| error.to_string())?;
