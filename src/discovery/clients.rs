@@ -57,6 +57,15 @@ pub(crate) struct Guess {
     pub is_by_program: bool,
 }
 
+impl Guess {
+    /// A node of no family is known by its client.
+    pub fn name_software(&self) -> &'static str {
+        self.client
+            .filter(|_| self.software == Software::OtherNode)
+            .map_or(self.software.name(), |client| &client.id)
+    }
+}
+
 impl Container {
     /// With whether its program shows it. That counts more than its image, and that more than its name.
     pub fn find_client(&self, own: &[&'static Client]) -> Option<(&'static Client, bool)> {

@@ -11,10 +11,8 @@ use crate::{Fact, container::Container, examine::Component, yaml::Resource};
 
 /// The client of a Network, if it has requests of its own. Like a shipped one, it is kept until the command ends.
 pub(crate) fn read_own_client(network: &Value) -> Option<&'static Client> {
-    let mut spec: ClientSpec = serde_json::from_value(network["spec"]["client"].clone()).ok()?;
-    ClientPlan::validate(&spec, None)
-        .ok()
-        .filter(|_| !spec.requests.is_empty() && network["spec"]["family"] == "Other")?;
+    let mut spec = read_valid_client(network)
+        .filter(|spec| !spec.requests.is_empty() && network["spec"]["family"] == "Other")?;
     spec.programs =
         spec.programs.iter().chain([&spec.name]).flat_map(|name| [name.to_lowercase(), slug(name)]).collect();
     let (id, chain) = (slug(&spec.name), text(&network["spec"]["chainId"]).to_owned());
@@ -22,9 +20,12 @@ pub(crate) fn read_own_client(network: &Value) -> Option<&'static Client> {
 }
 
 pub(crate) fn has_invalid_client(network: &Value) -> bool {
-    let written = &network["spec"]["client"];
-    !written.is_null()
-        && !serde_json::from_value(written.clone()).is_ok_and(|spec| ClientPlan::validate(&spec, None).is_ok())
+    !network["spec"]["client"].is_null() && read_valid_client(network).is_none()
+}
+
+fn read_valid_client(network: &Value) -> Option<ClientSpec> {
+    let spec = serde_json::from_value(network["spec"]["client"].clone()).ok();
+    spec.filter(|spec| ClientPlan::validate(spec, None).is_ok())
 }
 
 /// Chains of no family have ids such as `main`, which are unique only together with their client.

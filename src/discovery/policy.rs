@@ -23,7 +23,7 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
     let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
     let metadata = json!({"name": name, "namespace": workload.namespace});
     let mut policy = Resource::new("NodeHealthPolicy", metadata);
-    policy.about = format!("{} {}: {}", workload.kind, workload.name, software.name());
+    policy.about = format!("{} {}: {}", workload.kind, workload.name, component.guess.name_software());
     policy.set("network", network.into(), component.chains.as_ref().and_then(|chains| chains.guess.as_deref()));
     policy.set("role", json!(role), component.role.guess.as_deref());
     policy.set("selector", selector, None);

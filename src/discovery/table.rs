@@ -27,7 +27,7 @@ impl Row {
             workload.namespace.clone(),
             workload.name.clone(),
             workload.replicas.to_string(),
-            component.guess.software.name().into(),
+            component.guess.name_software().into(),
             network.into(),
             format!("{:?}", component.role.value),
             component.endpoint.as_ref().map_or_else(|| "none".into(), |endpoint| endpoint.port.value.to_string()),
