@@ -21,9 +21,9 @@ pub(super) struct BlockTime {
 struct Intervals<const BLOCKS: u64, const SPAN: u64> {
     /// A height, and when its block was made (milliseconds on any clock).
     last: Option<(u64, i64)>,
-    /// In microseconds for each block, the newest last.
-    all: VecDeque<u64>,
-    median: Option<u64>,
+    /// Microseconds and blocks, the newest last.
+    all: VecDeque<(u64, u64)>,
+    usual: Option<u64>,
 }
 
 impl BlockTime {
@@ -36,7 +36,7 @@ impl BlockTime {
 
     /// In microseconds.
     pub const fn measured(&self) -> Option<u64> {
-        self.long.median
+        self.long.usual
     }
 
     /// The same, if it can be shown and compared.
@@ -47,7 +47,7 @@ impl BlockTime {
 
 impl<const BLOCKS: u64, const SPAN: u64> Intervals<BLOCKS, SPAN> {
     fn settled(&self) -> Option<u64> {
-        self.median.filter(|_| self.all.len() >= FEWEST_INTERVALS)
+        self.usual.filter(|_| self.all.len() >= FEWEST_INTERVALS)
     }
 
     fn note(&mut self, height: u64, made_at: i64) {
@@ -58,16 +58,37 @@ impl<const BLOCKS: u64, const SPAN: u64> Intervals<BLOCKS, SPAN> {
         }
         self.last = Some((height, made_at));
         if height > before {
-            self.all.push_back(span.saturating_mul(1000) / blocks);
+            self.all.push_back((span.saturating_mul(1000), blocks));
             self.all.drain(..self.all.len().saturating_sub(INTERVALS));
-            self.median = lower_median(&mut Vec::from(self.all.clone()));
+            self.usual = self.find_usual();
         }
+    }
+
+    /// The mean of those near the median. The median alone would keep the error of heads that are dated by their polls.
+    fn find_usual(&self) -> Option<u64> {
+        let median = lower_median(&mut self.all.iter().map(|(span, blocks)| span / blocks).collect::<Vec<_>>())?;
+        let near = self.all.iter().filter(|(span, blocks)| (span / blocks).abs_diff(median) <= median / BLOCKS);
+        let (span, blocks) = near.fold((0_u64, 0_u64), |sum, (span, blocks)| {
+            (sum.0.saturating_add(*span), sum.1.saturating_add(*blocks))
+        });
+        span.checked_div(blocks)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn blocks_that_are_dated_by_polls_are_measured_within_a_tenth() {
+        for phase in 0..6 {
+            let mut time = BlockTime::default();
+            for height in phase..phase + 20 {
+                time.note(height, (u64::div_ceil(height * 6, 5) * 5_000).cast_signed());
+                assert!(time.settled().is_none_or(|micros| micros.abs_diff(6_000_000) <= 600_000), "{time:?}");
+            }
+        }
+    }
 
     #[test]
     fn slow_chain_is_measured_after_seven_blocks_although_it_halts_once() {
