@@ -75,7 +75,12 @@ impl PolicyEntry {
         } else {
             let are_all_here = declared.is_some_and(|quorum| usize::from(quorum.members) <= self.targets.len());
             // If it has stopped and was needed, the others stop too.
-            (silent_since.is_none() || (are_all_here && !working.is_empty())).then_some(())?;
+            let may_sign = |other: &TargetEntry| {
+                other.pod.uid != target.pod.uid
+                    && self.signatures.find_counted(other).is_some_and(|key| key.signs && key.is_fresh(now))
+            };
+            let may_go_on = !working.is_empty() || self.targets.values().any(|other| may_sign(other));
+            (silent_since.is_none() || (are_all_here && may_go_on)).then_some(())?;
             // With more pods than members, those that work may belong to another quorum.
             working.len().saturating_sub(
                 declared.map_or(0, |quorum| self.targets.len().saturating_sub(quorum.members.into())),

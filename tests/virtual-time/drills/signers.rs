@@ -9,9 +9,9 @@ const COUNTED: [&str; 4] =
 
 #[test]
 fn validator_whose_counter_stands_is_restarted() {
-    for (network, seconds) in COUNTED.into_iter().zip([100, 75, 75, 75]) {
+    for network in COUNTED {
         run(&format!("network: {{{network}}}, workloads: [{{name: validator, role: Validator}}], events: [{{fault: missesDuties, endedBy: [restart]}}],
-expect: repair, within: {{restart: {seconds}s}}, for: 4m"));
+expect: repair, within: {{restart: 75s}}, for: 4m"));
     }
 }
 
@@ -74,11 +74,22 @@ events: [{fault: hung, targets: [signers-1, signers-2], endedBy: [restart]}], ex
 
 #[test]
 fn hung_signer_without_a_port_is_restarted_and_its_validator_is_left_alone() {
-    let report = run("network: {references: 1}, workloads: [{name: tmkms, role: Signer}, {name: validator, role: Validator, uses: tmkms, policy: {needs: [{policy: tmkms}]}}],
-events: [{fault: hung, endedBy: [restart]}], expect: repair, within: {restart: 75s}, for: 5m");
-    assert_eq!(
-        (report.restarts, times_of(&report, "restarts tmkms-0").len(), report.pages.len()),
-        (1, 1, 0),
-        "{report:#?}"
-    );
+    for (references, within) in [(1, "75s"), (0, "100s")] {
+        let report = run(&format!("network: {{references: {references}}}, workloads: [{{name: tmkms, role: Signer}}, {{name: validator, role: Validator, uses: tmkms, policy: {{needs: [{{policy: tmkms}}]}}}}],
+            events: [{{fault: hung, endedBy: [restart]}}], expect: repair, within: {{restart: {within}}}, for: 5m"));
+        assert_eq!(
+            (report.restarts, times_of(&report, "restarts tmkms-0").len(), report.pages.len()),
+            (1, 1, 0),
+            "{report:#?}"
+        );
+    }
+}
+
+/// A new process of Mainstay has seen no counter rise, and those of SSV do so once in an epoch.
+#[test]
+fn silent_member_is_protected_while_it_is_unknown_whether_the_others_sign() {
+    let report = run("network: {family: EthereumConsensus, references: 1}, expect: alert, causes: [Hung], for: 10m,
+        workloads: [{name: signers, role: Signer, pods: 3, threshold: 3, policy: {client: {name: ssv}, guard: {quorum: {threshold: 3, members: 3}}}}],
+        events: [{fault: {slow: {latency: 4s}}, endedBy: [restart]}, {at: 10s, fault: operatorDown, lasts: 20s}]");
+    assert_eq!(report.restarts, 0, "{report:#?}");
 }

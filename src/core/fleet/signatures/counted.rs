@@ -65,6 +65,7 @@ impl Fleet {
         let (signatures, slot, block_time) =
             (&mut entry.signatures, slot_of(&target.pod), network.plan.block_time);
         let siblings = entry.targets.values().filter(|other| work.has_quorum && other.pod.uid != key.uid);
+        // The only pod of a policy adds nothing to any quorum while its counter stands, so a restart takes nothing away.
         let others_sign = siblings
             .map(|other| signatures.find_counted(other).is_some_and(|other| other.signs && other.is_fresh(now)))
             .max()

@@ -27,6 +27,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     exempt: &[Guard::CrashLoop, Guard::Cause],
     checks: &[
         (Guard::CronJob, job::runnable),
+        (Guard::Quorum, crate::plan::guards::quorum::threshold_holds),
         (Guard::WarmUp, start::pod_warms_up),
         (Guard::Starting, start::pod_is_pending),
     ],

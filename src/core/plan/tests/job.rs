@@ -100,3 +100,13 @@ fn a_job_takes_and_returns_lock_and_budget() {
     assert_eq!(ledger::take(&done, &ask(&given, Step::Job, "r2", 2)).unwrap_err().guard, Guard::Exhausted);
     assert_eq!(Claim::of(&taken.seats[0]).step, Step::Job);
 }
+
+#[test]
+fn a_job_may_stop_its_pod_and_so_needs_the_quorum_to_hold_without_it() {
+    for (others, guards) in [(1, &[Guard::Quorum][..]), (2, &[])] {
+        let member = facts()
+            .job()
+            .with(|given| given.target.quorum = Some(crate::snapshot::QuorumFacts { threshold: Some(2), others }));
+        assert_eq!(member.holding(Step::Job), guards);
+    }
+}
