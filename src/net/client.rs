@@ -40,6 +40,10 @@ pub const BODY_CAP: usize = 1024 * 1024;
 /// How much of an answer [`Client::get_beginning`] keeps if that is enough, in bytes.
 pub const BEGINNING: usize = 8 * 1024;
 
+/// So many answers above this size (bytes) are read at once, which bounds the memory of all polls.
+const MOST_LARGE: usize = 512;
+const LARGE: usize = 64 * 1024;
+
 pub(super) const AGENT: &str = concat!("mainstay/", env!("CARGO_PKG_VERSION"));
 
 /// For how long an unused connection stays in the pool.
@@ -57,6 +61,7 @@ pub struct Client {
     denied: Arc<[IpAddr]>,
     pub(super) transport: Transport,
     credentials: Option<Arc<Bindings>>,
+    large_answers: Arc<tokio::sync::Semaphore>,
 }
 
 /// The time by which an answer must be complete.
@@ -162,6 +167,7 @@ impl Client {
             denied,
             transport,
             credentials: None,
+            large_answers: Arc::new(tokio::sync::Semaphore::new(MOST_LARGE)),
         })
     }
 
@@ -350,7 +356,7 @@ impl Client {
             return Err(Failure::TooLarge(cap));
         }
         on(Piece::Headers(response.headers()));
-        let mut read = 0;
+        let (mut read, mut permit) = (0, None);
         loop {
             // The target has begun to answer, so a timeout is no longer silence.
             let next = timeout_at(deadline.at, response.chunk()).await;
@@ -359,6 +365,11 @@ impl Client {
                 Some(chunk) if read + chunk.len() > cap => return Err(Failure::TooLarge(cap)),
                 Some(chunk) => {
                     read += chunk.len();
+                    if read > LARGE && permit.is_none() {
+                        let no_room =
+                            |_| Failure::OurSide(format!("{MOST_LARGE} other large answers are being read"));
+                        permit = Some(self.large_answers.try_acquire().map_err(no_room)?);
+                    }
                     on(Piece::Body(&chunk));
                 }
             }

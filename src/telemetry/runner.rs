@@ -25,14 +25,15 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Flag, Scheduled, source::Source};
 
-/// The most simultaneous polls of targets that answer soon, and of the others. Each costs a socket and at most one answer in
-/// memory.
+/// The most simultaneous polls of targets that answer soon.
 pub const SIMULTANEOUS_POLLS: usize = 256;
+/// So many times more may wait for slow targets, as when a zone fails. That costs little more than a socket.
+const SLOW_FACTOR: usize = 8;
 /// Simultaneous polls that each namespace can have beside these, whatever the others do.
 const RESERVED: usize = 8;
-/// A target whose last poll took longer waits with others like it: hundreds of silent targets must not delay those that
+/// A poll that takes longer waits with others like it, and so does the next of its target: silent targets must not delay those that
 /// answer.
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW: Duration = Duration::from_millis(250);
 
 /// Shortest time between the polls of a target that has just stopped answering (milliseconds).
 const REPEAT_EVERY: u64 = 1_000;
@@ -115,13 +116,16 @@ impl Permits {
 }
 
 impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
-    /// A runner that sends polls to `out`, with at most `simultaneous` at once for each speed.
+    /// A runner that sends polls to `out`, with at most `simultaneous` at once of targets that answer soon.
     ///
     /// When `out` is full the probes wait. Samples carry the time of their observation, so a delayed one is recognised as
     /// old.
     pub fn new(clock: Arc<dyn Clock>, out: mpsc::Sender<(K, Poll)>, simultaneous: usize) -> Self {
-        let permits = || Semaphore::new(simultaneous);
-        let permits = Permits { soon: permits(), slow: permits(), reserved: Mutex::default() };
+        let permits = Permits {
+            soon: Semaphore::new(simultaneous),
+            slow: Semaphore::new(simultaneous * SLOW_FACTOR),
+            reserved: Mutex::default(),
+        };
         Self { clock, out, permits: Arc::new(permits) }
     }
 
@@ -150,7 +154,7 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                     let polled = Box::pin(async {
                         // The target's deadline starts inside the poll, so waiting here does not count against the target.
                         let common = if slow { &permits.slow } else { &permits.soon };
-                        let permit = tokio::select! {
+                        let mut permit = tokio::select! {
                             biased;
                             permit = common.acquire() => permit,
                             permit = own.acquire() => permit,
@@ -158,7 +162,13 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                         let (begun, begun_at) = (Instant::now(), clock.mono());
                         probe.source.note_delay(begun_at.since(now.plus(wait)), begun_at);
                         let asks = Arc::clone(&probe.asks.borrow());
-                        let poll = guarded(&mut probe.source, clock.as_ref(), &asks).await;
+                        let mut polling = std::pin::pin!(guarded(&mut probe.source, clock.as_ref(), &asks));
+                        let poll = if let Ok(poll) = tokio::time::timeout(SLOW, &mut polling).await {
+                            poll
+                        } else {
+                            permit = permits.slow.try_acquire().or(permit);
+                            polling.await
+                        };
                         drop(permit);
                         slow = begun.elapsed() > SLOW;
                         repetition.note(&poll, every, clock.mono());
