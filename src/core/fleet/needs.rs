@@ -56,6 +56,7 @@ struct Link<'a> {
 
 /// What the targets of one policy work together with.
 pub(super) struct Partners<'a> {
+    signs_for_lone_node: bool,
     entry: &'a PolicyEntry,
     links: Vec<Link<'a>>,
     journal: &'a [Arc<NodeRemediation>],
@@ -222,7 +223,13 @@ impl Fleet {
         journal: &'a [Arc<NodeRemediation>],
         now: Now,
     ) -> Partners<'a> {
-        Partners { entry, links: self.links(entry), journal, now }
+        Partners {
+            entry,
+            links: self.links(entry),
+            journal,
+            now,
+            signs_for_lone_node: self.signs_for_lone_node(entry),
+        }
     }
 }
 

@@ -223,10 +223,11 @@ fn chain_facts(
         moved_at_last_answer: target.answers.last.is_some()
             && (!policy.votes() || network.chain.had_recent_block(&target.voter)),
         witnessed_halt: None,
-        needs_target: network.own_halt.is_some()
-            && (policy.role == Role::Validator || target.is_sequencer())
-            && target.state.health().kind != HealthState::Healthy
-            && fleet.halts_the_chain(entry, target, now),
+        needs_target: (target.need_fails && fleet.signs_for_lone_node(entry))
+            || (network.own_halt.is_some()
+                && (policy.role == Role::Validator || target.is_sequencer())
+                && target.state.health().kind != HealthState::Healthy
+                && fleet.halts_the_chain(entry, target, now)),
     }
 }
 

@@ -17,6 +17,16 @@ impl Policy {
     }
 }
 
+impl crate::fleet::Fleet {
+    /// Whether its validator is all that Mainstay sees of the chain, so that a hung signer looks like a halt.
+    pub(in crate::fleet) fn signs_for_lone_node(&self, entry: &crate::fleet::PolicyEntry) -> bool {
+        let network = &entry.policy.network;
+        entry.policy.has_signers_without_source()
+            && self.count_nodes(network) == 1
+            && self.networks.get(network).is_some_and(|known| known.plan.references.is_empty())
+    }
+}
+
 impl Partners<'_> {
     /// Consensus may also be stuck by itself. So a signer that has started since is not blamed, and the validator is next.
     pub fn is_awaited_signer(&self, signer: &TargetEntry) -> bool {
@@ -31,7 +41,12 @@ impl Partners<'_> {
                 };
                 signer.first_seen < finding.breach_since && self.now.mono.since(finding.breach_since) >= least
             };
-            state.health().critical().any(|finding| !finding.clearing && has_lasted(finding))
+            let stands_alone = self.signs_for_lone_node
+                && state
+                    .latest_values
+                    .last_rise(Signal::Head)
+                    .is_some_and(|at| signer.first_seen < at && self.now.mono.since(at) >= 2 * WAITS_FOR);
+            (stands_alone || state.health().critical().any(|finding| !finding.clearing && has_lasted(finding)))
                 && validator.answers(self.now.mono)
                 && state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
         };
@@ -48,6 +63,7 @@ impl Partners<'_> {
         self.entry.policy.has_signers_without_source()
             && !signer.pod.details.setup.is_cosigner
             && links.any(is_awaited)
-            && validators.all(|validator| validator.target.state.health().critical().next().is_some())
+            && validators
+                .all(|validator| waits(&validator) || validator.target.state.health().critical().next().is_some())
     }
 }
