@@ -18,7 +18,8 @@ use super::{
 fn program(name: &str) -> Command {
     let folder = PathBuf::from(std::env::var("PROGRAM_AGAVE").expect("run it with `scripts/with agave`"));
     let mut command = Command::new(folder.join(name));
-    command.env("RUST_LOG", "warn");
+    // Else `operator new` comes from the jemalloc of RocksDB, and Agave's own crashes on its blocks.
+    command.env("RUST_LOG", "warn").env("LD_PRELOAD", "libstdc++.so.6");
     command
 }
 
