@@ -758,6 +758,12 @@ spec:
               message:
                 description: Explanation of the phase.
                 type: string
+              otherPods:
+                description: The other pods that this step took out of rotation, or returned.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
               phase:
                 default: Pending
                 description: Its phase.

@@ -19,7 +19,7 @@ pub const HOUR: u64 = 3_600_000;
 pub const FINE: u64 = 5_000;
 /// The same for all others.
 const COARSE: u64 = 60_000;
-const MOST_FINE: usize = 200;
+pub const MOST_FINE: usize = 200;
 pub const MOST_SIGNALS: usize = 16;
 /// A value is kept to 0.1 %, and one below this to a millionth.
 const SMALL: f64 = 0.001;

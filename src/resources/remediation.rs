@@ -286,6 +286,10 @@ pub struct NodeRemediationStatus {
     /// The pod that replaced the target, once it is healthy.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub replacement: String,
+    /// The other pods that this step took out of rotation, or returned.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub other_pods: Vec<String>,
     /// Every change of phase, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]

@@ -246,7 +246,7 @@ impl Account {
         };
         let parts = [
             ("Effect", format!("{}{period}. {}", self.effect, self.context).trim_end().to_owned()),
-            ("Cause", self.describe_cause()),
+            ("Cause", self.date_cause(now)),
             ("Done", self.describe_done(now)),
             ("Next", self.describe_next(now)),
             ("What to do", self.describe_advice(now)),
@@ -267,6 +267,14 @@ impl Account {
             (Some(cause), evidence) => format!("{cause}: {evidence}"),
             (None, evidence) => evidence.to_owned(),
         }
+    }
+
+    /// With its time once that is long ago: a status is not written again only because the durations in it have grown.
+    pub fn date_cause(&self, now: Timestamp) -> String {
+        let old = self
+            .observed_at
+            .filter(|at| now.duration_since(*at).as_secs() > 60 && self.evidence.contains(char::is_numeric));
+        self.describe_cause() + &old.map(|at| format!(" (as of {})", format::moment(at, now))).unwrap_or_default()
     }
 
     pub fn describe_done(&self, now: Timestamp) -> String {

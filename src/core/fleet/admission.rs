@@ -214,7 +214,8 @@ mod tests {
             Arc::make_mut(pod).ip = Some("192.0.2.1".into());
         }
         let sources = policies[0].sources.len();
-        let wanted = fleet.sync(vec![network], policies, &pods, NOW, NOW);
+        let wanted: Vec<_> =
+            fleet.sync(vec![network], policies, &pods, NOW, NOW).into_values().flatten().collect();
         assert_eq!(wanted.len(), 2 * sources);
         height(&mut fleet, "n", "p0", "a", 100);
         assert_eq!(head(&fleet), Some((100, 1)));
@@ -259,7 +260,11 @@ mod tests {
         let mut pods = [testing::pod("n", "a", "x")];
         let pod = Arc::make_mut(&mut pods[0]);
         (pod.ip, pod.host_network) = (Some("192.0.2.1".into()), true);
-        let wanted = fleet.sync(vec![network], vec![policy("n", "own", Mode::Enforce)], &pods, NOW, NOW);
+        let wanted: Vec<_> = fleet
+            .sync(vec![network], vec![policy("n", "own", Mode::Enforce)], &pods, NOW, NOW)
+            .into_values()
+            .flatten()
+            .collect();
         assert_eq!(wanted.len(), 0);
         let target = TargetKey { policy: Key { namespace: "n".into(), name: "own".into() }, uid: "a".into() };
         let reading = fleet.read(&target, Signal::Head, NOW);

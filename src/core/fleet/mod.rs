@@ -55,6 +55,7 @@ mod labelling;
 mod lists;
 mod liveness;
 mod lost_duties;
+mod members;
 mod needs;
 mod observers;
 mod peers;
@@ -99,7 +100,7 @@ pub use liveness::{LIVENESS_EVERY, LiveKeys};
 pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use port_search::{PortSearch, SearchedPod};
 pub use probes::{ProbedNetwork, Wanted};
-pub use replicas::assign_replicas;
+pub use replicas::{Replicas, assign_replicas};
 pub use rollouts::{TEMPLATES_EVERY, Template};
 pub use signatures::{
     CommitRequest, Votes,
@@ -159,6 +160,9 @@ struct PolicyEntry {
     answers: PolicyAnswers,
     polled_sources: PolledSources,
     targets: BTreeMap<String, Box<TargetEntry>>,
+    /// Their pods in the order of the cache, and when the state of all was last confirmed.
+    pods: Vec<Arc<PodView>>,
+    confirmed_at: Mono,
     /// The number of its targets over time.
     sizes: Sizes,
     history: SlotHistory,
@@ -369,15 +373,24 @@ impl Fleet {
 
     /// Evaluates the health of the targets that are due: a rule's `for` can end without a new sample.
     pub fn tick(&mut self, now: Mono) -> Touched {
+        self.tick_after(None, usize::MAX, now).0
+    }
+
+    /// The same in parts. One goes on after the policy `last`, and ends with that in which it has evaluated `most` targets, which it returns.
+    pub fn tick_after(&mut self, last: Option<&Key>, mut most: usize, now: Mono) -> (Touched, Option<Key>) {
         let mut touched = Touched::default();
-        for (name, network) in &mut self.networks {
-            if network.chain.is_overdue(now) && network.chain.refresh(now) {
-                touched.networks.insert(name.clone());
+        if last.is_none() {
+            for (name, network) in &mut self.networks {
+                if network.chain.is_overdue(now) && network.chain.refresh(now) {
+                    touched.networks.insert(name.clone());
+                }
             }
+            self.note_failing_needs(now, &mut touched);
+            self.follow_own_halts(now, &mut touched);
         }
-        self.note_failing_needs(now, &mut touched);
-        self.follow_own_halts(now, &mut touched);
-        for (key, PolicyEntry { policy, targets, history, head, .. }) in &mut self.policies {
+        for (key, PolicyEntry { policy, targets, history, head, .. }) in
+            self.policies.iter_mut().skip_while(|(key, _)| Some(*key) <= last)
+        {
             let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
             let is_one_of_many = targets.len() >= MANY_NODES;
             let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
@@ -385,9 +398,13 @@ impl Fleet {
                 let view = view(&self.networks, policy, &target.voter, now);
                 target.evaluate(key, &view, history, now, &mut touched);
                 target.set_due(is_one_of_many, now);
+                most = most.saturating_sub(1);
+            }
+            if most == 0 {
+                return (touched, Some(key.clone()));
             }
         }
-        touched
+        (touched, None)
     }
 
     fn in_namespace<'a>(&'a self, namespace: &'a str) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
@@ -424,11 +441,14 @@ impl TargetEntry {
         };
     }
 
+    fn is_calm(&self) -> bool {
+        let health = self.state.health();
+        health.kind == HealthState::Healthy && health.findings.is_empty()
+    }
+
     /// Call it after an evaluation.
     fn set_due(&mut self, is_one_of_many: bool, now: Mono) {
-        let health = self.state.health();
-        let is_calm = health.kind == HealthState::Healthy && health.findings.is_empty();
-        let every = if is_one_of_many && is_calm { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
+        let every = if is_one_of_many && self.is_calm() { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
         self.due = now.plus(every).min(self.state.next_deadline().unwrap_or(Mono(u64::MAX)));
     }
 

@@ -8,10 +8,14 @@ use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 use super::{Fleet, PolicyEntry};
 use crate::{
     health::HealthState,
+    incident::patience,
+    plan::LARGE_POLICY,
     plan::steps::acted_at,
     policy::{Key, Policy},
     remediation::LANDS_WITHIN,
+    signal::Mono,
     signal::Now,
+    snapshot::Blocked,
     snapshot::{Pace, PolicySnapshot, TargetSnapshot},
 };
 
@@ -24,7 +28,13 @@ impl Fleet {
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) {
+        let first_in_line = self.find_failing_validator(entry, snapshot, now.mono);
         for target in &mut snapshot.targets {
+            // A validator that fails again and again must not stop the repairs of nodes.
+            let has_time = now.mono.since(target.facts.health.since) < 2 * patience(Role::Validator);
+            if target.facts.health.kind == HealthState::Unhealthy && has_time && target.facts.duty.is_none() {
+                target.facts.duty.clone_from(&first_in_line);
+            }
             // The restart of its partner cannot succeed without its own, and it has no progress to lose.
             if let Some(partner) = &target.rewound_partner {
                 let is_of_partner = |step: &&Arc<NodeRemediation>| {
@@ -51,6 +61,36 @@ impl Fleet {
                 target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
             }
         }
+    }
+
+    /// A lock passes to a validator only [`LANDS_WITHIN`] after its restart. So nodes that their policy can spare take none just before.
+    fn find_failing_validator(
+        &self,
+        entry: &PolicyEntry,
+        snapshot: &PolicySnapshot,
+        now: Mono,
+    ) -> Option<Blocked> {
+        let healthy =
+            snapshot.targets.iter().filter(|target| target.facts.health.kind == HealthState::Healthy).count();
+        if !entry.policy.serves_clients() || healthy < LARGE_POLICY as usize || healthy == snapshot.targets.len() {
+            return None;
+        }
+        let others = self.policies.values().filter(|other| {
+            other.policy.role == Role::Validator
+                && other.policy.network == entry.policy.network
+                && other.policy.mode.acts()
+                && other.policy.need_for(&entry.policy).is_none()
+        });
+        let breaches = others
+            .flat_map(|other| other.targets.values())
+            .flat_map(|validator| validator.state.health().critical());
+        let until = breaches
+            .filter(|finding| !finding.clearing)
+            .map(|finding| finding.breach_since)
+            .max()?
+            .plus(patience(Role::Validator));
+        Blocked::until(until, "a validator of the network has just failed, and its repair goes first")
+            .filter(|_| now < until)
     }
 
     fn yields_to(&self, step: &NodeRemediation, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {

@@ -80,39 +80,38 @@ fn counts_samples(policy: &Policy) -> bool {
 }
 
 impl Fleet {
-    pub(super) fn wanted(&self) -> Vec<Wanted> {
+    pub(super) fn list_probes(&self, key: &Key) -> Vec<Wanted> {
         let mut wanted = Vec::new();
-        for (key, entry) in &self.policies {
-            let Some(network) = self.networks.get(&entry.policy.network) else { continue };
-            let probed = Arc::new(ProbedNetwork::from(&*network.plan));
-            let sources: Vec<_> = entry.policy.sources.iter().cloned().map(Arc::new).collect();
-            let urgent: Arc<[Signal]> = list_urgent_signals(&entry.policy).collect();
-            for target in entry.targets.values() {
-                let ip = target.pod.ip.as_deref().filter(|_| why_not_polled(&target.pod, &network.plan).is_none());
-                let Some(ip) = ip.and_then(|ip| ip.parse().ok()) else { continue };
-                for source in sources.iter().filter(|source| !source.kind.is_a_query()) {
-                    let mut sharing = self.sharing(&entry.policy, source, &target.pod.uid);
-                    if sharing.next().is_some_and(|(first, _)| first != key) {
-                        continue;
-                    }
-                    let others: Vec<_> =
-                        sharing.filter_map(|(key, _)| Some(&*self.policies.get(key)?.policy)).collect();
-                    let of_others = others.iter().copied().flat_map(list_urgent_signals);
-                    wanted.push(Wanted {
-                        repeats_failures: !counts_samples(&entry.policy)
-                            && !others.iter().copied().any(counts_samples),
-                        urgent: if others.is_empty() {
-                            Arc::clone(&urgent)
-                        } else {
-                            urgent.iter().copied().chain(of_others).collect()
-                        },
-                        target: TargetKey { policy: key.clone(), uid: target.pod.uid.clone() },
-                        source: Arc::clone(source),
-                        ip,
-                        ports: target.pod.ports.clone(),
-                        network: Arc::clone(&probed),
-                    });
+        let Some(entry) = self.policies.get(key) else { return wanted };
+        let Some(network) = self.networks.get(&entry.policy.network) else { return wanted };
+        let probed = Arc::new(ProbedNetwork::from(&*network.plan));
+        let sources: Vec<_> = entry.policy.sources.iter().cloned().map(Arc::new).collect();
+        let urgent: Arc<[Signal]> = list_urgent_signals(&entry.policy).collect();
+        for target in entry.targets.values() {
+            let ip = target.pod.ip.as_deref().filter(|_| why_not_polled(&target.pod, &network.plan).is_none());
+            let Some(ip) = ip.and_then(|ip| ip.parse().ok()) else { continue };
+            for source in sources.iter().filter(|source| !source.kind.is_a_query()) {
+                let mut sharing = self.sharing(&entry.policy, source, &target.pod.uid);
+                if sharing.next().is_some_and(|(first, _)| first != key) {
+                    continue;
                 }
+                let others: Vec<_> =
+                    sharing.filter_map(|(key, _)| Some(&*self.policies.get(key)?.policy)).collect();
+                let of_others = others.iter().copied().flat_map(list_urgent_signals);
+                wanted.push(Wanted {
+                    repeats_failures: !counts_samples(&entry.policy)
+                        && !others.iter().copied().any(counts_samples),
+                    urgent: if others.is_empty() {
+                        Arc::clone(&urgent)
+                    } else {
+                        urgent.iter().copied().chain(of_others).collect()
+                    },
+                    target: TargetKey { policy: key.clone(), uid: target.pod.uid.clone() },
+                    source: Arc::clone(source),
+                    ip,
+                    ports: target.pod.ports.clone(),
+                    network: Arc::clone(&probed),
+                });
             }
         }
         wanted

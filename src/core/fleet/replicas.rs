@@ -29,9 +29,48 @@ struct LastStep<'a> {
     target: &'a TargetIdentity,
 }
 
+/// The last result of [`assign_replicas`] with its input. A pod that has not changed stays the same object, by which a sync skips it.
+#[derive(Debug, Default)]
+pub struct Replicas {
+    pods: Vec<Arc<PodView>>,
+    journal: Vec<Arc<NodeRemediation>>,
+    assigned: Vec<Arc<PodView>>,
+}
+
+impl Replicas {
+    /// `pods`: ordered by namespace and name.
+    pub fn assign(&mut self, pods: Vec<Arc<PodView>>, journal: Vec<Arc<NodeRemediation>>) -> &[Arc<PodView>] {
+        if !are_same(&pods, &self.pods) || !are_same(&journal, &self.journal) {
+            let find_copy = |pod: &Arc<PodView>, replica: &Replica| {
+                let index = self
+                    .pods
+                    .binary_search_by_key(&(&pod.namespace, &pod.name), |known| (&known.namespace, &known.name))
+                    .ok()?;
+                let copy = &self.assigned[index];
+                (Arc::ptr_eq(&self.pods[index], pod) && copy.replica.as_deref() == Some(replica))
+                    .then(|| Arc::clone(copy))
+            };
+            *self = Self { assigned: assign(pods.clone(), &journal, find_copy), pods, journal };
+        }
+        &self.assigned
+    }
+}
+
+fn are_same<T>(new: &[Arc<T>], known: &[Arc<T>]) -> bool {
+    new.iter().map(Arc::as_ptr).eq(known.iter().map(Arc::as_ptr))
+}
+
 /// Sets the replica of each pod that is not of a `StatefulSet`. `journal`: the remediations of all policies, so that those
 /// which select the same pod agree.
-pub fn assign_replicas(mut pods: Vec<Arc<PodView>>, journal: &[Arc<NodeRemediation>]) -> Vec<Arc<PodView>> {
+pub fn assign_replicas(pods: Vec<Arc<PodView>>, journal: &[Arc<NodeRemediation>]) -> Vec<Arc<PodView>> {
+    assign(pods, journal, |_, _| None)
+}
+
+fn assign(
+    mut pods: Vec<Arc<PodView>>,
+    journal: &[Arc<NodeRemediation>],
+    find_copy: impl Fn(&Arc<PodView>, &Replica) -> Option<Arc<PodView>>,
+) -> Vec<Arc<PodView>> {
     let mut workloads = BTreeMap::<_, Vec<usize>>::new();
     for (index, pod) in pods.iter().enumerate() {
         if let Some(workload) = pod.workload() {
@@ -54,7 +93,10 @@ pub fn assign_replicas(mut pods: Vec<Arc<PodView>>, journal: &[Arc<NodeRemediati
             replica.last_target.is_some() || pods[index].slot().is_none_or(|slot| slot != replica.slot)
         };
         if let Some(replica) = replica.filter(differs) {
-            Arc::make_mut(&mut pods[index]).replica = Some(Box::new(replica));
+            match find_copy(&pods[index], &replica) {
+                Some(copy) => pods[index] = copy,
+                None => Arc::make_mut(&mut pods[index]).replica = Some(Box::new(replica)),
+            }
         }
     }
     pods

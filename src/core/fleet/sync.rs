@@ -1,32 +1,30 @@
 //! Brings the fleet state in line with the objects of the cluster.
 
 use std::{
-    cell::LazyCell,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
 use super::{
-    Answers, Fleet, Liveness, MANY_NODES, NetworkEntry, OtherPolicies, PolicyAnswers, PolicyEntry, Selected,
-    Signatures, Sizes, SlotHistory, TargetEntry, Touched, Wanted, claims::Claims, probes, slot_of, votes::voters,
+    Fleet, Key, Liveness, MANY_NODES, NetworkEntry, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
+    SlotHistory, TargetEntry, Touched, Wanted, probes,
 };
 use crate::{
-    chain::{Chain, Voter},
-    health::TargetState,
+    chain::Chain,
     pod::PodView,
     policy::{NetworkPlan, POD_STALE_AFTER, Policy},
     signal::{
         Mono, Signal,
         kubernetes::{self, PodHealth},
     },
-    work::{ExpectedDuties, RECOVERY, RoleWork, optimism::Optimism},
+    work::{ExpectedDuties, RoleWork, optimism::Optimism},
 };
 
-/// A new process may list the policies before the pods, which are not new because of that (milliseconds).
-const PODS_LISTED_WITHIN: u64 = 30_000;
+/// Among [`MANY_NODES`], the state of a healthy pod that has not changed is confirmed this often (milliseconds).
+const CONFIRM_EVERY: u64 = POD_STALE_AFTER / 3;
 
 impl Fleet {
-    /// Takes over the state of the caches, and returns the probes that should be running.
+    /// Takes over the state of the caches. Returns the probes that should be running, of the policies for which they may have changed.
     pub fn sync(
         &mut self,
         networks: Vec<NetworkPlan>,
@@ -34,20 +32,23 @@ impl Fleet {
         pods: &[Arc<PodView>],
         seen_at: Mono,
         now: Mono,
-    ) -> Vec<Wanted> {
-        self.sync_networks(networks);
+    ) -> BTreeMap<Key, Vec<Wanted>> {
+        let are_networks_new = self.sync_networks(networks);
         let selected = self.admit(policies, pods);
+        let changed = self.list_changed_policies(&selected, are_networks_new);
         self.sync_policies(&selected, now);
-        self.selecting.clear();
-        for Selected { key, pods, .. } in &selected {
-            for pod in pods {
-                let keys = self.selecting.entry(pod.uid.clone()).or_insert_with(|| Vec::with_capacity(1));
-                keys.insert(keys.partition_point(|known| known < key), key.clone());
-            }
+        let (regrouped, others): (Vec<_>, Vec<_>) = selected.into_iter().partition(|of| changed.contains(&of.key));
+        if !changed.is_empty() {
+            self.sync_members(&regrouped, now);
         }
-        self.sync_targets(&selected, seen_at, now);
+        for of in regrouped.iter().chain(&others) {
+            self.sync_pods(of, changed.contains(&of.key), seen_at, now);
+        }
+        self.note_pairs();
+        self.note_labelled_workloads();
+        self.note_followers();
         self.forget_changes(now);
-        self.wanted()
+        changed.into_iter().map(|key| (key.clone(), self.list_probes(&key))).collect()
     }
 
     /// The policies that cannot wait for their next regular evaluation, although no health has changed in a sync: their
@@ -56,7 +57,11 @@ impl Fleet {
         Touched { policies: std::mem::take(&mut self.urgent_policies), ..Touched::default() }
     }
 
-    fn sync_networks(&mut self, networks: Vec<NetworkPlan>) {
+    /// Returns whether any has changed.
+    fn sync_networks(&mut self, networks: Vec<NetworkPlan>) -> bool {
+        let is_known =
+            |plan: &NetworkPlan| self.networks.get(&plan.name).is_some_and(|known| *known.plan == *plan);
+        let has_changed = networks.len() != self.networks.len() || !networks.iter().all(is_known);
         let names: BTreeSet<_> = networks.iter().map(|plan| plan.name.clone()).collect();
         self.networks.retain(|name, _| names.contains(name));
         for plan in networks {
@@ -73,6 +78,7 @@ impl Fleet {
                 }
             }
         }
+        has_changed
     }
 
     fn sync_policies(&mut self, selected: &[Selected<'_>], now: Mono) {
@@ -117,6 +123,8 @@ impl Fleet {
                             answers: PolicyAnswers::default(),
                             polled_sources: super::PolledSources::default(),
                             targets: BTreeMap::new(),
+                            pods: Vec::new(),
+                            confirmed_at: now,
                             sizes: Sizes::default(),
                             history: SlotHistory::default(),
                             signatures: Signatures::default(),
@@ -138,142 +146,66 @@ impl Fleet {
         }
     }
 
-    fn sync_targets(&mut self, selected: &[Selected<'_>], seen_at: Mono, now: Mono) {
-        let (claims, voters) = (Claims::of(selected), voters(selected));
-        for Selected { key, pods: mine, .. } in selected {
-            let Some(entry) = self.policies.get_mut(key) else { continue };
-            let slots = entry.number_slots(mine);
+    /// Gives the targets of a policy the current state of their pods.
+    fn sync_pods(
+        &mut self,
+        Selected { key, pods: mine, .. }: &Selected<'_>,
+        is_regrouped: bool,
+        seen_at: Mono,
+        now: Mono,
+    ) {
+        let Some(entry) = self.policies.get_mut(key) else { return };
+        if !is_regrouped {
             entry.pass_on_records(now);
-            let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
-            let PolicyEntry { policy, targets, former_releases, .. } = entry;
-            for (_, gone) in targets.iter().filter(|(uid, _)| !uids.contains(uid.as_str())) {
-                former_releases.note(policy, gone, now);
+        }
+        entry.former_releases.forget_old(now);
+        entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
+        let are_all_due =
+            is_regrouped || mine.len() < MANY_NODES || now.since(entry.confirmed_at) >= CONFIRM_EVERY;
+        if are_all_due {
+            entry.confirmed_at = now;
+        }
+        let policy = &entry.policy;
+        for pod in mine {
+            let Some(target) = entry.targets.get_mut(&pod.uid) else { continue };
+            if !are_all_due && Arc::ptr_eq(&target.pod, pod) && target.is_calm() {
+                continue;
             }
-            targets.retain(|uid, _| uids.contains(uid.as_str()));
-            // The new process has to show by itself that it works, as that of a new pod does.
-            for pod in mine.iter().filter(|pod| !pod.details.setup.ephemeral_volumes.is_empty()) {
-                let find_restart = |pod: &PodView| policy.node_container(pod)?.restarted_by.clone();
-                if let Some(restart) = find_restart(pod)
-                    && targets.get(&pod.uid).is_some_and(|known| find_restart(&known.pod) != Some(restart))
-                {
-                    targets.remove(&pod.uid);
-                }
+            let serving = |pod: &PodView| (pod.is_serving(), pod.ready, pod.terminating);
+            let sets_images = policy.escalation.upgrade.is_some() || policy.escalation.rollout.is_some();
+            if (policy.escalation.switch_upstream.is_some() && serving(&target.pod) != serving(pod))
+                || (sets_images && target.first_seen == now)
+            {
+                self.urgent_policies.insert(key.clone());
             }
-            former_releases.forget_old(now);
-            entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
-            // Its copies share the rules.
-            let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
-            for (pod, slot) in mine.iter().zip(slots) {
-                let policy = &entry.policy;
-                let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
-                let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
-                let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
-                    let mut state = TargetState::clone(&new);
-                    state.work.record = entry.passed_records.remove(&*slot_of(pod)).unwrap_or_default();
-                    Box::new(TargetEntry {
-                        pod: Arc::clone(pod),
-                        slot,
-                        state,
-                        first_seen: now,
-                        first_head: None,
-                        doubted_until: Mono(0),
-                        answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
-                        only_suspected: false,
-                        chain_has_risen: false,
-                        need_fails: false,
-                        optimism: Optimism::default(),
-                        unexecuted: None,
-                        former_release: entry.former_releases.find(policy, pod),
-                        inspection: None,
-                        run: super::replica_records::ContainerRun::default(),
-                        healthy_at: Mono(0),
-                        disk_full_in: None,
-                        voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
-                        rivals: OtherPolicies::default(),
-                        remembers: false,
-                        due: now,
-                    })
-                });
-                let serving = |pod: &PodView| (pod.is_serving(), pod.ready, pod.terminating);
-                let sets_images = policy.escalation.upgrade.is_some() || policy.escalation.rollout.is_some();
-                if (policy.escalation.switch_upstream.is_some() && serving(&target.pod) != serving(pod))
-                    || (sets_images && target.first_seen == now)
-                {
-                    self.urgent_policies.insert(key.clone());
-                }
-                if target.pod.images != pod.images {
-                    target.unexecuted = None;
-                }
-                target.state.work.record.note_crashes(count_new_crashes(policy, target, pod), now);
-                target.answers.follow(&target.pod, pod);
-                target.run.follow(policy, pod);
-                if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
-                    target.due = now;
-                }
-                (target.pod, target.slot) = (Arc::clone(pod), slot);
-                if target.voter.policy != votes_for {
-                    target.voter.policy = votes_for;
-                }
-                target.rivals = claims.rivals(&pod.uid, key, policy);
-                target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
-                target.note_missing_work(policy, now);
-                let network = self.networks.get(&policy.network);
-                if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
-                    // What was polled before the consent was withdrawn must not hide the reason.
-                    for (rank, source) in (1..u8::MAX).zip(&policy.sources) {
-                        if !source.kind.is_a_query() {
-                            target.state.latest_values.forget(rank);
-                        }
+            if target.pod.images != pod.images {
+                target.unexecuted = None;
+            }
+            target.state.work.record.note_crashes(count_new_crashes(policy, target, pod), now);
+            target.answers.follow(&target.pod, pod);
+            target.run.follow(policy, pod);
+            if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
+                target.due = now;
+            }
+            target.pod = Arc::clone(pod);
+            target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
+            target.note_missing_work(policy, now);
+            let network = self.networks.get(&policy.network);
+            if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
+                // What was polled before the consent was withdrawn must not hide the reason.
+                for (rank, source) in (1..u8::MAX).zip(&policy.sources) {
+                    if !source.kind.is_a_query() {
+                        target.state.latest_values.forget(rank);
                     }
-                    // After all sources: a query knows such pods, too.
-                    target.state.file(&probes::not_polled(policy, why, now), u8::MAX, POD_STALE_AFTER);
-                } else if pod.host_network {
-                    target.state.latest_values.forget(u8::MAX);
                 }
+                // After all sources: a query knows such pods, too.
+                target.state.file(&probes::not_polled(policy, why, now), u8::MAX, POD_STALE_AFTER);
+            } else if pod.host_network {
+                target.state.latest_values.forget(u8::MAX);
             }
-            drop(new);
-            entry.note_replica_histories();
         }
-        for (name, network) in &mut self.networks {
-            let here = self.policies.values().filter(|entry| entry.policy.network == *name);
-            let voters = here.flat_map(|entry| entry.targets.values().map(|target| target.voter.clone()));
-            network.chain.retain(&voters.collect());
-        }
-        self.note_pairs();
-        self.note_labelled_workloads();
-        self.note_followers();
-    }
-}
-
-impl PolicyEntry {
-    /// Call it before pods come and go. A restart that has little time cannot wait for the proof.
-    fn pass_on_records(&mut self, now: Mono) {
-        self.passed_records.retain(|_, record| now.since(record.lost_until()) < RECOVERY);
-        if self.policy.escalation.restart.is_none_or(|restart| restart.within >= 3 * RECOVERY) {
-            let records = self
-                .targets
-                .values()
-                .filter_map(|target| Some((target.state.work.record.pass_on(now)?, slot_of(&target.pod))));
-            self.passed_records.extend(records.map(|(record, replica)| (replica.into_owned(), record)));
-        }
-    }
-
-    /// Returns the number of each pod's slot. Slots that still have a pod keep their last period of health.
-    fn number_slots(&mut self, pods: &[&Arc<PodView>]) -> Vec<usize> {
-        let former = std::mem::take(&mut self.history.health);
-        let former: BTreeMap<_, _> = self
-            .targets
-            .values()
-            .filter_map(|target| Some((slot_of(&target.pod), former[target.slot]?)))
-            .collect();
-        let (mut numbers, health) = (BTreeMap::new(), &mut self.history.health);
-        let numbered = pods.iter().map(|pod| {
-            *numbers.entry(slot_of(pod)).or_insert_with_key(|slot| {
-                health.push(former.get(slot).copied());
-                health.len() - 1
-            })
-        });
-        numbered.collect()
+        entry.pods = mine.iter().copied().cloned().collect();
+        entry.note_replica_histories();
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod diagnosis;
 mod id;
+mod neighbours;
 mod pages;
 mod replica;
 mod shared;
@@ -28,6 +29,7 @@ use crate::{
 
 pub use diagnosis::{Case, SharedFault, Symptoms, diagnose};
 pub use id::{TOGETHER, make_id};
+pub use neighbours::Neighbour;
 pub use pages::{Handling, Obstacle, SharedPage, Urgency};
 pub use replica::Outage;
 pub use shared::{Extent, POLICY_PAGE, SharedOutage};
@@ -58,6 +60,7 @@ pub struct Outages {
     /// By the end of their keys.
     shared_pages: BTreeMap<String, SharedPage>,
     shared: Option<SharedOutage>,
+    neighbours: Vec<Neighbour>,
     /// Since when no target works.
     idle_since: Option<Mono>,
     /// Since when the policy has no pod.
@@ -92,6 +95,7 @@ pub struct Observations {
     pub wanted: BTreeMap<String, bool>,
     /// By pod.
     pub of_other_policies: BTreeMap<String, OtherIncident>,
+    pub neighbours: Vec<Neighbour>,
 }
 
 /// The incident that another policy has on the same pod.

@@ -132,8 +132,11 @@ impl Outages {
 
     /// Another policy may page between [`Self::observe`] and [`Self::review`], so a caller may repeat this.
     pub fn note_cover(&mut self, seen: &Observations, now: Mono) {
-        for outage in self.all_mut() {
+        self.note_neighbours(&seen.neighbours);
+        for outage in self.replicas.values_mut().flatten() {
             if covers(seen.chain_alert, &outage.current)
+                || (self.working > self.failing
+                    && self.neighbours.iter().any(|neighbour| neighbour.covers(outage)))
                 || seen.of_other_policies.get(&outage.pod).is_some_and(|other| {
                     other.is_paged || (other.will_be_paged && outage.current.cause == Cause::Partner)
                 })
@@ -198,9 +201,10 @@ impl Outages {
 
     /// Whether another replica would be paged for the same reason.
     fn has_companion(&self, outage: &Outage, now: Mono) -> bool {
-        self.all().any(|(_, other)| {
-            other.may_share_page(now) && other.group() == outage.group() && !std::ptr::eq(other, outage)
-        })
+        self.has_neighbour(outage)
+            || self.all().any(|(_, other)| {
+                other.may_share_page(now) && other.group() == outage.group() && !std::ptr::eq(other, outage)
+            })
     }
 
     pub(super) fn describe_for_steps(&self, policy: &Policy, target: &TargetFacts, now: Mono) -> OutageFacts {

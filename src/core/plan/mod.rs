@@ -2,6 +2,7 @@
 //! ledger records what limits are based on.
 
 mod approval;
+mod batch;
 mod context;
 mod decision;
 pub(crate) mod escalation;
@@ -22,6 +23,7 @@ mod tests;
 mod upgrade_readiness;
 
 pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
+pub use batch::LARGE_POLICY;
 pub use context::DecisionContext;
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{current_record, is_to_rejoin, next_steps};

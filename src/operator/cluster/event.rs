@@ -52,6 +52,9 @@ struct SeriesKey {
     action: String,
 }
 
+/// The object that an Event is about.
+pub type Regarding = ObjectReference;
+
 /// The content of an Event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {

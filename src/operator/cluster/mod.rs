@@ -66,7 +66,7 @@ pub use restart::{RestartOrder, delete_by_force, restart, try_eviction};
 pub use rotate::{RotationOrder, add_label, bring_all_back, rotate};
 pub use scale::{Replicas, read_replicas, scale};
 pub use scope::{listed, scopes};
-pub use services::{read_service_obstacle, read_upstream_services};
+pub use services::{ServiceList, read_upstream_services};
 pub use serving::set_serving;
 pub use snapshots::list_snapshots;
 pub use templates::read_template;

@@ -37,7 +37,10 @@ pub struct StopRef {
 /// What else a decision needs besides the pod, its workload and its node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Also<'a> {
-    pub services: bool,
+    /// The endpoints of those of these Services that have the pod.
+    pub services: Option<&'a services::ServiceList>,
+    /// Whether no guard of the step asks for the workload or the node.
+    pub only_pod: bool,
     /// This `CronJob`, for the remediation with this uid; empty if there is none yet.
     pub cron_job: Option<(&'a str, &'a str)>,
     /// This `FailoverGroup`.
@@ -59,11 +62,14 @@ pub async fn read_live(
     let found = read_pod(actuator, namespace, pod).await?;
     let (pod, workload, node) = match found {
         Some(pod) => {
-            let workload = read_workload(actuator, &pod).await?;
-            let node = read_node(actuator, &pod).await?;
+            let workload =
+                if also.only_pod { WorkloadFacts::Settled } else { read_workload(actuator, &pod).await? };
+            let node = if also.only_pod { NodeFacts::Ready } else { read_node(actuator, &pod).await? };
             let mut facts = facts(&pod, now, protected(&pod));
-            if also.services && facts.rotation.place != Place::Nowhere {
-                facts.rotation.services = Services::Read(services::read(actuator, &pod).await?);
+            if let Some(services) = also.services
+                && facts.rotation.place != Place::Nowhere
+            {
+                facts.rotation.services = Services::Read(services.read_endpoints(actuator, &pod).await?);
             }
             (PodFacts::Present(facts), workload, node)
         }
@@ -84,12 +90,13 @@ pub async fn read_live(
 /// Reads the rotation state of a pod, and its uid; `None` if it does not exist.
 pub async fn read_rotation(
     actuator: &Client,
+    services: &services::ServiceList,
     namespace: &str,
     pod: &str,
     now: Server,
 ) -> Result<Option<(String, Rotation)>, Failed> {
     let Some(pod) = read_pod(actuator, namespace, pod).await? else { return Ok(None) };
-    let services = Services::Read(services::read(actuator, &pod).await?);
+    let services = Services::Read(services.read_endpoints(actuator, &pod).await?);
     Ok(Some((pod.uid.clone(), Rotation { services, ..pod.rotation(now) })))
 }
 

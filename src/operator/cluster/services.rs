@@ -20,68 +20,90 @@ const MOST: u32 = 500;
 /// The label by which slices name their Service.
 const SERVICE: &str = "kubernetes.io/service-name";
 
-/// The Services that send requests to this pod while it is in rotation, by name.
-pub(super) async fn read(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
-    read_chosen(actuator, pod, chooses).await
-}
+/// The Services of a namespace.
+#[derive(Clone, Debug, Default)]
+pub struct ServiceList(std::sync::Arc<[Service]>);
 
 /// The Services that send requests to this pod while it is the upstream, by name.
 pub async fn read_upstream_services(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
-    read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING)).await
+    ServiceList::read(actuator, &pod.namespace)
+        .await?
+        .read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING))
+        .await
 }
 
-pub async fn read_service_obstacle(actuator: &Client, pod: &PodView) -> Result<Option<ServiceObstacle>, Failed> {
-    let services = list_services(actuator, &pod.namespace).await?;
-    if !services.iter().any(|service| chooses(service, pod)) {
-        return Ok(Some(ServiceObstacle::NoneFollows));
+impl ServiceList {
+    /// Those that send requests to this pod while it is in rotation, by name.
+    pub(super) async fn read_endpoints(
+        &self,
+        actuator: &Client,
+        pod: &PodView,
+    ) -> Result<Vec<ServiceFacts>, Failed> {
+        self.read_chosen(actuator, pod, chooses).await
     }
-    let keeps_pod = |service: &Service| {
-        let selector = service
-            .spec
-            .as_ref()?
-            .selector
-            .as_ref()
-            .filter(|selector| !selector.is_empty() && !selector.contains_key(SERVING))?;
-        let stays =
-            selector.iter().all(|(key, value)| pod.labels.get(key) == Some(value)) && !chooses(service, pod);
-        let object = stays.then(|| serde_json::to_value(service).ok())??;
-        service.metadata.name.clone().filter(|_| has_client_port(&object) && !names_single_pods(&object))
-    };
-    Ok(services.iter().find_map(keeps_pod).map(ServiceObstacle::KeepsThePod))
-}
 
-async fn list_services(actuator: &Client, namespace: &str) -> Result<Vec<Service>, Failed> {
-    list(
-        "read the Services",
-        MOST,
-        Api::namespaced(actuator.clone(), namespace).list(&ListParams::default().limit(MOST)),
-    )
-    .await
-}
-
-async fn read_chosen(
-    actuator: &Client,
-    pod: &PodView,
-    chooses: fn(&Service, &PodView) -> bool,
-) -> Result<Vec<ServiceFacts>, Failed> {
-    let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
-    let all = ListParams::default().limit(MOST);
-    let services = list_services(actuator, &pod.namespace).await?;
-    let mut found = Vec::new();
-    for service in services.iter().filter(|service| chooses(service, pod)) {
-        let name = service.metadata.name.clone().unwrap_or_default();
-        let its = all.clone().labels(&format!("{SERVICE}={name}"));
-        let slices = list("read the endpoints", MOST, slices.list(&its)).await?;
-        let ready = ready(&slices);
-        let others = ready.iter().filter(|uid| **uid != pod.uid).count();
-        found.push(ServiceFacts {
-            name,
-            serves: ready.contains(pod.uid.as_str()),
-            others: u32::try_from(others).unwrap_or(u32::MAX),
-        });
+    /// Whether no other Service than these follows the rotation of a pod, and each of these does.
+    pub fn has_exactly(&self, pod: &PodView, names: &[String]) -> bool {
+        self.0.iter().all(|service| {
+            chooses(service, pod) == service.metadata.name.as_ref().is_some_and(|name| names.contains(name))
+        })
     }
-    found.sort();
-    Ok(found)
+
+    pub fn find_obstacle(&self, pod: &PodView) -> Option<ServiceObstacle> {
+        let services = &self.0;
+        if !services.iter().any(|service| chooses(service, pod)) {
+            return Some(ServiceObstacle::NoneFollows);
+        }
+        let keeps_pod = |service: &Service| {
+            let selector = service
+                .spec
+                .as_ref()?
+                .selector
+                .as_ref()
+                .filter(|selector| !selector.is_empty() && !selector.contains_key(SERVING))?;
+            let stays =
+                selector.iter().all(|(key, value)| pod.labels.get(key) == Some(value)) && !chooses(service, pod);
+            let object = stays.then(|| serde_json::to_value(service).ok())??;
+            service.metadata.name.clone().filter(|_| has_client_port(&object) && !names_single_pods(&object))
+        };
+        services.iter().find_map(keeps_pod).map(ServiceObstacle::KeepsThePod)
+    }
+
+    pub async fn read(actuator: &Client, namespace: &str) -> Result<Self, Failed> {
+        list(
+            "read the Services",
+            MOST,
+            Api::namespaced(actuator.clone(), namespace).list(&ListParams::default().limit(MOST)),
+        )
+        .await
+        .map(|services| Self(services.into()))
+    }
+
+    async fn read_chosen(
+        &self,
+        actuator: &Client,
+        pod: &PodView,
+        chooses: fn(&Service, &PodView) -> bool,
+    ) -> Result<Vec<ServiceFacts>, Failed> {
+        let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
+        let all = ListParams::default().limit(MOST);
+
+        let mut found = Vec::new();
+        for service in self.0.iter().filter(|service| chooses(service, pod)) {
+            let name = service.metadata.name.clone().unwrap_or_default();
+            let its = all.clone().labels(&format!("{SERVICE}={name}"));
+            let slices = list("read the endpoints", MOST, slices.list(&its)).await?;
+            let ready = ready(&slices);
+            let others = ready.iter().filter(|uid| **uid != pod.uid).count();
+            found.push(ServiceFacts {
+                name,
+                serves: ready.contains(pod.uid.as_str()),
+                others: u32::try_from(others).unwrap_or(u32::MAX),
+            });
+        }
+        found.sort();
+        Ok(found)
+    }
 }
 
 /// Whether a Service selects the pod in rotation, and does not select it out of rotation.
@@ -131,6 +153,10 @@ mod tests {
     use super::*;
     use crate::cluster::fake::{Answer, Fake};
     use mainstay_core::pod::Gate;
+
+    async fn read(client: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
+        ServiceList::read(client, &pod.namespace).await?.read_endpoints(client, pod).await
+    }
 
     fn pod() -> PodView {
         let labels = [("app", "full"), ("mainstay.dev/in-rotation", "false")];

@@ -24,12 +24,15 @@ use mainstay_net::{
 };
 use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder,
-    policy::PortName,
+    policy::PortName, policy::Role,
 };
 use tokio::sync::SetOnce;
 
 use super::{
-    installation::Installation, poll_threads::PollThreads, ports::FoundPorts, queue::Queue,
+    installation::Installation,
+    poll_threads::PollThreads,
+    ports::FoundPorts,
+    queue::{Priority, Queue},
     witnesses_and_governance::External,
 };
 use crate::{
@@ -76,11 +79,21 @@ pub struct Queues {
     pub inspections: Arc<Queue<Key>>,
 }
 
-impl Default for Queues {
-    fn default() -> Self {
+impl Queues {
+    pub fn new(stores: &Stores) -> Self {
+        let (journal, of_policy) = (stores.remediations.clone(), stores.prioritize_policies());
+        // A step that is not taken yet comes before the verification of another.
+        let of_remediation = move |key: &Key| {
+            let untaken = journal
+                .get(&key.namespace, &key.name)
+                .filter(|entry| matches!(entry.phase(), Phase::Pending | Phase::Acting));
+            untaken.map_or(Priority::Low, |entry| {
+                of_policy(&Key { namespace: key.namespace.clone(), name: entry.spec.policy.name.clone() })
+            })
+        };
         Self {
-            policies: Queue::new(),
-            remediations: Queue::new(),
+            policies: Queue::with_priority(stores.prioritize_policies()),
+            remediations: Queue::with_priority(of_remediation),
             networks: Queue::new(),
             gates: Queue::new(),
             labels: Queue::new(),
@@ -103,6 +116,7 @@ pub struct Context {
     pub lead: Leadership,
     pub notifier: Notifier,
     pub events: Events,
+    pub reports: super::report::Writer,
     pub metrics: Metrics,
     /// The clocks of this machine: those of `environment`.
     pub clock: Arc<dyn Clock>,
@@ -113,6 +127,15 @@ pub struct Context {
 }
 
 impl Stores {
+    /// Validators and signers lose money by the minute.
+    pub fn prioritize_policies(&self) -> impl Fn(&Key) -> Priority + use<> {
+        let policies = self.policies.clone();
+        move |key| match policies.get(&key.namespace, &key.name).map(|policy| policy.spec.role) {
+            Some(Role::Validator | Role::Signer) => Priority::High,
+            _ => Priority::Normal,
+        }
+    }
+
     /// Whether it is known that no `Network` has this name.
     pub fn lacks_network(&self, name: &str) -> bool {
         let networks = &self.networks;
@@ -177,6 +200,8 @@ pub struct Known {
     found_ports: Mutex<FoundPorts>,
     evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
+    pub(super) reads: super::shared_reads::SharedReads,
+    pub(super) live_checks: super::live_checks::LiveChecks,
     pub(super) commits: super::recent_commits::RecentCommits,
     pub(super) service_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::ServiceObstacle>,
     pub(super) eviction_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::EvictionObstacle>,
@@ -250,6 +275,14 @@ impl Context {
             known.insert(network.to_owned());
         } else {
             known.remove(network);
+        }
+    }
+
+    /// Waits while steps are being taken, for at most so many milliseconds.
+    pub async fn wait_for_steps(&self, most: u64) {
+        let until = self.clock.mono().plus(most);
+        while self.queues.remediations.is_busy() && self.clock.mono() < until {
+            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
         }
     }
 

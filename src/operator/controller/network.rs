@@ -36,8 +36,9 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
         }
         return Some(TICK);
     };
+    let object = ctx.reports.complete_network(&name, object);
     let Some(snapshot) = ctx.fleet().network(&name, now.mono) else {
-        report::invalid_network(&ctx, &object, now).await;
+        report::invalid_network(&ctx, &object, now);
         return Some(TICK);
     };
     if !ctx.installation.looks_after_any(&snapshot.plan.allowed_namespaces) {
@@ -117,7 +118,7 @@ async fn reclaim(ctx: &Context, network: &str, record: &NetworkLedgerSpec) {
         let release = |record: &_| {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, end.acted, end.exhausted))
         };
-        match ledgers::swap(&ctx.clients.actuator, network, release).await {
+        match ctx.swap_ledger(network, release).await {
             // No warning: this also overtakes an executor that is about to release it.
             Ok(_) => {
                 tracing::info!(network, slot = lock.slot, "released the lock of a remediation that has ended");

@@ -9,7 +9,7 @@ use std::{
 
 use kube::ResourceExt;
 use mainstay_core::{
-    fleet::{Touched, Wanted, assign_replicas},
+    fleet::{Replicas, Touched, Wanted},
     policy::{Key, NetworkPlan, Policy, validate_network},
     signal::{Mono, Poll, Signal, Upgrade, Wall},
 };
@@ -37,9 +37,12 @@ const SYNC: Duration = Duration::from_secs(5);
 const LISTED_WITHIN: Duration = Duration::from_secs(30);
 /// Interval between checks for expired hold durations.
 const TICK: Duration = Duration::from_millis(250);
-/// The pause after a pass over all targets, per thousand of them. A pass holds the lock of the fleet state:
-/// without a pause, polls of a large fleet are not recorded in time.
-const PAUSE: Duration = Duration::from_millis(200);
+/// A sync or a tick is followed by a pause of this many times its duration, up to the longest (milliseconds): changes that come
+/// all the time are taken together, and leave the lock of the fleet state to polls and steps.
+const PAUSE_FACTOR: u64 = 20;
+const LONGEST_PAUSE: u64 = 2_000;
+/// A tick gives up that lock after so many evaluations.
+const EVALUATIONS_AT_ONCE: usize = 256;
 /// Capacity of the channel of poll results.
 const WAITING_POLLS: usize = 4096;
 /// How many are taken from it at once.
@@ -49,7 +52,9 @@ const POLLS_AT_ONCE: usize = 64;
 struct Probes {
     runner: Runner<Arc<ProbeKey>>,
     client: Client,
-    running: Running,
+    /// By policy.
+    running: BTreeMap<Key, Running>,
+    replicas: Replicas,
     references: Running,
     commits: Running,
     port_searches: Running,
@@ -75,7 +80,8 @@ pub(super) fn start(
     let probes = Probes {
         runner: Runner::new(Arc::clone(&ctx.clock), polls.clone(), SIMULTANEOUS_POLLS),
         client: ctx.probes.clone(),
-        running: Running::default(),
+        running: BTreeMap::new(),
+        replicas: Replicas::default(),
         references: Running::default(),
         commits: Running::default(),
         port_searches: Running::default(),
@@ -105,11 +111,11 @@ async fn follow(ctx: Arc<Context>, mut probes: Probes, pulse: server::Pulse, sto
     }
     while !stop.is_cancelled() {
         pulse.beat();
-        let synced = generations(&ctx);
+        let (synced, begun) = (generations(&ctx), ctx.clock.mono());
         sync(&ctx, &mut probes, &stop);
         // Fails only if it is set already.
         let _ = ctx.known.first_sync.set(());
-        pause(&ctx, &stop).await;
+        pause(&ctx, begun, &stop).await;
         let (now, due) = (|| ctx.clock.mono(), tokio::time::Instant::now() + SYNC);
         // Most changes of policies and networks are writes of their status, which need no sync.
         loop {
@@ -138,11 +144,10 @@ fn generations(ctx: &Context) -> u64 {
     hasher.finish()
 }
 
-async fn pause(ctx: &Context, stop: &CancellationToken) {
-    let thousands = ctx.fleet().size() / 1000;
-    if thousands > 0 {
-        let pause = PAUSE * u32::try_from(thousands.min(10)).unwrap_or(0);
-        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
+async fn pause(ctx: &Context, begun: Mono, stop: &CancellationToken) {
+    let pause = (PAUSE_FACTOR * ctx.clock.mono().since(begun)).min(LONGEST_PAUSE);
+    if pause > 0 {
+        stop.run_until_cancelled(tokio::time::sleep(Duration::from_millis(pause))).await;
     }
 }
 
@@ -170,12 +175,12 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let now = ctx.clock.mono();
     let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
-    let pods = assign_replicas(ctx.stores.pods.list(), &ctx.stores.remediations.list());
+    let pods = probes.replicas.assign(ctx.stores.pods.list(), ctx.stores.remediations.list());
     // Before any probe starts: a new pod may have the address of one that had a credential.
-    super::credentials::bind_to_pods(ctx, &pods);
+    super::credentials::bind_to_pods(ctx, pods);
     let (wanted, policies, touched) = {
         let mut fleet = ctx.fleet();
-        let wanted = fleet.sync(networks.clone(), policies, &pods, seen_at, now);
+        let wanted = fleet.sync(networks.clone(), policies, pods, seen_at, now);
         stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
         for policy in &stored {
             let (namespace, name) = (policy.namespace().unwrap_or_default(), policy.name_any());
@@ -273,12 +278,12 @@ fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
 }
 
 impl Probes {
-    fn follow(&mut self, wanted: Vec<Wanted>, networks: &[NetworkPlan], stop: &CancellationToken) {
+    fn follow(&mut self, wanted: BTreeMap<Key, Vec<Wanted>>, networks: &[NetworkPlan], stop: &CancellationToken) {
         for NetworkPlan { name, chain_id, block_time, .. } in networks {
             self.shared.entry((name.clone(), chain_id.clone())).or_default().set_block_time(*block_time);
         }
         let (runner, client) = (&self.runner, &self.client);
-        self.running.follow(wanted, stop, |probe, running| {
+        let mut start = |probe: Wanted, running| {
             let key = ProbeKey::new(probe.target.clone(), &probe.source);
             let network = &probe.network;
             let target = Target {
@@ -306,7 +311,12 @@ impl Probes {
                 });
                 runner.spawn(Probe { key, source, share, every, repeats_failures, asks }, running);
             }
-        });
+        };
+        for (policy, probes) in wanted {
+            let (mut running, is_needed) = (self.running.remove(&policy).unwrap_or_default(), !probes.is_empty());
+            running.follow(probes, stop, &mut start);
+            self.running.extend(is_needed.then_some((policy, running)));
+        }
         self.shared.retain(|_, answers| Arc::strong_count(answers) > 1);
     }
 
@@ -357,14 +367,19 @@ async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::P
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         pulse.beat();
-        let now = ctx.clock.mono();
-        let (touched, asks) = {
-            let mut fleet = ctx.fleet();
-            (fleet.tick(now), fleet.asks())
-        };
+        let (begun, mut last) = (ctx.clock.mono(), None);
+        loop {
+            let touched;
+            (touched, last) = ctx.fleet().tick_after(last.as_ref(), EVALUATIONS_AT_ONCE, ctx.clock.mono());
+            wake(&ctx, touched);
+            if last.is_none() {
+                break;
+            }
+            tokio::task::yield_now().await;
+        }
+        let asks = ctx.fleet().asks();
         heights.publish(asks);
-        wake(&ctx, touched);
-        pause(&ctx, &stop).await;
+        pause(&ctx, begun, &stop).await;
     }
 }
 

@@ -48,6 +48,7 @@ impl<T: Clone> Obstacles<T> {
     /// If `read` fails, what was known stays.
     async fn refresh(
         &self,
+        ctx: &Context,
         snapshot: &PolicySnapshot,
         now: Mono,
         read: impl Future<Output = Result<Option<T>, cluster::Failed>>,
@@ -60,7 +61,11 @@ impl<T: Clone> Obstacles<T> {
         } else {
             READ_EVERY
         };
-        if self.lock().get(&key).is_none_or(|(read_at, _)| now.since(*read_at) >= every) {
+        if self
+            .lock()
+            .get(&key)
+            .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.queues.remediations.has_backlog())
+        {
             let found = read.await.unwrap_or_else(|_| self.get(&key));
             self.lock().insert(key.clone(), (now, found));
         }
@@ -76,8 +81,8 @@ pub async fn read_service_obstacle(
 ) -> Option<ServiceObstacle> {
     let matters = snapshot.policy.escalation.reroute.is_some() && snapshot.targets.len() > 1;
     let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere)?;
-    let read = cluster::read_service_obstacle(&ctx.clients.actuator, &first.pod);
-    ctx.known.service_obstacles.refresh(snapshot, now, Box::pin(read)).await
+    let read = async { Ok(ctx.list_services(&first.pod.namespace).await?.find_obstacle(&first.pod)) };
+    ctx.known.service_obstacles.refresh(ctx, snapshot, now, Box::pin(read)).await
 }
 
 /// That of the first pod.
@@ -94,5 +99,5 @@ pub async fn read_eviction_obstacle(
             pods,
         ))
     };
-    ctx.known.eviction_obstacles.refresh(snapshot, now, Box::pin(read)).await
+    ctx.known.eviction_obstacles.refresh(ctx, snapshot, now, Box::pin(read)).await
 }

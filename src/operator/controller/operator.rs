@@ -138,8 +138,9 @@ impl Operator {
         let ctx = Arc::new(Context {
             events: Events::new(clients.actuator.clone(), options.identity.clone(), environment.clone()),
             notifier: Notifier::new(&config, metrics.clone(), &environment)?,
+            queues: Queues::new(&stores),
+            reports: super::report::Writer::new(&stores),
             stores,
-            queues: Queues::default(),
             fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory)).with_rights(options.granted)),
             probes: mainstay_net::Client::through(
                 config.reference_proxy.as_ref(),
@@ -290,6 +291,7 @@ fn start_tasks(
         move |key| network::reconcile(Arc::clone(&ctx), key)
     });
     acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
+    acted.spawn(super::report::write_reports(Arc::clone(ctx), stop.clone()));
     let gates = Arc::clone(&queues.gates);
     acted.spawn(queue::run("gate", gates, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
         let ctx = Arc::clone(ctx);

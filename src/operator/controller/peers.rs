@@ -12,7 +12,6 @@ use mainstay_net::{Client, Deadline, address::resolve_port};
 use mainstay_resources::policy::PortName;
 
 use super::context::Context;
-use crate::cluster;
 
 /// The container port that serves peer observations, as named in the chart.
 const PORT: &str = "http";
@@ -32,9 +31,7 @@ impl Others {
     /// Their observations of a pod (uid) under a policy (uid).
     pub async fn say(&mut self, ctx: &Context, policy: &str, pod: &str) -> PeerView {
         if self.found.is_none() {
-            let found =
-                cluster::other_replicas(&ctx.clients.actuator, &ctx.installation.namespace, &ctx.installation.pod)
-                    .await;
+            let found = ctx.list_other_replicas().await;
             self.found = Some(found.map_err(|error| error.to_string()));
         }
         self.reported(&ctx.probes, policy, pod).await

@@ -18,7 +18,7 @@ use super::{
     peers::Others,
     report::{self, Decided},
 };
-use crate::cluster::{self, journal, ledger as ledgers, watch::Key};
+use crate::cluster::{self, journal, watch::Key};
 
 /// Longest interval between reconciles of a policy (milliseconds).
 const TICK: u64 = 30_000;
@@ -55,8 +55,9 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
         return Some(TICK);
     }
+    let object = ctx.reports.complete_policy(&key, object);
     let Some(mut snapshot) = ctx.snapshot(&key, now) else {
-        report::not_evaluated(&ctx, &object, now).await;
+        report::not_evaluated(&ctx, &object, now);
         return Some(TICK);
     };
     let journal = journal_of(&ctx, &snapshot);
@@ -93,7 +94,7 @@ async fn decide<'a>(
     now: Now,
 ) -> Result<(Vec<Decided<'a>>, u64), cluster::Failed> {
     let mut ledger = if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
-        let stored = ledgers::get(&ctx.clients.actuator, &snapshot.network.name).await?;
+        let stored = ctx.read_recent_ledger(&snapshot.network.name).await?;
         plan::ledger::inherit_actions(stored, &snapshot.policy.id, &ctx.stores.remediations.list())
     } else if snapshot.targets.iter().any(|target| target.facts.outage.diagnosis.is_some()) {
         // Nothing is decided: it only shows which steps are left.
@@ -189,7 +190,18 @@ async fn begin(
     let mut proposal = proposal.clone();
     let mut about = About::default();
     if proposal.step != Step::Page {
-        let job = proposal.step == Step::Job;
+        let (checks, step, uid) = (&ctx.known.live_checks, proposal.step, &target.facts.uid);
+        if let Some(refusal) = checks.find_refusal(uid, step, now.mono).filter(|_| policy.serves_clients()) {
+            return Ok(Begun::No(refusal));
+        }
+        // The fleet state follows the cache a moment later.
+        let cached = ctx.stores.pods.get(&policy.id.namespace, &target.facts.pod);
+        if cached.is_some_and(|pod| Some(pod.rotation(now.server).place) == step.place()) {
+            return Ok(Begun::No(moved("the state changed during the check")));
+        }
+        let services =
+            if step.is_a_rotation() { Some(ctx.list_services(&policy.id.namespace).await?) } else { None };
+        let job = step == Step::Job;
         let peers = if target.facts.health.is_a_silence() {
             others.say(ctx, &policy.id.uid, &target.facts.uid).await
         } else {
@@ -202,7 +214,8 @@ async fn begin(
             &ctx.installation.stop,
             now.server,
             cluster::Also {
-                services: proposal.step.place().is_some(),
+                services: services.as_ref(),
+                only_pod: false,
                 cron_job: policy.escalation.job.as_ref().filter(|_| job).map(|job| (job.cron_job.as_str(), "")),
                 // Read for every step: with the live data, the next step may turn out to be a failover.
                 group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
@@ -223,8 +236,14 @@ async fn begin(
                 return Ok(Begun::No(moved("the state changed during the check")));
             }
             Decision::Proposed(again) => proposal = again,
-            Decision::Refused(refusal) => return Ok(Begun::No(refusal)),
+            Decision::Refused(refusal) => {
+                checks.note(uid, step, Err(refusal.clone()), now.mono);
+                return Ok(Begun::No(refusal));
+            }
             Decision::Nothing => return Ok(Begun::No(moved("the state changed during the check"))),
+        }
+        if step.is_a_rotation() && policy.mode == mainstay_resources::policy::Mode::Enforce {
+            checks.note(uid, step, Ok(live), now.mono);
         }
     }
     let slot = &target.facts.slot;
@@ -237,8 +256,8 @@ async fn begin(
         let object = entry(policy, &target.facts, &proposal, &about, attempt, now);
         match journal::create(&ctx.clients.actuator, &object).await? {
             journal::Created::New(object) => {
+                // Its watch queues it.
                 report::proposed(ctx, &object, proposal.step);
-                wake(ctx, &object);
                 return Ok(Begun::Yes(expected_lock(snapshot, &object)));
             }
             journal::Created::Exists(object) if object.phase().is_final() => {}

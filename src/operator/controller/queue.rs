@@ -13,45 +13,60 @@ use mainstay_net::Clock;
 use tokio::{sync::Notify, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
+/// The order of the keys that are due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Priority {
+    /// Has workers of its own, and so waits for no other key.
+    High,
+    Normal,
+    Low,
+}
+
 /// Keys with their due times.
-#[derive(Debug)]
 pub struct Queue<K> {
     due: Mutex<Due<K>>,
-    /// Start times of the running calls.
-    begun: Mutex<BTreeMap<K, Mono>>,
+    /// The running calls with their start times.
+    begun: Mutex<BTreeMap<K, (Mono, Priority)>>,
+    /// Asked when a key becomes due.
+    prioritize: Box<dyn Fn(&K) -> Priority + Send + Sync>,
     woken: Notify,
 }
 
 /// Each key once, indexed by key and by time, so that lookups do not scan thousands of keys.
-#[derive(Debug)]
 struct Due<K> {
     at: BTreeMap<K, Mono>,
-    order: BTreeSet<(Mono, K)>,
+    later: BTreeSet<(Mono, K)>,
+    ready: BTreeSet<(Priority, Mono, K)>,
 }
 
 impl<K: Ord + Clone> Due<K> {
     fn push(&mut self, key: K, at: Mono) {
-        if let Some(known) = self.at.get(&key).copied() {
-            if known <= at {
-                return;
-            }
-            self.order.remove(&(known, key.clone()));
-        }
-        self.at.insert(key.clone(), at);
-        self.order.insert((at, key));
-    }
-
-    fn remove(&mut self, key: &K) {
-        if let Some(at) = self.at.remove(key) {
-            self.order.remove(&(at, key.clone()));
+        if self.at.get(&key).is_none_or(|known| *known > at && self.later.remove(&(*known, key.clone()))) {
+            self.at.insert(key.clone(), at);
+            self.later.insert((at, key));
         }
     }
 }
 
 impl<K: Ord + Clone> Queue<K> {
     pub fn new() -> Arc<Self> {
-        let due = Due { at: BTreeMap::new(), order: BTreeSet::new() };
-        Arc::new(Self { due: Mutex::new(due), begun: Mutex::default(), woken: Notify::new() })
+        Self::with_priority(|_| Priority::Normal)
+    }
+
+    pub fn with_priority(prioritize: impl Fn(&K) -> Priority + Send + Sync + 'static) -> Arc<Self> {
+        let due = Mutex::new(Due { at: BTreeMap::new(), later: BTreeSet::new(), ready: BTreeSet::new() });
+        Arc::new(Self { due, begun: Mutex::default(), prioritize: Box::new(prioritize), woken: Notify::new() })
+    }
+
+    /// Whether a key above [`Priority::Low`] waits for a worker.
+    pub fn has_backlog(&self) -> bool {
+        let due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
+        due.ready.first().is_some_and(|(priority, ..)| *priority < Priority::Low)
+    }
+
+    /// Whether such a key runs.
+    pub fn is_busy(&self) -> bool {
+        self.begun().values().any(|(_, priority)| *priority < Priority::Low)
     }
 
     /// Makes `key` due at `at`, unless it is due earlier already.
@@ -64,23 +79,35 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// How long the oldest running call has taken (milliseconds); 0 when none runs.
     pub fn oldest(&self, now: Mono) -> u64 {
-        self.begun().values().map(|begun| now.since(*begun)).max().unwrap_or(0)
+        self.begun().values().map(|(begun, _)| now.since(*begun)).max().unwrap_or(0)
     }
 
-    fn begun(&self) -> MutexGuard<'_, BTreeMap<K, Mono>> {
+    fn begun(&self) -> MutexGuard<'_, BTreeMap<K, (Mono, Priority)>> {
         self.begun.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes a due key that is not `busy`, or returns when the next one is due.
-    fn pop(&self, now: Mono, busy: &BTreeMap<K, tokio::task::Id>) -> Result<K, Option<Mono>> {
-        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
-        match due.order.iter().find(|(_, key)| !busy.contains_key(key)).cloned() {
-            Some((at, key)) if at <= now => {
-                due.remove(&key);
-                Ok(key)
-            }
-            other => Err(other.map(|(at, _)| at)),
+    /// Begins a due key that does not run and has a free worker, or returns when the next one is due.
+    fn pop(&self, now: Mono, concurrency: usize) -> Result<K, Option<Mono>> {
+        let (mut due, mut begun) = (self.due.lock().unwrap_or_else(PoisonError::into_inner), self.begun());
+        // The priority of a key that runs may be another when it has ended.
+        while let Some(next) =
+            due.later.iter().find(|(_, key)| !begun.contains_key(key)).filter(|(at, _)| *at <= now).cloned()
+        {
+            due.later.remove(&next);
+            due.ready.insert(((self.prioritize)(&next.1), next.0, next.1));
         }
+        let high = begun.values().filter(|(_, priority)| *priority == Priority::High).count();
+        let next = due.ready.iter().find(|(priority, ..)| *priority != Priority::High || high < concurrency);
+        let Some(next) =
+            next.filter(|(priority, ..)| *priority == Priority::High || begun.len() - high < concurrency).cloned()
+        else {
+            return Err(due.later.iter().find(|(_, key)| !begun.contains_key(key)).map(|(at, _)| *at));
+        };
+        due.ready.remove(&next);
+        let (priority, _, key) = next;
+        due.at.remove(&key);
+        begun.insert(key.clone(), (now, priority));
+        Ok(key)
     }
 }
 
@@ -103,10 +130,9 @@ pub async fn run<K, W, F>(
     let mut busy: BTreeMap<K, tokio::task::Id> = BTreeMap::new();
     loop {
         let mut wait = None;
-        while running.len() < concurrency && !stop.is_cancelled() {
-            match queue.pop(clock.mono(), &busy) {
+        while !stop.is_cancelled() {
+            match queue.pop(clock.mono(), concurrency) {
                 Ok(key) => {
-                    queue.begun().insert(key.clone(), clock.mono());
                     let task = running.spawn(work(key.clone()));
                     busy.insert(key, task.id());
                 }
@@ -152,6 +178,18 @@ mod tests {
 
     use super::*;
     use mainstay_net::SystemClock;
+
+    #[test]
+    fn high_priority_waits_for_no_worker_and_low_priority_comes_last() {
+        let queue = Queue::with_priority(|key: &usize| {
+            [Priority::Low, Priority::Normal, Priority::Normal, Priority::High][*key]
+        });
+        (0..3).for_each(|key| queue.push(key, Mono(0)));
+        assert_eq!([queue.pop(Mono(1), 1), queue.pop(Mono(1), 1)], [Ok(1), Err(None)]);
+        assert!(queue.has_backlog());
+        queue.push(3, Mono(1));
+        assert_eq!([1, 3, 3].map(|workers| queue.pop(Mono(1), workers)), [Ok(3), Ok(2), Ok(0)]);
+    }
 
     // The supported scale: ten thousand policies.
     #[tokio::test]

@@ -14,6 +14,7 @@ use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationR
 use super::{context::Context, report};
 use crate::cluster::{self, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key};
 
+mod batch;
 mod look;
 mod steps;
 pub mod unreadable;
@@ -75,6 +76,8 @@ struct RunningRemediation<'a> {
     services: Vec<String>,
     /// How the pod is taken out of rotation, as of the last check.
     switch: Switch,
+    /// The other pods whose rotation changes with its own, as of the last check.
+    batch: Vec<Arc<mainstay_core::pod::PodView>>,
 }
 
 impl<'a> RunningRemediation<'a> {
@@ -90,7 +93,16 @@ impl<'a> RunningRemediation<'a> {
             .get(&key.namespace, &object.spec.target.pod)
             .filter(|pod| pod.uid == order.uid && order.step == Step::Restart);
         order.within = order.within.saturating_add(old_pod.map_or(0, |pod| pod.grace.saturating_mul(1_000)));
-        Some(Self { ctx, object, order, key, uid, services: Vec::new(), switch: Switch::default() })
+        Some(Self {
+            ctx,
+            object,
+            order,
+            key,
+            uid,
+            services: Vec::new(),
+            switch: Switch::default(),
+            batch: Vec::new(),
+        })
     }
 
     async fn run(&mut self) -> Option<u64> {
@@ -113,8 +125,13 @@ impl<'a> RunningRemediation<'a> {
                 Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
                 Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await,
                 Ok(Effect::Write(entry)) => self.write(&entry).await,
-                Ok(Effect::Act { resource_version }) => self.act(&resource_version).await,
+                Ok(Effect::Act { resource_version }) => {
+                    self.rotate_batch().await;
+                    self.act(&resource_version).await
+                }
                 Ok(Effect::Advance { stage }) => self.advance(stage).await,
+                // Steps that are not taken yet come first.
+                Ok(Effect::Observe { .. }) if self.ctx.queues.remediations.has_backlog() => return Some(RETRY),
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
                 Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
                 Ok(Effect::LetGo) => self.let_go().await,
@@ -129,9 +146,9 @@ impl<'a> RunningRemediation<'a> {
             }
             let written = event == Event::Written;
             executor.finish(&self.order, event, self.ctx.clock.mono());
-            // After the executor has noted the time of the write: reporting may take long.
+
             if written && let Effect::Write(entry) = effect {
-                report::transition(self.ctx, &self.object, &entry, self.ctx.now()).await;
+                report::transition(self.ctx, &self.object, &entry, self.ctx.now());
             }
         }
         None
@@ -167,7 +184,7 @@ impl<'a> RunningRemediation<'a> {
         let take = |record: &NetworkLedgerSpec| {
             ledger::take(&ledger::inherit_actions(record.clone(), &snapshot.policy.id, &journal), &ask)
         };
-        match ledgers::swap(&ctx.clients.actuator, &spec.network, take).await {
+        match ctx.swap_ledger(&spec.network, take).await {
             Ok(_) => Event::Locked(LockOutcome::Taken),
             Err(ledgers::SwapError::Refused(refused)) => {
                 Event::Locked(LockOutcome::Refused(refused.guard, refused.why))
@@ -237,7 +254,7 @@ impl<'a> RunningRemediation<'a> {
         let release = |record: &_| {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &self.claim(), acted, exhausted))
         };
-        match ledgers::swap(&self.ctx.clients.actuator, network, release).await {
+        match self.ctx.swap_ledger(network, release).await {
             Ok(_) => Event::Released,
             Err(error) => Event::Failed(error.to_string()),
         }

@@ -17,8 +17,17 @@ use crate::cluster::{self, RotationOrder, event::Note, observe::object_ref};
 
 /// Whether every Service matches the step: none lists a removed pod as ready, and all list a restored one.
 pub(super) async fn observe(ctx: &Context, namespace: &str, target: &TargetIdentity, step: Step) -> Observation {
-    let read = cluster::read_rotation(&ctx.clients.actuator, namespace, &target.pod, ctx.now().server).await;
-    match read {
+    let read = async {
+        cluster::read_rotation(
+            &ctx.clients.actuator,
+            &ctx.list_services(namespace).await?,
+            namespace,
+            &target.pod,
+            ctx.now().server,
+        )
+        .await
+    };
+    match read.await {
         Err(error) => Observation::Unknown(error.to_string()),
         Ok(Some((uid, rotation))) if uid == target.uid => match rotation.disagrees(step) {
             Some(service) => {

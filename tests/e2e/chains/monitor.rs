@@ -55,7 +55,11 @@ impl Monitor {
         let client = Client::new(Reach::Anywhere, &[]).unwrap();
         let pods: Vec<Arc<PodView>> = targets.iter().map(|(name, ports)| Arc::new(pod(name, ports))).collect();
         let mut fleet = Fleet::default();
-        let wanted = fleet.sync(vec![network.clone()], vec![policy.clone()], &pods, Mono(0), clock.mono());
+        let wanted: Vec<_> = fleet
+            .sync(vec![network.clone()], vec![policy.clone()], &pods, Mono(0), clock.mono())
+            .into_values()
+            .flatten()
+            .collect();
         let sources = wanted.into_iter().map(|wanted| {
             let target = Target {
                 ip: IpAddr::from([127, 0, 0, 1]),

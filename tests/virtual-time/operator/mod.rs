@@ -34,6 +34,7 @@ mod selectors;
 mod small_fleets;
 mod stages;
 mod starts;
+mod storms;
 mod upstream;
 mod workloads;
 

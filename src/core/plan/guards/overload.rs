@@ -1,7 +1,7 @@
 //! Overload looks like a hang, and each pod that leaves its Services or restarts adds to the load of the rest. The pod that
 //! left first shows which it is: an overloaded one recovers at once.
 
-use crate::{health::HealthState, plan::Facts, snapshot::Blocked};
+use crate::{health::HealthState, plan::Facts, plan::LARGE_POLICY, snapshot::Blocked};
 
 /// A node that fails most requests for another reason rarely answers well for this long (milliseconds).
 const RELIEVED_AFTER: u64 = 30_000;
@@ -15,7 +15,10 @@ pub(super) fn suspected(facts: &Facts<'_>) -> Option<Blocked> {
             "another pod recovered when it left its Services, so the fleet may be overloaded: add replicas",
         )
     } else {
+        // An overload does not spare most pods of a large fleet, as the loss of one zone of three does.
+        let fleet = facts.fleet;
         awaits_first_pod(facts)
+            .filter(|_| fleet.targets < LARGE_POLICY || 5 * fleet.healthy_others < 3 * fleet.targets)
     }
 }
 

@@ -8,6 +8,7 @@ use crate::{plan::Step, policy::Policy, signal::Server};
 const MOST_RESIZES: usize = 8;
 /// Of all namespaces, for the same room.
 const MOST_RESYNCS: usize = 32;
+const MOST_ROTATIONS: usize = 32;
 
 /// A volume may take half an hour to grow, for which no restart or failover can wait.
 pub fn holds_its_slot(lock: &LedgerSeat) -> bool {
@@ -90,6 +91,11 @@ pub fn rotation_refused(
     };
     if here().any(|lock| lock.slot == slot && holds_its_slot(lock) && !is_own_restart(lock)) {
         return Some(format!("another remediation of {slot} is in progress"));
+    }
+    if ledger.seats.iter().filter(|lock| Step::of_lock(lock).is_some_and(Step::is_a_rotation)).count()
+        >= MOST_ROTATIONS
+    {
+        return Some(format!("{MOST_ROTATIONS} changes of rotation are in progress on the network"));
     }
     let shares = |lock: &&LedgerSeat| {
         lock.policy.uid == policy.id.uid || lock.services.iter().any(|service| services.contains(service))

@@ -40,11 +40,15 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
         let held = |record: &SlotRecord| {
             ledger.seats.iter().any(|lock| lock.policy.uid == record.policy && lock.slot == record.slot)
         };
+        // The re-routings of a large outage must leave room for restarts. One too many of them can be undone.
+        let only_rerouted =
+            |record: &SlotRecord| !ask.simulated && idle(&SlotRecord { reroutes: 0, ..record.clone() });
         let forgettable = (0..ledger.slots.len()).filter(|index| {
             let record = &ledger.slots[*index];
-            (idle(record) || over(record)) && !is_asking(record) && !held(record)
+            (idle(record) || over(record) || only_rerouted(record)) && !is_asking(record) && !held(record)
         });
-        if let Some(index) = forgettable.min_by_key(|index| ledger.slots[*index].last_at) {
+        let rank = |record: &SlotRecord| (!idle(record) && !over(record), record.last_at);
+        if let Some(index) = forgettable.min_by_key(|index| rank(&ledger.slots[*index])) {
             ledger.slots.remove(index);
         } else if ask.simulated || !forget_simulated(ledger) {
             return false;

@@ -196,3 +196,14 @@ fn resync_waits_for_one_of_its_own_namespace_and_for_room_in_the_ledger() {
     let teams = |count: u8| (0..count).map(|team| format!("team-{team}")).collect();
     assert_eq!([vec![facts().policy.id.namespace], teams(31), teams(32)].map(is_refused), [true, false, true]);
 }
+
+#[test]
+fn records_of_many_reroutings_make_room_for_a_restart() {
+    let mut given = facts();
+    for index in 0..256 {
+        let mut record = ledger::record(&given.ledger, "other", &format!("rpc-{index}"), false);
+        (record.reroutes, record.last_at) = (1, server_ago(MINUTE));
+        given.ledger.slots.push(record);
+    }
+    assert_eq!(ledger::take(&given.ledger, &super::ask(&given, Step::Restart, "r1", 1)).unwrap().seats.len(), 1);
+}

@@ -6,7 +6,10 @@ mod policy;
 mod target;
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -46,6 +49,8 @@ pub struct Source {
     stop: tokio::sync::Mutex<(Option<Mono>, Option<String>)>,
     blocks: blocks::Blocks,
     signals: Mutex<SignalHistory>,
+    /// Whether the dashboard is served here, or `mainstay dashboard` has asked for details.
+    is_used: AtomicBool,
     incidents: Arc<Mutex<History>>,
 }
 
@@ -53,6 +58,7 @@ pub struct Source {
 pub async fn serve(source: Arc<Source>, address: &str, stop: CancellationToken) -> Result<(), ServeError> {
     let listener = mainstay_net::listen(address).await?;
     let address = listener.local_addr().map_err(ServeError::Serve)?;
+    source.is_used.store(true, Ordering::Relaxed);
     let loopback = address.ip().is_loopback();
     tracing::info!(%address, "serves the dashboard");
     let router = dashboard::router(Arc::clone(&source) as _, loopback);
@@ -66,7 +72,15 @@ pub async fn serve(source: Arc<Source>, address: &str, stop: CancellationToken) 
 impl Source {
     pub fn new(ctx: Arc<Context>) -> Self {
         let (state, stop, blocks) = (Mutex::default(), tokio::sync::Mutex::default(), blocks::Blocks::default());
-        Self { ctx, state, stop, blocks, signals: Mutex::default(), incidents: Arc::default() }
+        Self {
+            ctx,
+            state,
+            stop,
+            blocks,
+            signals: Mutex::default(),
+            is_used: AtomicBool::new(false),
+            incidents: Arc::default(),
+        }
     }
 
     /// Keeps the values of the signals for the charts. Runs until it is cancelled.
@@ -74,6 +88,12 @@ impl Source {
         let ctx = &self.ctx;
         loop {
             tokio::time::sleep(Duration::from_millis(FINE)).await;
+            // A small fleet costs little, and has its charts at the first `mainstay dashboard`.
+            if !self.is_used.load(Ordering::Relaxed)
+                && ctx.fleet().size() > mainstay_analysis::signal_history::MOST_FINE
+            {
+                continue;
+            }
             let policies = ctx.fleet().evaluated();
             for policy in policies {
                 let now = ctx.clock.mono();
@@ -113,6 +133,7 @@ impl Source {
         use dashboard::Source as _;
         let source = Arc::clone(self);
         api.opens(move |policy, pod| {
+            source.is_used.store(true, Ordering::Relaxed);
             let source = Arc::clone(&source);
             Box::pin(async move {
                 let key = Key::of(&*source.ctx.fleet().evaluated().into_iter().find(|of| of.id.uid == policy)?);

@@ -23,30 +23,26 @@ impl RunningRemediation<'_> {
     /// Reads the live state and evaluates the guards.
     pub(super) async fn look(&mut self) -> Result<Event, String> {
         let (ctx, spec) = (self.ctx, &self.object.spec);
-        let actuator = &ctx.clients.actuator;
-        let record = ledgers::get(actuator, &spec.network).await.map_err(|error| error.to_string())?;
+        let is_first = self.phase() == Phase::Pending && !spec.by_hand();
+        let proposed = is_first
+            .then(|| ctx.known.live_checks.take_passed(&spec.target.uid, self.order.step, ctx.clock.mono()))
+            .flatten();
+        let was_checked = proposed.is_some();
+        let record = if was_checked {
+            ctx.read_recent_ledger(&spec.network).await
+        } else {
+            ledgers::get(&ctx.clients.actuator, &spec.network).await
+        };
+        let record = record.map_err(|error| error.to_string())?;
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
             return Err(why);
         }
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
-        let protected = |pod: &mainstay_core::pod::PodView| ctx.installation.is_protected(pod);
-        // Always asked: only the snapshot below shows whether the target is silent.
-        let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
-            Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
-        } else {
-            PeerView::Unread
+        let live = match proposed {
+            Some(live) => live,
+            None => self.read_live().await.map_err(|error| error.to_string())?,
         };
-        let live = cluster::read_live(
-            actuator,
-            &self.key.namespace,
-            &spec.target.pod,
-            &ctx.installation.stop,
-            ctx.now().server,
-            self.also(),
-            &protected,
-        );
-        let live = Live { peers, ..live.await.map_err(|error| error.to_string())? };
         if let PodFacts::Present(pod) = &live.pod {
             self.services = pod.rotation.services();
             self.switch = pod.rotation.switch;
@@ -70,7 +66,9 @@ impl RunningRemediation<'_> {
             }
             return refuse(Guard::Conflict, "the policy or its network is gone or invalid".into());
         };
-        self.is_current(&snapshot.policy).await?;
+        if !was_checked {
+            self.is_current(&snapshot.policy).await?;
+        }
         let Some(target) = self.target(&snapshot) else {
             return refuse(Guard::Moved, "the pod is no longer a target of the policy".into());
         };
@@ -96,7 +94,36 @@ impl RunningRemediation<'_> {
             };
             return Ok(event(None, false, waiting));
         }
+        if self.phase() == Phase::Acting && refused.is_none() && approval == Approval::NotNeeded {
+            self.batch = self.choose_batch(&round, round.limit_batch(self.order.step, &target, &live)).await;
+        }
         Ok(event(refused, facts.simulated(), approval))
+    }
+
+    async fn read_live(&self) -> Result<Live, cluster::Failed> {
+        let (ctx, spec, actuator) = (self.ctx, &self.object.spec, &self.ctx.clients.actuator);
+        let services = if self.order.step.is_a_rotation() {
+            Some(ctx.list_services(&self.key.namespace).await?)
+        } else {
+            None
+        };
+        let protected = |pod: &mainstay_core::pod::PodView| ctx.installation.is_protected(pod);
+        // Always asked: only the snapshot below shows whether the target is silent.
+        let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
+            Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
+        } else {
+            PeerView::Unread
+        };
+        let live = cluster::read_live(
+            actuator,
+            &self.key.namespace,
+            &spec.target.pod,
+            &ctx.installation.stop,
+            ctx.now().server,
+            cluster::Also { services: services.as_ref(), ..self.also() },
+            &protected,
+        );
+        Ok(Live { peers, ..live.await? })
     }
 
     /// The current target. A manual request under a policy that does not act is still blocked by another that does.
@@ -163,7 +190,7 @@ impl RunningRemediation<'_> {
             order: &self.key.name,
         });
         let cron_job = spec.action.job.as_ref().map(|job| (job.cron_job.as_str(), self.uid.as_str()));
-        cluster::Also { services: self.order.step.place().is_some(), cron_job, group }
+        cluster::Also { services: None, only_pod: self.order.step.is_a_rotation(), cron_job, group }
     }
 
     /// Adds the finalizer that a manual request lacks, so that it cannot be deleted while it runs.

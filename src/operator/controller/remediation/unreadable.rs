@@ -9,7 +9,7 @@ use mainstay_core::{
 use mainstay_resources::Phase;
 
 use crate::{
-    cluster::{self, journal, ledger as ledgers, unreadable},
+    cluster::{self, journal, unreadable},
     controller::context::Context,
 };
 
@@ -55,7 +55,7 @@ async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), String> {
     };
     // It may have acted, so its budget stays spent.
     let release = |record: &_| Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, true, false));
-    ledgers::swap(actuator, &found.network, release).await.map_err(|error| error.to_string())?;
+    ctx.swap_ledger(&found.network, release).await.map_err(|error| error.to_string())?;
     journal::let_go_unread(actuator, &metadata).await.map_err(failed)?;
     tracing::warn!(remediation = name, namespace, "ended a remediation that a later version left behind");
     Ok(())

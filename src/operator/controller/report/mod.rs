@@ -22,6 +22,7 @@ mod unnoticed;
 mod unreadable;
 mod upgrades;
 mod witnesses;
+mod writer;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
@@ -39,6 +40,7 @@ pub use remediation::{journal_status, labels, proposed, reference, transition};
 pub use step_texts::current_page;
 
 pub use unreadable::{unreadable_group, unreadable_network, unreadable_policy};
+pub use writer::{Writer, write_reports};
 
 /// A wall time for notices.
 pub fn timestamp(at: mainstay_core::signal::Wall) -> jiff::Timestamp {

@@ -18,7 +18,7 @@ use super::{
     alert_texts,
     alerts::{Subject, alert_labels, update},
     conditions::{NewCondition, condition, present, time},
-    forecasts, governance, refresh, show, timestamp, upgrades, witnesses,
+    forecasts, governance, refresh, timestamp, upgrades, witnesses,
 };
 use crate::{cluster::clients::Skew, controller::context::Context, notify::Severity};
 
@@ -111,7 +111,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         incidents,
         conditions,
     };
-    show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
+    super::writer::submit_network(ctx, object, next);
 }
 
 fn external(
@@ -283,7 +283,7 @@ fn follows_page_about_upgrade(kind: ConditionType, conditions: &[Condition]) -> 
 }
 
 /// Reports that a stored network is invalid, and why.
-pub async fn invalid_network(ctx: &Context, object: &Network, now: Now) {
+pub fn invalid_network(ctx: &Context, object: &Network, now: Now) {
     let Err(problem) = mainstay_core::policy::validate_network(object) else { return };
     let known = object.status.clone().unwrap_or_default();
     let reported = NewCondition {
@@ -297,5 +297,5 @@ pub async fn invalid_network(ctx: &Context, object: &Network, now: Now) {
         conditions: vec![condition(&known.conditions, reported, object.metadata.generation, now.wall)],
         ..NetworkStatus::default()
     };
-    show::<Network, _>(ctx, "network", &object.metadata, object.status.as_ref(), &next).await;
+    super::writer::submit_network(ctx, object, next);
 }

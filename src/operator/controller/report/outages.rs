@@ -79,7 +79,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
     let client = &ctx.clients.actuator;
     // A failed read leaves a cause less exact, and delays no alert.
     for machine in machines.into_iter().take(MOST_READS) {
-        match cluster::read_machine_loss(client, &machine).await {
+        match ctx.read_machine_loss(&machine).await {
             Ok(how) => seen.lost_machines.extend(how.map(|how| (machine, how.to_owned()))),
             Err(_) => break,
         }
@@ -90,7 +90,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             Err(_) => break,
         }
     }
-    seen.of_other_policies = list_incidents_of_others(ctx, snapshot);
+
     let groups =
         ctx.stores.failover.iter().filter(|_| snapshot.targets.is_empty()).flat_map(|stores| stores.groups.list());
     for group in groups.filter(|group| group.metadata.namespace.as_ref() == Some(&key.namespace)) {
@@ -101,26 +101,37 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             .and_then(|all| all.get(mainstay_resources::REPLACES)?.split_once('/'));
         seen.replaced_by_groups.extend(replaced.map(|(_, workload)| workload.to_owned()));
     }
-    if let Some((_, outages)) = ctx.known.outages().get_mut(&key) {
+    let mut all = ctx.known.outages();
+    let seen = add_other_policies(ctx, &all, snapshot, seen);
+    if let Some((_, outages)) = all.get_mut(&key) {
         outages.observe(snapshot, &seen, now);
     }
 }
 
-/// For [`Observations::of_other_policies`].
-fn list_incidents_of_others(ctx: &Context, snapshot: &PolicySnapshot) -> BTreeMap<String, OtherIncident> {
-    let (own, mut found) = (&snapshot.policy, BTreeMap::new());
+/// `all` has to stay locked until the result is used, or two policies could both send the page that they share.
+fn add_other_policies(
+    ctx: &Context,
+    all: &BTreeMap<Key, (String, Outages)>,
+    snapshot: &PolicySnapshot,
+    mut seen: Observations,
+) -> Observations {
+    let (own, found) = (&snapshot.policy, &mut seen.of_other_policies);
     if snapshot.targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
-        return found;
+        return seen;
     }
-    let all = ctx.known.outages();
-    for (key, (_, outages)) in
-        all.iter().filter(|(key, _)| key.namespace == own.id.namespace && key.name != own.id.name)
-    {
+    let related = ctx.fleet().list_related_policies(snapshot);
+    for (key, (_, outages)) in related.iter().filter_map(|key| all.get_key_value(key)) {
         let Some(other) = ctx.stores.policies.get(&key.namespace, &key.name) else { continue };
         // The page about a node may say that it can wait, which that about a validator in its pod cannot.
         let is_enough =
             own.sinks.iter().all(|sink| ctx.choose_sinks(&other.metadata, &other.spec.notify).contains(sink))
                 && (own.serves_clients() || !matches!(other.spec.role, Role::FullNode | Role::Sentry));
+        if is_enough
+            && other.spec.network == own.network
+            && matches!(other.spec.role, Role::FullNode | Role::Sentry)
+        {
+            seen.neighbours.extend(outages.list_as_neighbours(&key.name));
+        }
         for (_, outage) in outages.all().filter(|(_, outage)| outage.fails()) {
             let known = found
                 .entry(outage.pod.clone())
@@ -129,7 +140,7 @@ fn list_incidents_of_others(ctx: &Context, snapshot: &PolicySnapshot) -> BTreeMa
             known.will_be_paged |= is_enough && outages.will_page(outage);
         }
     }
-    found
+    seen
 }
 
 fn resume(status: Option<&NodeHealthPolicyStatus>, now: Now) -> Outages {
@@ -188,8 +199,8 @@ pub(super) fn review(
     (decided, journal): (&[Decided<'_>], &[Arc<NodeRemediation>]),
     now: Now,
 ) -> Reviewed {
-    let of_other_policies = list_incidents_of_others(ctx, snapshot);
     let mut all = ctx.known.outages();
+    let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
     let handling = super::handling::list_handling(
@@ -201,7 +212,7 @@ pub(super) fn review(
         now,
     );
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
-    outages.note_cover(&Observations { of_other_policies, ..Observations::default() }, now.mono);
+    outages.note_cover(&of_others, now.mono);
     let next = outages.review(snapshot, snapshot.policy.pages(), of_replica, now.mono);
 
     let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
@@ -253,12 +264,7 @@ pub(super) fn review(
     listed.truncate(MOST_LISTED);
 
     let shared = outages.shared();
-    let (reason, title) = match shared.map(|shared| shared.extent) {
-        None => (ConditionReason::None, "has targets that do not work"),
-        Some(Extent::Many) => (ConditionReason::ManyDown, "has targets that do not work"),
-        Some(Extent::All) => (ConditionReason::AllDown, "has no target that is known to work"),
-        Some(Extent::NoPods) => (ConditionReason::PodsLost, "has lost all its pods"),
-    };
+    let (reason, title) = describe_extent(shared.map(|shared| shared.extent));
     let about_policy =
         |key: &str, since, cause| subject.notice(key, (Severity::Page, title), String::new(), since, cause);
     for (key, page) in outages.shared_pages() {
@@ -281,6 +287,7 @@ pub(super) fn review(
         }
         let others = own.take(OTHER_CAUSES).map(Account::of_status);
         alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
+        alert.notice.text.extend(outages.describe_neighbours().map(|others| format!("\nAlso: {others}")));
         firing.push(alert);
     }
     let with_shared_page = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
@@ -292,6 +299,15 @@ pub(super) fn review(
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
+}
+
+const fn describe_extent(extent: Option<Extent>) -> (ConditionReason, &'static str) {
+    match extent {
+        None => (ConditionReason::None, "has targets that do not work"),
+        Some(Extent::Many) => (ConditionReason::ManyDown, "has targets that do not work"),
+        Some(Extent::All) => (ConditionReason::AllDown, "has no target that is known to work"),
+        Some(Extent::NoPods) => (ConditionReason::PodsLost, "has lost all its pods"),
+    }
 }
 
 /// Those with a page first.

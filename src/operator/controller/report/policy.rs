@@ -220,14 +220,13 @@ pub async fn policy(
     alerts::of_policy(ctx, snapshot, journal, standing, &reviewed.accounts, now).await;
     let written_at = ctx.known.written_at().get(&Key::of(policy)).copied();
     if refresh::is_due(&next, &known, written_at.map_or(u64::MAX, |at| now.mono.since(at))) {
-        ctx.known.written_at().insert(Key::of(policy), now.mono);
-        write_status(ctx, object, next).await;
+        super::writer::submit_policy(ctx, object, next);
     }
     reviewed.next.map(|at| at.since(now.mono))
 }
 
 /// The CRD of an earlier release refuses a status with causes and outages, and then gets one without them.
-async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: NodeHealthPolicyStatus) {
+pub(super) async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: NodeHealthPolicyStatus) {
     let (meta, known) = (&object.metadata, object.status.as_ref());
     if try_to_show::<NodeHealthPolicy, _>(ctx, "policy", meta, known, &status).await {
         return;
@@ -389,7 +388,7 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
 
 /// Reports that a stored policy is not evaluated, and why: it is invalid, its network does not allow its namespace, or memory
 /// does not suffice. Other policies are not affected.
-pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
+pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let meta = &object.metadata;
     let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
     let excluded = ctx.fleet().excluded(&Key { namespace: namespace.clone(), name }).cloned();
@@ -468,7 +467,7 @@ pub async fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         former_images: known.former_images,
         ..NodeHealthPolicyStatus::default()
     };
-    show::<NodeHealthPolicy, _>(ctx, "policy", meta, object.status.as_ref(), &next).await;
+    super::writer::submit_policy(ctx, object, next);
 }
 
 /// Why a stored policy is invalid, if it is known to be. By the caches: the fleet state takes over a new network later.

@@ -1,4 +1,4 @@
-//! Keeps the numbers in a status current, without a write for each of their changes.
+//! Keeps the numbers in a status current, without a write for each of their changes, and with none because time has passed.
 
 use mainstay_resources::{IncidentStatus, Time, policy::NodeHealthPolicyStatus, reported::ConditionType};
 
@@ -9,8 +9,14 @@ const OTHERWISE: u64 = 300_000;
 
 /// Whether to write a status that was last written `age` milliseconds ago.
 pub(super) fn is_due(next: &NodeHealthPolicyStatus, known: &NodeHealthPolicyStatus, age: u64) -> bool {
-    age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT }
-        || remove_numbers(next.clone()) != remove_numbers(known.clone())
+    let differs = |reduce: fn(NodeHealthPolicyStatus) -> NodeHealthPolicyStatus| {
+        reduce(next.clone()) != reduce(known.clone())
+    };
+    next != known
+        && (differs(remove_numbers)
+            || (age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT }
+                && differs(remove_ages))
+            || (age >= OTHERWISE && next.replicas != known.replicas))
 }
 
 /// The two clocks are read one after the other, so the same instant may fall into another second; and estimates waver.
@@ -33,11 +39,42 @@ pub(super) fn keep_times(incidents: &mut [IncidentStatus], known: &[IncidentStat
 }
 
 fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus {
-    let clear =
-        |text: &mut String| *text = text.split(' ').filter(|word| !word.contains(char::is_numeric)).collect();
+    status.targets.iter_mut().for_each(|target| target.lost_time = None);
+    status.incidents.iter_mut().for_each(|incident| incident.next_at = None);
+    reduce(status, |text| {
+        *text =
+            text.split(' ').filter(|word| !word.contains(char::is_numeric) && !is_unit_of_time(word)).collect();
+    })
+}
+
+/// A reader finds how long something has lasted by its `since`.
+fn remove_ages(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus {
+    // The next leader continues the record of a pod that fails now and then.
+    let is_intermittent = |pod: &str| status.outages.iter().any(|outage| outage.pod == pod && outage.intermittent);
+    status
+        .targets
+        .iter_mut()
+        .filter(|target| !is_intermittent(&target.pod))
+        .for_each(|target| target.lost_time = None);
+    reduce(status, |text| {
+        let with_next = text.split(' ').zip(text.split(' ').skip(1).chain([""]));
+        *text = with_next
+            .filter(|(word, next)| !is_unit_of_time(word) && !is_unit_of_time(next))
+            .map(|(word, _)| word)
+            .collect();
+    })
+}
+
+fn is_unit_of_time(word: &str) -> bool {
+    ["s", "min", "h", "d", "day", "days"]
+        .contains(&word.trim_end_matches(|sign: char| sign.is_ascii_punctuation()))
+}
+
+/// Without the times that move with the clock, and with each sentence changed by `clear`.
+fn reduce(mut status: NodeHealthPolicyStatus, clear: fn(&mut String)) -> NodeHealthPolicyStatus {
     for target in &mut status.targets {
         [&mut target.evidence, &mut target.cause_message, &mut target.guard_message].into_iter().for_each(clear);
-        (target.until, target.lost_time) = (None, None);
+        target.until = None;
         for guard in &mut target.holding {
             clear(&mut guard.message);
             guard.until = None;
@@ -49,7 +86,7 @@ fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus 
     for incident in &mut status.incidents {
         let IncidentStatus { effect, cause_message, next, .. } = incident;
         [effect, cause_message, next].into_iter().for_each(clear);
-        (incident.next_at, incident.observed_at) = (None, None);
+        incident.observed_at = None;
     }
     let down = status.conditions.iter_mut().filter(|of| of.type_ == ConditionType::Down.name());
     down.for_each(|condition| clear(&mut condition.message));

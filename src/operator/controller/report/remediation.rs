@@ -14,12 +14,15 @@ use mainstay_resources::reported::{AlertLabel, RemediationReason};
 use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};
 
 use super::alert_labels;
+use super::writer::{Report, Subject};
 use crate::{
     cluster::event::Note,
     controller::context::Context,
     server::{ActionResult, Stage},
 };
 
+/// Milliseconds.
+const ROTATES_WITHIN: u64 = 30_000;
 /// Maximum length of the timeline; a remediation has fewer phase changes.
 const MOST_TRANSITIONS: usize = 32;
 const MOST_TEXT: usize = 1024;
@@ -45,6 +48,7 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
         acted_at: entry.acted_at.or(status.acted_at),
         stage: entry.stage.or(status.stage),
         replacement: if entry.replacement.is_empty() { status.replacement } else { entry.replacement.clone() },
+        other_pods: status.other_pods,
         timeline: status.timeline,
         other: status.other,
     }
@@ -54,11 +58,13 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
 fn explain(object: &NodeRemediation, entry: &Entry) -> String {
     let is_proposal = matches!(entry.phase, Phase::DryRun | Phase::AwaitingApproval);
     let change = super::step_texts::describe_change(object).filter(|_| is_proposal);
-    change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message))
+    let others =
+        super::step_texts::describe_batch(object).map(|pods| format!("; the same for {pods}")).unwrap_or_default();
+    change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message)) + &others
 }
 
 /// Reports a change of phase that is already in the journal.
-pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
+pub fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
     let (action, step) = (action(object), Step::of(&object.spec.action));
     let is_accepted = entry.phase == Phase::Verifying && entry.stage.is_none();
     tracing::info!(
@@ -91,7 +97,14 @@ pub async fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, 
         action: format!("{action}-{}", object.spec.attempt),
         note: format!("{}: {} ({})", object.spec.target.pod, explain(object, entry), entry.reason),
     };
-    ctx.events.report(&object.object_ref(&()), reported).await;
+    // A change of rotation passes all its phases within seconds, so one Event stands for them.
+    let (phase, delay) = if step.is_a_rotation() {
+        ("", if entry.phase.is_final() { 0 } else { ROTATES_WITHIN })
+    } else {
+        (result(entry.phase), 0)
+    };
+    let subject = Subject::Event(format!("{}/{phase}", uid(object)));
+    ctx.reports.submit(subject, Report::Event(Box::new(object.object_ref(&())), reported), now.mono.plus(delay));
     if entry.phase.is_final() || is_accepted {
         send_message(ctx, object, entry, now);
     }

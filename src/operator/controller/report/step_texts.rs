@@ -121,8 +121,19 @@ pub(super) fn describe_change(object: &NodeRemediation) -> Option<String> {
     (step.describe)(&object.spec.action).filter(|_| step.is_planned)
 }
 
+/// The other pods of a change of rotation.
+pub(super) fn describe_batch(object: &NodeRemediation) -> Option<String> {
+    const NAMED: usize = 5;
+    match &object.status.as_ref()?.other_pods[..] {
+        [] => None,
+        pods if pods.len() <= NAMED => Some(pods.join(", ")),
+        pods => Some(format!("{} and {} more", pods[..NAMED].join(", "), pods.len() - NAMED)),
+    }
+}
+
 fn add_change(object: &NodeRemediation) -> String {
-    describe_change(object).map(|change| format!("\nChange: {change}")).unwrap_or_default()
+    let batch = || describe_batch(object).map(|pods| format!("\nTogether with: {pods}"));
+    describe_change(object).map(|change| format!("\nChange: {change}")).or_else(batch).unwrap_or_default()
 }
 
 fn find_cause(object: &NodeRemediation) -> Option<mainstay_resources::reported::Cause> {

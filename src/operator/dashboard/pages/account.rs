@@ -55,7 +55,7 @@ fn draw_matter(matter: &Matter, now: Timestamp, links: &Links) -> Markup {
 
 /// All but the effect, which is the heading. `has_commands`: whether the evidence is Mainstay's own, and says what to run.
 pub(super) fn draw_parts(account: &Account, has_commands: bool, now: Timestamp) -> Markup {
-    let cause = account.describe_cause();
+    let cause = account.date_cause(now);
     html! {
         @if !account.context.is_empty() { p.context { (prose(&account.context)) } }
         dl.account {

@@ -1,0 +1,122 @@
+//! Many pods fail at once: steps come before reports, and cost few writes.
+
+use http::Method;
+use mainstay_demo::virtual_time::Interference;
+use mainstay_test_support::fleet::stateful_set;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::{
+    scenario::{FULL_NODES, MINUTE, SECOND, STOP, Scenario, WARM_UP, emergency_stop, policy_with, text},
+    service::{serving, start_behind_service},
+};
+
+fn name_pods(policy: &str, count: usize) -> impl Iterator<Item = String> {
+    (0..count).map(move |index| format!("{policy}-{index}"))
+}
+
+fn count_writes(scenario: &Scenario, path: &str) -> usize {
+    let requests = scenario.api_requests().into_iter().filter(|request| request.method != Method::GET);
+    requests.filter(|request| request.uri.path().contains(path) && !request.uri.path().contains("/leases")).count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn third_of_a_large_policy_leaves_within_20_s_and_returns() {
+    let scenario = start_behind_service(90).await;
+    let before = count_writes(&scenario, "");
+    name_pods(FULL_NODES, 30).for_each(|pod| scenario.hang(&pod));
+    sleep(20 * SECOND).await;
+    assert_eq!(serving(&scenario).len(), 60, "{}", scenario.describe());
+    assert!(name_pods(FULL_NODES, 30).all(|pod| !serving(&scenario).contains(&pod)));
+    let journal = scenario.fleet.list("noderemediations");
+    let others = journal.iter().filter_map(|entry| entry["status"]["otherPods"].as_array()).flatten();
+    assert_eq!(journal.len() + others.count(), 30, "the journal names each pod");
+    let writes = count_writes(&scenario, "") - before;
+    assert!(writes <= 30 * 5, "{writes} writes");
+
+    name_pods(FULL_NODES, 30).for_each(|pod| scenario.recover(&pod));
+    sleep(3 * MINUTE).await;
+    assert_eq!(serving(&scenario).len(), 90);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pods_that_leave_together_heed_the_emergency_stop_and_leave_the_last_of_a_service() {
+    let scenario = start_behind_service(20).await;
+    let selector =
+        json!({"statefulset.kubernetes.io/pod-name": "full-nodes-3", "mainstay.dev/in-rotation": "true"});
+    scenario.fleet.create(
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "archive", "namespace": "chain"},
+        "spec": {"selector": selector, "ports": [{"port": 26657}]}}),
+    );
+    scenario.patch(STOP, &emergency_stop(Some("maintenance"))).await;
+    name_pods(FULL_NODES, 5).for_each(|pod| scenario.hang(&pod));
+    let list_left =
+        || name_pods(FULL_NODES, 20).filter(|pod| !serving(&scenario).contains(pod)).collect::<Vec<_>>();
+    sleep(30 * SECOND).await;
+    assert_eq!(list_left(), [""; 0]);
+    scenario.patch(STOP, &emergency_stop(None)).await;
+    sleep(10 * SECOND).await;
+    assert_eq!(list_left(), ["full-nodes-0", "full-nodes-1", "full-nodes-2", "full-nodes-4"]);
+    assert_eq!(scenario.fleet.list("noderemediations").len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_writes_of_status_and_events_delay_no_step() {
+    let scenario = start_behind_service(3).await;
+    scenario.operators[0].intercept(|request| {
+        let is_report = request.method() != Method::GET
+            && ["/events", "/nodehealthpolicies/", "/networks/"]
+                .iter()
+                .any(|part| request.uri().path().contains(part));
+        is_report.then_some(Interference::Delay(9 * SECOND))
+    });
+    scenario.hang("full-nodes-0");
+    sleep(16 * SECOND).await;
+    assert_eq!(serving(&scenario).len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_is_not_written_only_because_a_hang_lasts() {
+    let scenario = Scenario::of_full_nodes(3, &json!({"remediation": {"page": {}}})).await;
+    scenario.hang("full-nodes-0");
+    sleep(15 * MINUTE).await;
+    let before = count_writes(&scenario, "/nodehealthpolicies/");
+    let status = scenario.get("nodehealthpolicies", FULL_NODES)["status"].clone();
+    sleep(10 * MINUTE).await;
+    assert_eq!(scenario.get("nodehealthpolicies", FULL_NODES)["status"], status);
+    assert_eq!(count_writes(&scenario, "/nodehealthpolicies/"), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn policies_of_a_network_share_the_page_of_one_outage_and_not_of_the_next() {
+    let (mut scenario, policies) = (Scenario::empty(), ["archive", "index", "rpc"]);
+    for name in policies {
+        scenario.fleet.create(stateful_set(name, 10));
+        scenario.fleet.create(policy_with(name, "FullNode", &json!({"remediation": {"page": {}}})));
+    }
+    scenario.fleet.add("wallet", "FullNode", 2);
+    scenario.start_operator();
+    scenario.wait_until_healthy(32).await;
+    sleep(WARM_UP).await;
+    policies.iter().flat_map(|name| name_pods(name, 4)).for_each(|pod| scenario.hang(&pod));
+    sleep(11 * MINUTE).await;
+    scenario.assert_alerts(1);
+    let page = scenario.pages().remove(0);
+    assert!(policies.iter().all(|name| text(&page["text"]).contains(name)), "{page}");
+    scenario.keep_hanging(&["wallet-0", "wallet-1"]);
+    sleep(3 * MINUTE).await;
+    scenario.assert_alerts(2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn validator_that_fails_just_before_the_restarts_of_many_nodes_goes_first() {
+    let scenario = Scenario::of_full_nodes(14, &json!({})).await;
+    scenario.fleet.add("validators", "Validator", 4);
+    sleep(2 * WARM_UP).await;
+    name_pods(FULL_NODES, 3).for_each(|pod| scenario.hang(&pod));
+    sleep(140 * SECOND).await;
+    scenario.hang("validators-0");
+    sleep(5 * MINUTE).await;
+    let removed: Vec<_> = scenario.removals().into_iter().map(|removal| removal.pod).collect();
+    assert!(removed.len() > 1 && removed[0] == "validators-0", "{removed:?}");
+}
