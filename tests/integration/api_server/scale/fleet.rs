@@ -8,7 +8,7 @@ use mainstay_test_support::{cluster::traffic::LABEL, requests::create};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::nodes::{Nodes, address};
+use super::nodes::{Nodes, VALIDATORS, address};
 use crate::api_server::fixtures::{
     installation::{install, install_emergency_stop},
     operator::{Flags, Operator},
@@ -30,13 +30,15 @@ pub const PODS: &str = "/api/v1/namespaces/default/pods";
 pub struct Fleet {
     pub client: Client,
     pub nodes: Arc<Nodes>,
+    /// For how long a new pod seems to have run.
+    pub age: Duration,
 }
 
 impl Fleet {
     /// Its policies have the shipped preset, with these further fields.
     pub async fn start(server: &ApiServer, fields: &Value) -> Self {
         install(&server.client).await;
-        let fleet = Self { client: server.client.clone(), nodes: Nodes::start() };
+        let fleet = Self { client: server.client.clone(), nodes: Nodes::start(), age: Duration::ZERO };
         install_emergency_stop(&server.client).await;
         for machine in 0..MACHINES {
             fleet.send("POST", "/api/v1/nodes", json!({"metadata": {"name": format!("m-{machine}")}})).await;
@@ -51,8 +53,13 @@ impl Fleet {
             )
             .await;
         }
-        for policy in 0..POLICIES {
-            let name = format!("p-{policy}");
+        fleet.add_policies(0..POLICIES, fields).await;
+        fleet
+    }
+
+    pub async fn add_policies(&self, numbers: Range<u32>, fields: &Value) {
+        for policy in numbers {
+            let name = name_policy(policy);
             let mut policy = json!({
                 "apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
                 "metadata": {"name": name, "namespace": "default"},
@@ -63,9 +70,8 @@ impl Fleet {
                 },
             });
             policy["spec"].as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-            create(&server.client, &policy).await;
+            create(&self.client, &policy).await;
         }
-        fleet
     }
 
     /// Repeats a request while the API server is away. An earlier try may have been applied.
@@ -95,13 +101,13 @@ impl Fleet {
     pub async fn create(&self, pod: u32) {
         let (name, ip) = (format!("node-{pod}"), address(pod));
         let object = json!({
-            "metadata": {"name": name, "labels": {"app": format!("p-{}", pod % POLICIES), "replica": name, LABEL: "true"},
+            "metadata": {"name": name, "labels": {"app": name_policy(pod), "replica": name, LABEL: "true"},
                 "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": name, "uid": name, "controller": true}]},
             "spec": {"nodeName": format!("m-{}", pod % MACHINES), "containers": [
                 {"name": "node", "image": "node:v1", "ports": [{"name": "rpc", "containerPort": self.nodes.port}]}]},
         });
         self.send("POST", PODS, object).await;
-        let now = format!("{:.0}", jiff::Timestamp::now());
+        let now = format!("{:.0}", jiff::Timestamp::now() - self.age);
         let status = json!({"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "startTime": now,
             "conditions": [{"type": "Ready", "status": "True"}],
             "containerStatuses": [{"name": "node", "image": "node:v1", "imageID": "", "ready": true, "restartCount": 0,
@@ -119,6 +125,11 @@ impl Fleet {
             .filter_map(|of| of["status"]["counts"]["healthy"].as_u64())
             .sum()
     }
+}
+
+/// A validator has a policy of its own.
+pub fn name_policy(pod: u32) -> String {
+    format!("p-{}", if VALIDATORS.contains(&pod) { pod } else { pod % POLICIES })
 }
 
 pub struct Replica(pub Operator);

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{
-    fleet::{Fleet, MOST_MEGABYTES, PODS, POLICIES, Replica, seconds_until},
+    fleet::{Fleet, MOST_MEGABYTES, PODS, Replica, seconds_until},
     nodes::address,
 };
 use crate::api_server::fixtures::{
@@ -33,7 +33,7 @@ const LINEAR: f64 = 1.25;
 /// Seconds: an interval of the polls, and `reroute.after`. No sooner can a hang just after a poll be distinguished from a
 /// pause of 10 s just before the next.
 const PROVEN_WITHIN: f64 = 15.0;
-/// Seconds for the step. It may have to wait for a pass over all targets.
+/// Seconds for the step.
 const STEP: f64 = 1.0;
 /// Prometheus would need more than two cores for all. Its cost for each scrape is compared, which grows with its targets.
 const MOST_SCRAPED: u32 = 2_000;
@@ -71,7 +71,7 @@ async fn growth() {
             *previous = cost;
         }
         if pods == 10_000 {
-            join_all((0..HUNG).map(|pod| add_service(&fleet, pod))).await;
+            super::endpoints::Endpoints::create(&fleet).await;
             let mut seconds = join_all((0..HUNG).map(|pod| measure_rerouting(&fleet, pod))).await;
             seconds.sort_by(f64::total_cmp);
             println!("hung nodes left their Services after {seconds:.1?} s");
@@ -135,23 +135,6 @@ async fn measure_costs(server: &ApiServer, fleet: &Fleet, replica: &Replica, pod
         each
     });
     Costs { cpu: cpu[0], micros_a_poll, memory: memory[0], requests: float(count_requests() - requests) / seconds }
-}
-
-/// A Service for the policy of a pod. No controller runs here, so its endpoints are written too: the pod and a sibling.
-async fn add_service(fleet: &Fleet, pod: u32) {
-    let (name, mut endpoints) = (format!("p-{pod}"), Vec::new());
-    for pod in [pod, pod + POLICIES] {
-        let meta = &fleet.send("GET", &format!("{PODS}/node-{pod}"), Value::Null).await["metadata"];
-        // The API server refuses loopback addresses in endpoints. Nothing connects to these.
-        endpoints.push(json!({"addresses": [format!("192.0.2.{}", pod % 250 + 1)], "conditions": {"ready": true},
-            "targetRef": {"kind": "Pod", "name": meta["name"], "uid": meta["uid"]}}));
-    }
-    let spec = json!({"clusterIP": "None", "selector": {"app": name, LABEL: "true"}, "ports": [{"port": 26657}]});
-    let service = json!({"metadata": {"name": name}, "spec": spec});
-    fleet.send("POST", "/api/v1/namespaces/default/services", service).await;
-    let slice = json!({"metadata": {"name": name, "labels": {"kubernetes.io/service-name": name}},
-        "addressType": "IPv4", "endpoints": endpoints});
-    fleet.send("POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", slice).await;
 }
 
 /// The seconds from the hang of a pod until its Service no longer selects it.

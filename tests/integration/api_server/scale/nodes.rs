@@ -19,6 +19,8 @@ use tokio::{
 };
 
 const FIRST: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
+/// The numbers of the pods that vote, beside twenty others.
+pub const VALIDATORS: std::ops::Range<u32> = 20_000..20_004;
 /// Seconds.
 const BLOCK_TIME: i64 = 6;
 
@@ -68,9 +70,9 @@ impl Nodes {
 
     async fn serve(self: Arc<Self>, mut socket: TcpStream) -> std::io::Result<()> {
         let IpAddr::V4(ip) = socket.local_addr()?.ip() else { return Ok(()) };
-        let mut request = [0; 1024];
+        let (pod, mut request) = (ip.to_bits() - FIRST.to_bits(), [0; 1024]);
         while let length @ 1.. = socket.read(&mut request).await? {
-            if self.silent.lock().unwrap().contains(&(ip.to_bits() - FIRST.to_bits())) {
+            if self.silent.lock().unwrap().contains(&pod) {
                 continue;
             }
             let path = std::str::from_utf8(&request[..length]).ok().and_then(|text| text.split(' ').nth(1));
@@ -79,8 +81,10 @@ impl Nodes {
                 socket.write_all(PAGE.as_bytes()).await?;
             } else {
                 self.polls.fetch_add((path == Some("/status")).into(), Relaxed);
-                let answer =
-                    format!(r#"{{"jsonrpc":"2.0","id":-1,"result":{}}}"#, answer(path.unwrap_or_default()));
+                let answer = format!(
+                    r#"{{"jsonrpc":"2.0","id":-1,"result":{}}}"#,
+                    answer(&self, pod, path.unwrap_or_default())
+                );
                 socket.write_all(frame(&answer).as_bytes()).await?;
             }
         }
@@ -92,7 +96,7 @@ fn frame(body: &str) -> String {
     format!("HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n\r\n{body}", body.len())
 }
 
-fn answer(path: &str) -> String {
+fn answer(nodes: &Nodes, pod: u32, path: &str) -> String {
     let head = Timestamp::now().as_second() / BLOCK_TIME;
     let time = |height: i64| Timestamp::from_second(height * BLOCK_TIME).unwrap();
     let (route, query) = path.split_once('?').unwrap_or((path, ""));
@@ -100,10 +104,24 @@ fn answer(path: &str) -> String {
         "/status" => format!(
             r#"{{"node_info":{{"network":"x","version":"0.38.25"}},"sync_info":{{"latest_block_height":"{head}",
             "latest_block_hash":"{head:064X}","latest_block_time":"{}","catching_up":false}},
-            "validator_info":{{"address":"{:040}","voting_power":"0"}}}}"#,
+            "validator_info":{{"address":"{pod:040}","voting_power":"{}"}}}}"#,
             time(head),
-            0
+            u8::from(VALIDATORS.contains(&pod))
         ),
+        "/commit" => {
+            let height = query.strip_prefix("height=").and_then(|height| height.parse().ok()).unwrap_or(head);
+            let vote = |pod| {
+                if nodes.silent.lock().unwrap().contains(&pod) {
+                    json!({"block_id_flag": 1, "validator_address": ""})
+                } else {
+                    json!({"block_id_flag": 2, "validator_address": format!("{pod:040}")})
+                }
+            };
+            let votes: Vec<_> = (VALIDATORS.start..VALIDATORS.end + 20).map(vote).collect();
+            let header = json!({"height": height.to_string(), "proposer_address": format!("{:040}", VALIDATORS.end), "time": time(height)});
+            let commit = json!({"height": height.to_string(), "signatures": votes});
+            json!({"canonical": height < head, "signed_header": {"header": header, "commit": commit}}).to_string()
+        }
         "/net_info" => PEERS.clone(),
         "/num_unconfirmed_txs" => r#"{"total":"4"}"#.into(),
         "/abci_info" => format!(
