@@ -35,6 +35,11 @@ const RESERVED: usize = 8;
 /// answer.
 const SLOW: Duration = Duration::from_millis(250);
 
+/// The first probes share so few offsets in their interval, because waking with cold caches is much of the cost of a poll. Further
+/// ones get more, so that they do not wait for each other.
+const FIRST_PROBES: usize = 2_000;
+const FEW_OFFSETS: u64 = 25;
+
 /// Shortest time between the polls of a target that has just stopped answering (milliseconds).
 const REPEAT_EVERY: u64 = 1_000;
 /// For how many of its intervals such a target is polled that often.
@@ -140,11 +145,12 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
     ) -> impl Future<Output = ()> + Send + 'static {
         let (clock, out, permits) = (Arc::clone(&self.clock), self.out.clone(), Arc::clone(&self.permits));
         let own = permits.of(&probe.share);
+        let offsets = if Arc::strong_count(&permits) <= FIRST_PROBES { FEW_OFFSETS } else { 4 * FEW_OFFSETS };
         async move {
             // Pinned in place: `run_until_cancelled` would otherwise keep two copies of it for each probe.
             let polling = std::pin::pin!(async {
                 let every = u64::try_from(probe.every.as_millis()).unwrap_or(u64::MAX).max(1);
-                let phase = phase(&probe.key, every);
+                let phase = phase(&probe.key, every, offsets);
                 let (mut slow, mut repetition) = (false, Repetition::default());
                 loop {
                     let (now, repeat_at) = (clock.mono(), repetition.repeat_at.filter(|_| probe.repeats_failures));
@@ -231,11 +237,9 @@ fn message(panic: &(dyn Any + Send)) -> String {
     excerpt(text.unwrap_or("no message").as_bytes())
 }
 
-/// The offset of a probe within its interval: derived from the key, so it is stable, and evenly distributed. There are only
-/// 100 offsets, so that a thousand probes wake the process 100 times per interval: waking is most of the cost of a small
-/// poll.
-fn phase<K: Hash>(key: &K, every: u64) -> u64 {
-    let apart = (every / 100).max(1);
+/// The offset of a probe within its interval: derived from the key, so it is stable, and evenly distributed.
+fn phase<K: Hash>(key: &K, every: u64, offsets: u64) -> u64 {
+    let apart = (every / offsets).max(1);
     hash_of(key) % every / apart * apart
 }
 

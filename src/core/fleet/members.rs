@@ -153,10 +153,12 @@ impl Fleet {
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
                         rivals: OtherPolicies::default(),
                         remembers: false,
+                        is_shared: false,
                         due: now,
                     })
                 });
                 target.slot = slot;
+                target.is_shared = self.selecting.get(&pod.uid).is_some_and(|keys| keys.len() > 1);
                 if target.voter.policy != votes_for {
                     target.voter.policy = votes_for;
                 }

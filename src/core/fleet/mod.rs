@@ -228,6 +228,8 @@ struct TargetEntry {
     voter: Voter,
     /// The other policies that act on it.
     rivals: OtherPolicies,
+    /// Whether another policy selects it, in any mode.
+    is_shared: bool,
     remembers: bool,
     /// When a tick has to evaluate it again.
     due: Mono,

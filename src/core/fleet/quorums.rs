@@ -19,6 +19,10 @@ impl Fleet {
             return (threshold > 1)
                 .then(|| QuorumFacts { threshold: Some(to_count(threshold)), others: to_count(others) });
         }
+        // Most pods have no other policy, and a large one is spared the search.
+        if !target.is_shared && !entry.has_member(target) {
+            return None;
+        }
         let uid = &target.pod.uid;
         let watchers = self.selecting.get(uid)?.iter().filter_map(|key| self.policies.get(key));
         let of_member = watchers

@@ -41,6 +41,8 @@ const TICK: Duration = Duration::from_millis(250);
 /// all the time are taken together, and leave the lock of the fleet state to polls and steps.
 const PAUSE_FACTOR: u64 = 20;
 const LONGEST_PAUSE: u64 = 2_000;
+/// The pause of a small fleet stays short also when CPU is.
+const TARGETS_PER_MILLISECOND: u64 = 5;
 /// A tick gives up that lock after so many evaluations.
 const EVALUATIONS_AT_ONCE: usize = 256;
 /// Capacity of the channel of poll results.
@@ -145,7 +147,9 @@ fn generations(ctx: &Context) -> u64 {
 }
 
 async fn pause(ctx: &Context, begun: Mono, stop: &CancellationToken) {
-    let pause = (PAUSE_FACTOR * ctx.clock.mono().since(begun)).min(LONGEST_PAUSE);
+    let pause = (PAUSE_FACTOR * ctx.clock.mono().since(begun))
+        .min(LONGEST_PAUSE)
+        .min(ctx.fleet().size() as u64 / TARGETS_PER_MILLISECOND);
     if pause > 0 {
         stop.run_until_cancelled(tokio::time::sleep(Duration::from_millis(pause))).await;
     }

@@ -69,8 +69,21 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         report::reconcile_error(&ctx.metrics, "policy", "read");
         (without_ledger(&snapshot, &error), SOON)
     });
+    if ctx.queues.remediations.has_backlog()
+        && snapshot.policy.serves_clients()
+        && has_just_failed(&ctx, &key, now.mono)
+    {
+        return Some(again.min(SOON));
+    }
     let alert_due = report::policy(&ctx, &object, &snapshot, &journal, &decided, now).await;
     Some(alert_due.map_or(again, |due| due.min(again)))
+}
+
+/// Whether it has outages, and all are too young for an alert. Their report can then wait for the steps of others.
+fn has_just_failed(ctx: &Context, key: &Key, now: Mono) -> bool {
+    let began =
+        ctx.known.outages().get(key).and_then(|(_, outages)| outages.all().map(|(_, outage)| outage.since).min());
+    began.is_some_and(|at| now.since(at) < TICK)
 }
 
 /// No step can be taken, but outages are reported all the same.
