@@ -273,7 +273,7 @@ mod tests {
     fn polls_are_spread_over_the_interval() {
         let mut tenths = [0; 10];
         for target in 0..1000 {
-            tenths[usize::try_from(phase(&format!("val-{target}"), 1000) / 100).unwrap()] += 1;
+            tenths[usize::try_from(phase(&format!("val-{target}"), 1000, 100) / 100).unwrap()] += 1;
         }
         assert!(tenths.into_iter().all(|fired| (50..=150).contains(&fired)), "{tenths:?}");
     }

@@ -129,8 +129,8 @@ async fn polls_are_regular_and_spread_over_the_interval() {
     for poll in reported.values().flatten() {
         *at.entry(poll.asked_at.0 % 1000).or_default() += 1;
     }
-    // 100 offsets in the interval, so 10 targets at each on average, in 10 rounds; the limit allows for chance.
-    assert!(at.len() >= 90 && at.values().all(|fired| *fired <= 250), "most at once: {:?}", at.values().max());
+    // 25 offsets in the interval, so 40 targets at each on average, in 10 rounds; the limit allows for chance.
+    assert!(at.len() == 25 && at.values().all(|fired| *fired <= 700), "most at once: {:?}", at.values().max());
 }
 
 #[tokio::test(start_paused = true)]
