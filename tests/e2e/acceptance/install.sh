@@ -38,6 +38,8 @@ follow_readme() {
 
 # The ports are those of scenario.rs.
 add_rights_and_sink() {
+  kubectl -n mainstay-system create secret generic mainstay-credentials --dry-run=client -o yaml \
+    --from-literal "litecoin=Basic $(printf watch:test-only | base64)" | kubectl apply -f - >/dev/null
   helm upgrade mainstay "$FILES.tgz" --reset-then-reuse-values -n mainstay-system -f tests/e2e/acceptance/values.yaml \
     --set-string "podAnnotations.build=$build" --set config.sinks.test.logs=true \
     --set "config.sinks.test.webhook.url=http://$address:19093,config.prometheus.url=http://$address:19090" >/dev/null

@@ -5,6 +5,7 @@ mod chains;
 mod geth;
 mod incidents;
 mod nodes;
+mod programs;
 mod protect;
 mod readme;
 mod relayers;

@@ -18,3 +18,9 @@ resync:
 upgrade:
   enabled: true
   images: ["mainstay.test/wasmd:0.70.3", "mainstay.test/wasmd:next"]
+# The password of litecoind, from install.sh.
+extraVolumes: [{name: credentials, secret: {secretName: mainstay-credentials}}]
+extraVolumeMounts: [{name: credentials, mountPath: /etc/mainstay-credentials, readOnly: true}]
+config:
+  credentials:
+    litecoin: {namespaces: [e2e-litecoind], port: 9332, authorizationFile: /etc/mainstay-credentials/litecoin}
