@@ -87,7 +87,15 @@ impl Fleet {
             policies.into_iter().filter_map(|entry| Some((entry, entry.policy.find_chain_api()?)))
         {
             let follows = |target: &&TargetEntry| {
-                !target.state.health().quarantined() && network.chain.had_recent_block(&target.voter)
+                let values = &target.state.latest_values;
+                // The clock of Solana falls behind for as long as its slots are slow, so only the head shows a recent block.
+                let keeps_rising = || {
+                    entry.policy.family == Family::Solana
+                        && values.read(Signal::Syncing, now).whole() == Some(0)
+                        && values.last_rise(Signal::Head).is_some_and(|at| now.since(at) <= crate::work::PAUSE)
+                };
+                !target.state.health().quarantined()
+                    && (network.chain.had_recent_block(&target.voter) || keeps_rising())
             };
             for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
                 let head = target.state.latest_values.read(Signal::Head, now).whole();
@@ -145,6 +153,40 @@ mod tests {
         policy::Reference,
         signal::{Poll, Value},
     };
+
+    #[test]
+    fn solana_node_is_asked_although_the_clock_of_its_chain_is_ten_minutes_behind() {
+        for (syncing, asked) in [(0, 1), (1, 0)] {
+            let policy = testing::policy(
+                "rpc",
+                Family::Solana,
+                &serde_json::json!({"selector": {"matchLabels": {"app": "rpc"}}}),
+            );
+            let (key, namespace, mut fleet) =
+                (crate::fleet::Key::of(&policy), &policy.id.namespace, Fleet::default());
+            let network = testing::network(&policy.network, "Solana", &[namespace]);
+            fleet.sync(
+                vec![network],
+                vec![policy.clone()],
+                &[testing::pod(namespace, "u", "rpc")],
+                Mono(0),
+                Mono(0),
+            );
+            for at in [5_000, 10_000].map(Mono) {
+                let whole = [(Signal::Reachable, 1), (Signal::Head, at.0 / 400), (Signal::Syncing, syncing)];
+                let mut values = Vec::from(whole.map(|(signal, value)| (signal, Ok(Value::Whole(value)))));
+                values.push((Signal::BlockTimeSkew, Ok(Value::Micros(600_000_000))));
+                let target = crate::fleet::TargetKey { policy: key.clone(), uid: "u".into() };
+                fleet.file(
+                    &target,
+                    &policy.sources[0].name,
+                    &Poll { asked_at: at, observed_at: at, values, ..Poll::default() },
+                    at,
+                );
+            }
+            assert_eq!(fleet.observers(&fleet.policies[&key], Mono(10_000)).1.len(), asked);
+        }
+    }
 
     #[test]
     fn new_process_goes_on_with_the_stored_block_time() {
