@@ -1,6 +1,6 @@
 //! Three processes of Agave: a leader with nearly all stake, a validator with a little, and a node that does not vote.
 
-use std::{env, fs, path::Path, process::Command, thread, time::Duration};
+use std::{env, fs, io::Write, path::Path, process::Command, thread, time::Duration};
 
 use mainstay_test_support::cluster::control::{all_healthy, now, pid, run};
 use ring::signature::{Ed25519KeyPair, KeyPair};
@@ -34,7 +34,7 @@ fn create_key(fleet: &Fleet, file: &str) -> String {
 /// Returns the vote account of the validator.
 fn start_chain(fleet: &Fleet) -> String {
     let [leader, validator, node] = ["leader", "validator", "rpc"]
-        .map(|set| ["identity", "vote", "stake"].map(|key| create_key(fleet, &format!("{set}-0/{key}.json"))));
+        .map(|set| ["key", "vote", "stake"].map(|key| create_key(fleet, &format!("{set}-0/{key}.json"))));
     let [identity, vote, stake] = validator;
     let account = json!({"balance_lamports": 500_000_000_000_u64, "stake_lamports": 10_000_000_000_u64,
         "identity_account": identity, "vote_account": vote, "stake_account": stake});
@@ -47,10 +47,9 @@ fn start_chain(fleet: &Fleet) -> String {
         leader.join(" "),
         node[0],
     );
-    run_tool(fleet, "solana-genesis", &genesis);
-    let start = |set: &str, flags: &str| {
-        let folders = ["genesis", &format!("{set}-0/ledger")].map(|folder| fleet.find_path(folder));
-        run(Command::new("cp").arg("-r").args(folders), None).expect("a ledger");
+    let create = |set: &str, flags: &str| {
+        // The pods pass their warm-up waiting for this pipe. So the chain stays short, which a new pod has to replay.
+        run(Command::new("mkfifo").arg(fleet.find_path(&format!("{set}-0/identity.json"))), None).expect("a pipe");
         let mut set = fleet.describe_set(set, 1, &format!("{START} {flags}"));
         let variables = set["spec"]["template"]["spec"]["containers"][0]["env"].as_array_mut().expect("variables");
         variables.extend(VARIABLES.map(|(name, value)| json!({"name": name, "value": value})));
@@ -58,13 +57,34 @@ fn start_chain(fleet: &Fleet) -> String {
         set["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(1);
         fleet.start(vec![set]);
     };
-    start("leader", &format!("--vote-account {}", leader[1]));
+    create("leader", &format!("--vote-account {}", leader[1]));
+    fleet.wait_until("the leader has an address", || fleet.find_address("leader-0").is_some());
+    let entrypoint = format!("--entrypoint {}:8001", fleet.find_address("leader-0").expect("an address"));
+    create("validator", &format!("{entrypoint} --vote-account {vote}"));
+    create("rpc", &format!("{entrypoint} --no-voting"));
+    // The start and the first fault take the rest.
+    for minute in 1..=WARM_UP / MINUTE - 4 {
+        thread::sleep(Duration::from_secs(60));
+        fleet.note(&format!("{minute} min of the warm-up have passed"));
+    }
+    run_tool(fleet, "solana-genesis", &genesis);
+    release(fleet, "leader-0");
     fleet.wait_until("the chain runs", || read_slot(fleet, "leader-0") > Some(0));
     calm_scheduler(fleet);
-    let entrypoint = format!("--entrypoint {}:8001", fleet.find_address("leader-0").expect("an address"));
-    start("validator", &format!("{entrypoint} --vote-account {vote}"));
-    start("rpc", &format!("{entrypoint} --no-voting"));
+    release(fleet, "validator-0");
+    release(fleet, "rpc-0");
     vote
+}
+
+/// Gives a waiting pod its ledger and its identity.
+fn release(fleet: &Fleet, pod: &str) {
+    let [ledger, key, identity] =
+        ["ledger", "key.json", "identity.json"].map(|file| fleet.find_path(pod).join(file));
+    run(Command::new("cp").arg("-r").args([&fleet.find_path("genesis"), &ledger]), None).expect("a ledger");
+    run(Command::new("chown").args(["-R", "65532:65532"]).arg(&ledger), None).expect("an owner");
+    let mut pipe = fs::OpenOptions::new().write(true).open(&identity).expect("a pipe");
+    fs::rename(key, &identity).expect("an identity");
+    pipe.write_all(&fs::read(identity).expect("a key")).expect("a reader");
 }
 
 /// This thread spins while its validator leads.
@@ -108,8 +128,8 @@ fn earns_credits(fleet: &Fleet, account: &str) -> bool {
 #[ignore = "needs `scripts/acceptance programs`"]
 fn validator_without_votes_and_hung_node_are_restarted() {
     let fleet = &Fleet::new("agave", Rpc { port: 8899, path: "/", headers: "" });
-    let account = start_chain(fleet);
     let warm_at = now() + WARM_UP;
+    let account = start_chain(fleet);
     wait_until_at_head(fleet, "rpc-0");
     wait_until_at_head(fleet, "validator-0");
     fleet.wait_until("the validator earns credits", || earns_credits(fleet, &account));
@@ -121,10 +141,15 @@ fn validator_without_votes_and_hung_node_are_restarted() {
     let assert_sound_validator = || {
         assert!(earns_credits(fleet, &account));
         let is_healthy = all_healthy(&fleet.scenario.namespace, "validator", 1).is_some();
-        assert!(is_healthy, "{:#}", fleet.read("nhp", "validator")["status"]);
+        let status = &fleet.read("nhp", "validator")["status"];
+        let mut conditions = status["conditions"].as_array().into_iter().flatten();
+        let is_unknown =
+            conditions.any(|condition| condition["type"] == "SignaturesUnknown" && condition["status"] == "True");
+        assert!(is_healthy && !is_unknown, "{status:#}");
     };
 
     // Mainstay needs two minutes to be sure, which end with the warm-up.
+    assert_sound_validator();
     while now() < warm_at - 2 * MINUTE {
         assert_sound_validator();
     }
