@@ -6,7 +6,10 @@ use std::{
     future::Future,
     hash::{DefaultHasher, Hash, Hasher},
     panic::AssertUnwindSafe,
-    sync::{Arc, Mutex, PoisonError, Weak},
+    sync::{
+        Arc, Mutex, PoisonError, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -25,15 +28,19 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Flag, Scheduled, source::Source};
 
-/// The most simultaneous polls of targets that answer soon.
+/// The most simultaneous polls of targets that answer soon, and of the others.
 pub const SIMULTANEOUS_POLLS: usize = 256;
-/// So many times more may wait for slow targets, as when a zone fails. That costs little more than a socket.
-const SLOW_FACTOR: usize = 8;
+/// So many times more may wait for silent targets, as when a zone fails. That costs little more than a socket.
+const WAITING_FACTOR: usize = 8;
 /// Simultaneous polls that each namespace can have beside these, whatever the others do.
 const RESERVED: usize = 8;
-/// A poll that takes longer waits with others like it, and so does the next of its target: silent targets must not delay those that
+/// A target whose last poll took longer waits with others like it: hundreds of silent targets must not delay those that
 /// answer.
-const SLOW: Duration = Duration::from_millis(250);
+const SLOW: Duration = Duration::from_secs(1);
+/// A poll makes room for the next after this time, if meanwhile another was answered within [`QUICK`]. Otherwise this process may be
+/// the slow one, and more polls at once would make sound targets time out.
+const WAITS_AFTER: Duration = Duration::from_millis(250);
+const QUICK: Duration = Duration::from_millis(125);
 
 /// The first probes share so few offsets in their interval, because waking with cold caches is much of the cost of a poll. Further
 /// ones get more, so that they do not wait for each other.
@@ -103,6 +110,9 @@ pub struct Runner<K> {
 struct Permits {
     soon: Semaphore,
     slow: Semaphore,
+    waiting: Semaphore,
+    /// How many polls were answered quickly.
+    quick_answers: AtomicU64,
     reserved: Mutex<BTreeMap<String, Weak<Semaphore>>>,
 }
 
@@ -121,14 +131,16 @@ impl Permits {
 }
 
 impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
-    /// A runner that sends polls to `out`, with at most `simultaneous` at once of targets that answer soon.
+    /// A runner that sends polls to `out`, with at most `simultaneous` at once for each speed.
     ///
     /// When `out` is full the probes wait. Samples carry the time of their observation, so a delayed one is recognised as
     /// old.
     pub fn new(clock: Arc<dyn Clock>, out: mpsc::Sender<(K, Poll)>, simultaneous: usize) -> Self {
         let permits = Permits {
             soon: Semaphore::new(simultaneous),
-            slow: Semaphore::new(simultaneous * SLOW_FACTOR),
+            slow: Semaphore::new(simultaneous),
+            waiting: Semaphore::new(simultaneous * WAITING_FACTOR),
+            quick_answers: AtomicU64::new(0),
             reserved: Mutex::default(),
         };
         Self { clock, out, permits: Arc::new(permits) }
@@ -169,12 +181,18 @@ impl<K: Clone + Hash + Send + Sync + 'static> Runner<K> {
                         probe.source.note_delay(begun_at.since(now.plus(wait)), begun_at);
                         let asks = Arc::clone(&probe.asks.borrow());
                         let mut polling = std::pin::pin!(guarded(&mut probe.source, clock.as_ref(), &asks));
-                        let poll = if let Ok(poll) = tokio::time::timeout(SLOW, &mut polling).await {
-                            poll
-                        } else {
-                            permit = permits.slow.try_acquire().or(permit);
-                            polling.await
+                        let poll = loop {
+                            let before = permits.quick_answers.load(Ordering::Relaxed);
+                            if let Ok(poll) = tokio::time::timeout(WAITS_AFTER, &mut polling).await {
+                                break poll;
+                            }
+                            if permits.quick_answers.load(Ordering::Relaxed) > before {
+                                permit = permits.waiting.try_acquire().or(permit);
+                                break polling.await;
+                            }
                         };
+                        let is_quick = begun.elapsed() <= QUICK && poll.whole(Signal::Reachable) == Some(1);
+                        permits.quick_answers.fetch_add(is_quick.into(), Ordering::Relaxed);
                         drop(permit);
                         slow = begun.elapsed() > SLOW;
                         repetition.note(&poll, every, clock.mono());

@@ -155,12 +155,12 @@ async fn panicking_poll_is_one_failed_poll() {
 
 #[tokio::test(start_paused = true)]
 async fn waiting_for_a_permit_does_not_count_as_latency() {
-    let source = FakeSource { takes: Duration::from_millis(225), ..FakeSource::default() };
-    let reported = run(vec![source.clone(); 160], 2, 30).await;
+    let source = FakeSource { takes: Duration::from_millis(900), ..FakeSource::default() };
+    let reported = run(vec![source.clone(); 40], 2, 30).await;
     assert_eq!(source.most.load(SeqCst), 2 + 8, "beside the common ones, each namespace has eight");
-    assert_eq!(reported.len(), 160);
+    assert_eq!(reported.len(), 40);
     for poll in reported.values().flatten() {
-        assert_eq!(poll.observed_at.since(poll.asked_at), 225);
+        assert_eq!(poll.observed_at.since(poll.asked_at), 900);
     }
     // Permits are granted in order, so no target is starved.
     let (least, most) = (reported.values().map(Vec::len).min(), reported.values().map(Vec::len).max());
@@ -169,8 +169,8 @@ async fn waiting_for_a_permit_does_not_count_as_latency() {
 
 #[tokio::test(start_paused = true)]
 async fn poll_is_delayed_by_waiting_for_a_permit_and_not_by_its_slow_target() {
-    // Ten polls at once, so each of 160 waits for fifteen others.
-    for (targets, millis, delays) in [(160, 225, 2_375..=3_375), (10, 2_500, 0..=1)] {
+    // Ten polls at once, so each of 40 waits for three others.
+    for (targets, millis, delays) in [(40, 900, 1_700..=2_700), (10, 2_500, 0..=1)] {
         let source = FakeSource { takes: Duration::from_millis(millis), ..FakeSource::default() };
         run(vec![source.clone(); targets], 2, 30).await;
         let longest = source.longest_delay.load(SeqCst);
@@ -197,8 +197,8 @@ async fn silent_targets_do_not_delay_those_that_answer() {
 #[tokio::test(start_paused = true)]
 async fn thousand_targets_that_hang_at_once_are_all_polled_in_time() {
     let hung = FakeSource { takes: Duration::from_secs(3), ..FakeSource::default() };
-    run(vec![hung.clone(); 1_000], SIMULTANEOUS_POLLS, 10).await;
-    assert!(hung.longest_delay.load(SeqCst) <= 250);
+    run([vec![hung.clone(); 1_000], vec![FakeSource::default(); 1_000]].concat(), SIMULTANEOUS_POLLS, 10).await;
+    assert!(hung.longest_delay.load(SeqCst) <= 500);
 }
 
 #[tokio::test(start_paused = true)]

@@ -141,7 +141,10 @@ fn answer(nodes: &Nodes, pod: u32, path: &str) -> String {
                     0
                 )
             };
-            let metas: Vec<_> = (bounds[0]..=bounds[1]).rev().map(describe).collect();
+            let metas: Vec<_> = (*bounds.first().unwrap_or(&(head - 19))..=*bounds.get(1).unwrap_or(&head))
+                .rev()
+                .map(describe)
+                .collect();
             format!(r#"{{"block_metas":[{}]}}"#, metas.join(","))
         }
         _ => "null".into(),
