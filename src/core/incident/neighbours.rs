@@ -44,14 +44,20 @@ impl Outages {
     pub(super) fn note_neighbours(&mut self, neighbours: &[Neighbour]) {
         let alike =
             neighbours.iter().filter(|neighbour| self.all().any(|(_, outage)| neighbour.fails_like(outage)));
+        // It stays one outage while its pods recover.
+        let was_shared = !self.neighbours.is_empty();
         self.neighbours = alike.cloned().collect();
-        if self.neighbours.len() + self.failing < FEWEST {
+        if !was_shared && self.neighbours.len() + self.failing < FEWEST {
             self.neighbours.clear();
         }
     }
 
     pub(super) fn has_neighbour(&self, outage: &Outage) -> bool {
         self.neighbours.iter().any(|neighbour| neighbour.fails_like(outage))
+    }
+
+    pub const fn count_neighbours(&self) -> usize {
+        self.neighbours.len()
     }
 
     /// For a page that stands for them too.

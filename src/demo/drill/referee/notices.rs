@@ -77,7 +77,7 @@ impl Referee<'_> {
         if self.histories[0].work.is_none() {
             self.watch_incidents(fleet, at);
         }
-        let (is_update, subjects) = (self.pages.is_firing(key), self.list_subjects(fleet, &body["labels"]));
+        let (is_update, subjects) = (self.pages.is_firing(key), self.list_subjects(fleet, body));
         // A wrong guess names no cause, and says nothing untrue.
         let (guess, named) = (body["guess"] == true, cause.and_then(Cause::parse));
         let fault = self.pages.judge(
@@ -108,13 +108,19 @@ impl Referee<'_> {
     }
 
     /// A page without a pod is about all replicas of its policy or network, and about what they share.
-    fn list_subjects(&self, fleet: &Fleet<'_>, labels: &Value) -> BTreeSet<Subject> {
+    fn list_subjects(&self, fleet: &Fleet<'_>, body: &Value) -> BTreeSet<Subject> {
+        let labels = &body["labels"];
+        let others = text(&body["text"])
+            .split_once("Also: pods of other policies")
+            .and_then(|(_, rest)| rest.split([':', '.']).nth(1));
+        let is_among_others =
+            |name: &str| others.is_some_and(|names| names.split(',').any(|other| other.trim() == name));
         let label = |name: &str| labels[name].as_str().filter(|value| !value.is_empty());
         let is_named = |index: &usize| {
             fleet.nodes[*index].workload.map(|workload| &self.drill.workloads[workload]).is_some_and(|workload| {
                 match (label("pod"), label("policy"), label("network")) {
                     (Some(pod), ..) => self.histories[*index].pod_names.contains(pod),
-                    (_, Some(policy), _) => policy == workload.name,
+                    (_, Some(policy), _) => policy == workload.name || is_among_others(&workload.name),
                     (.., network) => network == Some(&manifests::name_of(&self.drill.network_of(workload))),
                 }
             })

@@ -287,7 +287,7 @@ pub(super) fn review(
         }
         let others = own.take(OTHER_CAUSES).map(Account::of_status);
         alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
-        alert.notice.text.extend(outages.describe_neighbours().map(|others| format!("\nAlso: {others}")));
+        add_neighbours(&mut alert.notice, outages);
         firing.push(alert);
     }
     let with_shared_page = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
@@ -299,6 +299,15 @@ pub(super) fn review(
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
+}
+
+/// The policy that pages first may be the one that has lost least.
+fn add_neighbours(notice: &mut Notice, outages: &Outages) {
+    if let Some(others) = outages.describe_neighbours() {
+        notice.title = format!("{}, with {} more in other policies", notice.title, outages.count_neighbours());
+        notice.text = format!("{}\nAlso: {others}. Together, that cannot wait.", notice.text);
+        notice.can_wait = false;
+    }
 }
 
 const fn describe_extent(extent: Option<Extent>) -> (ConditionReason, &'static str) {
