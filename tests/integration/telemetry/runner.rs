@@ -85,7 +85,7 @@ impl Source for FakeSource {
         Poll {
             asked_at,
             observed_at: clock.mono(),
-            values: vec![(Signal::Head, Ok(Value::Whole(7)))],
+            values: vec![(Signal::Head, Ok(Value::Whole(7))), (Signal::Reachable, Ok(Value::Whole(1)))],
             ..Poll::default()
         }
     }

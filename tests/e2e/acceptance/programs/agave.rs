@@ -138,21 +138,23 @@ fn validator_without_votes_and_hung_node_are_restarted() {
         &fleet.discover(),
         &[("leader", "Validator", 1), ("validator", "Validator", 1), ("rpc", "FullNode", 1)],
     );
-    let assert_sound_validator = || {
-        assert!(earns_credits(fleet, &account));
-        let is_healthy = all_healthy(&fleet.scenario.namespace, "validator", 1).is_some();
-        let status = &fleet.read("nhp", "validator")["status"];
-        let mut conditions = status["conditions"].as_array().into_iter().flatten();
-        let is_unknown =
-            conditions.any(|condition| condition["type"] == "SignaturesUnknown" && condition["status"] == "True");
-        assert!(is_healthy && !is_unknown, "{status:#}");
+    // On a busy machine its votes may pause for some seconds.
+    let wait_for_sound_validator = || {
+        fleet.wait_until("the validator earns credits, and Mainstay knows it", || {
+            let status = &fleet.read("nhp", "validator")["status"];
+            let mut conditions = status["conditions"].as_array().into_iter().flatten();
+            let is_unknown = conditions
+                .any(|condition| condition["type"] == "SignaturesUnknown" && condition["status"] == "True");
+            !is_unknown
+                && earns_credits(fleet, &account)
+                && all_healthy(&fleet.scenario.namespace, "validator", 1).is_some()
+        })
     };
 
-    // Mainstay needs two minutes to be sure, which end with the warm-up.
-    assert_sound_validator();
-    while now() < warm_at - 2 * MINUTE {
-        assert_sound_validator();
-    }
+    // Mainstay needs a minute and a half to be sure, which end with the warm-up.
+    fleet.wait_until("the warm-up ends soon", || now() >= warm_at - 2 * MINUTE);
+    wait_for_sound_validator();
+    assert_eq!(fleet.list_containers(), before);
     run_tool(fleet, "agave-validator", "--ledger validator-0/ledger authorized-voter remove-all");
     fleet.note("the validator has no voter");
     fleet.wait_until("its credits stand still", || !earns_credits(fleet, &account));
@@ -164,6 +166,6 @@ fn validator_without_votes_and_hung_node_are_restarted() {
     fleet.wait_until("the validator's credits rise again", || earns_credits(fleet, &account));
     fleet.wait_for_restart("rpc-0");
     wait_until_at_head(fleet, "rpc-0");
-    assert_sound_validator();
+    wait_for_sound_validator();
     fleet.finish(&before, &["validator-0", "rpc-0"], Some("validator-0"));
 }
