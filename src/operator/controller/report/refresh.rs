@@ -1,6 +1,9 @@
 //! Keeps the numbers in a status current, without a write for each of their changes, and with none because time has passed.
 
-use mainstay_resources::{IncidentStatus, Time, policy::NodeHealthPolicyStatus, reported::ConditionType};
+use mainstay_core::{health::HealthState, plan::Step};
+use mainstay_resources::{
+    IncidentStatus, Time, policy::NodeHealthPolicyStatus, policy::TargetStatus, reported::ConditionType,
+};
 
 /// With the longest time between two reconciles, evidence is at most 45 s old (milliseconds).
 const DURING_AN_INCIDENT: u64 = 15_000;
@@ -16,7 +19,18 @@ pub(super) fn is_due(next: &NodeHealthPolicyStatus, known: &NodeHealthPolicyStat
         && (differs(remove_numbers)
             || (age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT }
                 && differs(remove_ages))
+            || next.targets.iter().any(|target| is_lost_time_due(target, age))
             || (age >= OTHERWISE && next.replicas != known.replicas))
+}
+
+/// The next leader continues the wait for a step from `lostTime`, if that is recent.
+fn is_lost_time_due(target: &TargetStatus, age: u64) -> bool {
+    let (is_suspect, has_next_step) = (
+        target.verdict == HealthState::Suspect.name(),
+        !target.next.is_empty() && target.next != Step::Page.name(),
+    );
+    target.lost_time.is_some()
+        && ((is_suspect && age >= DURING_AN_INCIDENT) || (has_next_step && age >= 3 * DURING_AN_INCIDENT))
 }
 
 /// The two clocks are read one after the other, so the same instant may fall into another second; and estimates waver.
