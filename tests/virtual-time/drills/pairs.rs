@@ -59,7 +59,9 @@ fn run_with_optimistic_beacon_node(pods: usize, lasts: &str, rest: &str) -> Repo
 fn validator_client_leaves_an_optimistic_beacon_node_within_a_minute() {
     let report = run_with_optimistic_beacon_node(2, "4m", "expect: wait, for: 5m");
     assert_eq!(times_of(&report, "switches from beacon-0 to beacon-1").len(), 1, "{report:#?}");
-    assert!(matches!(times_of(&report, "keys-0 works")[..], [0..=60]), "{report:#?}");
+    let recoveries: Vec<_> =
+        report.timeline.iter().filter(|entry| entry.text == "keys-0 works").map(|entry| entry.at).collect();
+    assert!(matches!(recoveries[..], [0..=60]), "{report:#?}");
 }
 
 #[test]
