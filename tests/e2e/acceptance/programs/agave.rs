@@ -148,7 +148,7 @@ fn validator_without_votes_and_hung_node_are_restarted() {
             !is_unknown
                 && earns_credits(fleet, &account)
                 && all_healthy(&fleet.scenario.namespace, "validator", 1).is_some()
-        })
+        });
     };
 
     // Mainstay needs a minute and a half to be sure, which end with the warm-up.
