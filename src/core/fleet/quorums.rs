@@ -39,8 +39,7 @@ fn to_count(number: usize) -> u32 {
 impl PolicyEntry {
     fn has_member(&self, target: &TargetEntry) -> bool {
         let policy = &self.policy;
-        policy.limits.quorum.is_some()
-            || WorkMetrics::find(&policy.sources).is_some_and(|work| work.has_quorum)
+        policy.has_quorum()
             || (target.pod.details.setup.is_cosigner && matches!(policy.role, Role::Signer | Role::Validator))
     }
 

@@ -14,6 +14,8 @@ pub fn list_protection(
 ) -> Vec<Protection> {
     let of_role = match policy.role {
         Role::FullNode | Role::Sentry => Some(Step::Reroute),
+        // The other members of a quorum go on without one that fails, and a standby would be a second signer of its share.
+        Role::Validator | Role::Signer if policy.has_quorum() && policy.escalation.failover.is_none() => None,
         Role::Validator | Role::Signer => Some(Step::Failover),
         Role::Relayer => Some(Step::Standby),
         Role::Oracle => None,

@@ -10,7 +10,11 @@ use mainstay_core::{
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};
 
-use super::{context::Context, observation::wake, recent_commits::CommitQuery};
+use super::{
+    context::Context,
+    observation::{list_members, wake},
+    recent_commits::CommitQuery,
+};
 
 /// How often the fleet state is asked whether a commit or a schedule is due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -22,16 +26,14 @@ const WITHIN: Duration = Duration::from_secs(8);
 
 /// Members of a failover group are left out, unless a `CometBFT` policy fails over first: then it follows which of them signs.
 pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
-    let has_group = || {
-        let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
-        groups.into_iter().any(|group| {
-            group.spec.network == policy.network && group.metadata.namespace.as_ref() == Some(&policy.id.namespace)
-        })
+    let has_member = || {
+        let (members, pods) = (list_members(ctx), ctx.fleet().pods_of(&Key::of(policy)));
+        pods.into_iter().any(|(name, _)| members.contains(&Key { namespace: policy.id.namespace.clone(), name }))
     };
     let escalation = &policy.escalation;
     let is_observed = policy.reads_commits() || policy.reads_vote_accounts() || policy.reads_liveness();
     (policy.reads_commits() && escalation.fails_over_first())
-        || (is_observed && escalation.failover.is_none() && !has_group())
+        || (is_observed && escalation.failover.is_none() && !has_member())
 }
 
 /// The status of a group may be late. It only suggests a step, whose guards read the signing record.

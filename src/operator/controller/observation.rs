@@ -236,7 +236,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
 }
 
 /// The pods of all failover groups.
-fn list_members(ctx: &Context) -> BTreeSet<Key> {
+pub(super) fn list_members(ctx: &Context) -> BTreeSet<Key> {
     let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
     groups
         .flat_map(|group| {
@@ -258,8 +258,7 @@ fn list_standbys(ctx: &Context) -> BTreeSet<Key> {
 }
 
 pub(super) fn pod_of(group: &FailoverGroup, member: &FailoverMember) -> Option<Key> {
-    let name = member.pod.clone().or_else(|| member.stateful_set.as_ref().map(|set| format!("{set}-0")))?;
-    Some(Key { namespace: group.namespace().unwrap_or_default(), name })
+    Some(Key { namespace: group.namespace().unwrap_or_default(), name: member.pod_name()? })
 }
 
 /// An edit may have changed the chain.

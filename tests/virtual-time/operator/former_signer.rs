@@ -70,3 +70,17 @@ async fn restart_that_is_done_or_not_wanted_has_no_alert() {
         assert_eq!(find_alert(&scenario, "firing"), None);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn validator_beside_a_failover_group_is_judged_by_its_signatures() {
+    let mut scenario = Scenario::empty();
+    add_failover_group(&scenario);
+    scenario.fleet.add("validators", "Validator", 4);
+    scenario.start_operator();
+    scenario.wait_until_healthy(6).await;
+    sleep(WARM_UP).await;
+    scenario.hang("validators-0");
+    // Its silence alone would take three minutes.
+    sleep(MINUTE * 3 / 2).await;
+    scenario.assert_removed(&["validators-0"]);
+}

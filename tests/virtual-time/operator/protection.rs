@@ -128,3 +128,17 @@ async fn incident_announces_no_restart_that_a_disruption_budget_forbids() {
     let incidents = scenario.list_incidents();
     assert!(text(&incidents[0]["next"]).contains("closed allows no eviction"), "{incidents:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn members_of_a_quorum_are_not_advised_to_get_a_standby() {
+    for (guard, is_advised) in [(json!({}), true), (json!({"quorum": {"threshold": 2, "members": 3}}), false)] {
+        let mut scenario = Scenario::empty();
+        scenario.fleet.add("validators", "Validator", 3);
+        scenario.edit_policy("validators", &json!({"guard": guard})).await;
+        scenario.start_operator();
+        sleep(MINUTE).await;
+        let policy = scenario.get("nodehealthpolicies", "validators");
+        let steps = policy["status"]["protection"].as_array().unwrap();
+        assert_eq!(steps.iter().any(|step| step["step"] == "failover"), is_advised, "{steps:?}");
+    }
+}

@@ -125,4 +125,9 @@ impl Policy {
     pub fn counts_work(&self) -> bool {
         WorkMetrics::find(&self.sources).is_some()
     }
+
+    /// Whether it or its client says that its targets sign as members of a quorum.
+    pub fn has_quorum(&self) -> bool {
+        self.limits.quorum.is_some() || WorkMetrics::find(&self.sources).is_some_and(|work| work.has_quorum)
+    }
 }
