@@ -1,6 +1,11 @@
 //! When a validator that still signs, or a pod that it needs, can be restarted without the loss of a proposal.
 //!
-//! Schedules are read only while such a restart waits, so a healthy fleet pays nothing.
+//! Schedules are read only while such a restart waits, so a healthy fleet pays nothing. On `CometBFT` they are computed
+//! from the priorities in `/validators`, on Ethereum they are the proposer duties of the declared keys, and on Solana
+//! they come from `getLeaderSchedule`. If no node gives the schedule, the restart waits for all of `waitAtMost`.
+//!
+//! Other nodes must see the validator sign. After a fault that could stop it, only a later signature counts, and a
+//! single Ethereum key attests too rarely to show that in every case.
 
 use std::collections::{BTreeMap, BTreeSet};
 

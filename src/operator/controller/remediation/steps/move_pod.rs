@@ -1,4 +1,6 @@
 //! Removes the pod, and deletes it by force if its machine stays lost and it stays silent.
+//!
+//! It never sets the taint `out-of-service`, which is safe only for a machine that is known to be switched off.
 
 use mainstay_core::{
     pod::PodView,
