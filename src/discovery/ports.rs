@@ -1,4 +1,6 @@
 //! Which ports of a container may be asked, and which one the policy gets if none answers.
+//!
+//! Peer, signer, engine and key manager ports are never asked. They are known by their number, name or flag.
 
 use mainstay_core::{
     client::{Setting, Software, list_clients},

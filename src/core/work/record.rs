@@ -186,6 +186,9 @@ impl WorkRecord {
 
     /// Lets the episode fire or end. `allowed`: for how long a rule allows its loss without interruption; `clears_after`: the
     /// work that ends it, unless the pod is unreliable.
+    ///
+    /// It fires when the proven losses add up to `allowed` within four times as long, so that a pod that
+    /// fails only part of the time is restarted too.
     pub fn settle(&mut self, allowed: Option<u64>, clears_after: u64, now: Mono) {
         let Some(mut episode) = self.episode else {
             if self.works && now.since(self.lost_until()) > PAUSE {

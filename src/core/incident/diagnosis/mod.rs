@@ -1,4 +1,7 @@
 //! Finds the cause of an outage, by one ranked list of explanations.
+//!
+//! What Kubernetes, the chain or a known line of the log reports counts as certain. What changed last, what the failing
+//! pods share, and the innermost error of an unknown line are guesses, which never cost a node its data.
 
 mod comparison;
 mod effect;
