@@ -1,4 +1,7 @@
 //! PURE. Answers one message of the node, with a key and a [`DoubleSignGuard`].
+//!
+//! The public key and pings are always answered, on a standby too: a node does not start without them. A request that
+//! may not be signed gets a refusal, because a signer that does not answer would freeze its node.
 
 use super::{
     double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},

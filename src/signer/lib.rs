@@ -12,6 +12,9 @@
 //! - [`process`] runs all of it, with what every process of a [`member`] needs.
 //! - [`launcher`] starts and stops a signer that has no such socket. A [`backend`] gives a running client its key
 //!   ([`keymanager`], for Ethereum) or its identity ([`solana`]); [`client`] finds and ends the client's processes.
+//!
+//! An audit of what decides about a signature needs `decide.rs`, `state.rs`, `watch.rs` and `reach.rs` of
+//! `mainstay_signing::signing`, and here `answer.rs`, `double_sign_guard.rs`, `durable_guard.rs` and `store.rs`.
 
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]

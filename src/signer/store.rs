@@ -3,6 +3,9 @@
 //!
 //! Losing the file is safe: nothing is signed because of its content alone. But two processes could overwrite each other's
 //! state, such as a lockout, so a process locks the file for its whole life. Reading needs no lock.
+//!
+//! A lock holds on one machine only, so the volume must not be mounted on two. The signer does not start on a file
+//! system without locks, and on NFS before version 4 the lock of a lost machine may stay for ever.
 
 use std::{
     fs::{File, OpenOptions, TryLockError},

@@ -10,6 +10,9 @@
 //! A deleted key can come back: at its next start the client may find it in its own folders, which has already led to a
 //! slashing. So the client is restarted after the deletion, and only a new process that does not list the key is proof.
 //! Without that, the pod has to end.
+//!
+//! The end of the `hold` proves nothing either: deletions may take longer, and a signer that hangs does not end its
+//! client. So a signing term without a seal always needs the proof that its pod has ended.
 
 pub mod api;
 mod certificate;
