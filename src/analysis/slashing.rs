@@ -1,4 +1,7 @@
 //! Replays recorded signatures: who would have been jailed under other slashing parameters.
+//!
+//! Rows count as consecutive blocks, and the blocks before the first row as signed. A jailing is the validator's own
+//! fault if it would have happened without the blocks that a tenth of the validators missed together.
 
 use std::{collections::BTreeSet, fmt::Write as _};
 

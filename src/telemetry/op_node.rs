@@ -2,6 +2,9 @@
 //!
 //! Every poll reads `optimism_syncStatus`. Its head is the unsafe one, which it gets from its peers. So that head also rises
 //! while it has lost its L1 node, or verifies nothing.
+//!
+//! Only `unsafe_l2.number` is required, so that a hang is also noticed behind a proxy or in a fork that leaves out the
+//! rest. The chain of a node without `optimism_rollupConfig` is not verified.
 
 use mainstay_core::{
     policy::{DERIVES_WITHIN, OP_NODE},

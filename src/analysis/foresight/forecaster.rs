@@ -1,4 +1,11 @@
 //! When one series reaches a limit.
+//!
+//! Lines are fitted to the recent samples at three resolutions, and the narrowest forecast counts. A window that
+//! contains a pruning or a top-up has a wide range, so in effect only the samples since then count. A longer history
+//! adds a daily and weekly profile, a mean rate for what is used in bursts, and the trend of the peaks of what swings.
+//!
+//! A rise like one that was undone before has no forecast until it has clearly passed that peak. A very young rise, or
+//! one in a young series, may be the first of a swing: it has none until it has covered half of the way to the limit.
 
 use mainstay_core::signal::Arrival;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,6 @@
 //! Times and numbers as spreadsheets, Grafana and people write them.
+//!
+//! What can be read in two ways, such as `1/2/2026` or `1,500`, is refused unless another row shows how it is meant.
 
 use mainstay_core::signal::{Signal, Unit, Value, float, text::excerpt};
 

@@ -1,4 +1,11 @@
 //! PURE. Whether a step has helped or harmed.
+//!
+//! A restart harms a pod that works, starts or syncs, a validator that is only slow and still signs, a pod whose
+//! partner is at fault, and one whose last restart changed nothing. A restart that ends a fault never harms for these
+//! reasons, and a pod may be restarted once as a trial after a client of it was restarted in vain.
+//!
+//! A move or a resync harms a pod that signs or works. So does moving a volume that two machines can write, replacing
+//! sound data for good, or taking the history of an archive without consent.
 
 use mainstay_resources::policy::Role;
 use serde_json::{Value, json};
