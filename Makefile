@@ -13,7 +13,7 @@ BINARY = $(or $(CARGO_TARGET_DIR),target)/debug/mainstay
 # Many tests wait most of their time, so more run at once than there are cores.
 TEST_ARGUMENTS = --no-fail-fast -- --quiet --test-threads 6 $(FILTER)
 
-.PHONY: help demo demo-cluster demo-failover down image dist test test-simulated acceptance release-check suites suite test-slow test-long bench lint generate pictures record-faults
+.PHONY: help demo demo-cluster demo-failover down image dist test test-simulated acceptance release-check suites suite test-slow test-long bench lint generate site pictures record-faults
 
 help: ## Lists the tasks.
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 23
@@ -84,6 +84,9 @@ lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and
 
 generate: ## Writes the CRDs, the pins of released names and the generated pages of docs/.
 	@scripts/generate
+
+site: ## Builds the manual as a site with search, into target/site.
+	@scripts/site
 
 record-faults: ## Damages real programs, and records what they do; needs Linux and root. NAME=geth: only this one.
 	scripts/with launcher $(filter lodestar hermes,$(or $(NAME),lodestar hermes)) -- \

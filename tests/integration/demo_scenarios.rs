@@ -5,7 +5,7 @@ use futures::{StreamExt, stream};
 /// Concurrent demonstrations: each waits most of its time.
 const AT_ONCE: usize = 3;
 
-/// Each scenario ends as documented in docs/demo.md, which the exit code shows.
+/// Each scenario ends as documented in docs/try-a-policy.md, which the exit code shows.
 #[tokio::test]
 #[ignore = "runs every scenario in real time, which takes minutes"]
 async fn every_scenario_ends_as_documented() {

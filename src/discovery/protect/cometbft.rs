@@ -43,7 +43,7 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
     let settings = validator.read_setup(validator.container()).settings;
     if let Some(setting) = settings.find_enabled(&["priv-validator-laddr"]) {
         return Err(format!(
-            "it has a remote signer ({}): keep that, and see docs/failover/label.md",
+            "it has a remote signer ({}): keep that, and see docs/failover/handovers.md#a-label",
             setting.describe()
         ));
     }

@@ -15,6 +15,10 @@ use serde_json::Value;
 
 use crate::compatibility::metrics;
 
+mod guards;
+mod manual;
+mod presets;
+
 fn page(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)
 }
