@@ -75,7 +75,7 @@ pub fn limitations(
         Mode::Approve | Mode::Enforce => steps(policy, network, cluster, &mut add),
     }
     if !policy.limits.pause.is_empty() {
-        add(Asked, "spec.guard.pause", "no new action is started as long as this list has a reason");
+        add(Asked, "spec.guard.pause", "the policy is paused, and starts no action until guard.pause is empty");
     }
     if policy.sources.is_empty() && (policy.role, policy.family) == (Role::Signer, Family::CometBFT) {
         add(

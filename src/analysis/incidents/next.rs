@@ -174,8 +174,9 @@ impl Situation<'_> {
         texts.dedup();
         let blocked = format!("the {} is blocked: {}", step.spec().words.noun, texts.join("; and "));
         // A pod that cannot leave its Services is restarted all the same.
-        let waits =
-            self.progress.target.filter(|of| step.is_a_rotation() && of.facts.health.kind == HealthState::Suspect);
+        let waits = self.progress.target.filter(|of| {
+            step.is_a_rotation() && !refusal.guard.is_an_order() && of.facts.health.kind == HealthState::Suspect
+        });
         if let Some(next) = waits.map(|target| self.explain_wait(target)).filter(|next| next.at.is_some()) {
             return Next { text: format!("{blocked}; {}", next.text), ..next };
         }
@@ -234,16 +235,16 @@ impl Situation<'_> {
         {
             return Next::new(Activity::Blocked, format!("no restart is possible: {}", obstacle.message));
         }
-        match step {
-            None => self.explain_end(),
-            Some(step) => Next {
-                at: if step == Step::Reroute { leaves_at } else { fires_at.min() }.and_then(|at| self.time_of(at)),
-                ..Next::new(
-                    Activity::Waiting,
-                    format!("the {} follows if the fault lasts", step.spec().words.noun),
-                )
-            },
-        }
+        let Some(step) = step else { return self.explain_end() };
+        let (noun, due_at) =
+            (step.spec().words.noun, if step == Step::Reroute { leaves_at } else { fires_at.min() });
+        let mut forbidden = self.progress.outlook.iter().flat_map(|outlook| &outlook.forbidden);
+        let order = forbidden.find(|(of, order)| *of == step && (order.until.is_none() || order.until > due_at));
+        let (activity, text, at) = match order {
+            Some((_, order)) => (Activity::Blocked, format!("the {noun} is blocked: {}", order.why), order.until),
+            None => (Activity::Waiting, format!("the {noun} follows if the fault lasts"), due_at),
+        };
+        Next { at: at.and_then(|at| self.time_of(at)), ..Next::new(activity, text) }
     }
 
     /// A reason without the evidence that the cause has already.

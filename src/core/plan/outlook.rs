@@ -1,6 +1,7 @@
 //! What is left of the escalation for a target. For display only.
 
 use super::{Facts, Guard, Step, all, current_record, ledger, next_steps};
+use crate::{signal::Mono, snapshot::Blocked};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outlook {
@@ -8,6 +9,15 @@ pub struct Outlook {
     pub steps: Vec<Step>,
     /// The repairs of the policy that a guard blocks now, each with its reason.
     pub blocked: Vec<(Step, String)>,
+    /// Those of `steps` that the owner has forbidden for now.
+    pub forbidden: Vec<(Step, Blocked)>,
+}
+
+impl Guard {
+    /// Whether it blocks by the owner's order, whatever becomes of the target.
+    pub const fn is_an_order(self) -> bool {
+        matches!(self, Self::EmergencyStop | Self::Paused | Self::NeverTouched | Self::Window)
+    }
 }
 
 impl Outlook {
@@ -27,7 +37,15 @@ impl Outlook {
         // That a failover cannot be repeated would read as if it had failed.
         let is_done = |step: &Step| *step == Step::Failover && ledger::attempts(&record, *step) > 0;
         let find_reason = |step| Some((step, all(facts, step).into_iter().find_map(|result| result.held)?.why));
+        let find_order = |step: &Step| {
+            let orders = all(facts, *step).into_iter().filter(|result| result.guard.is_an_order());
+            Some((
+                *step,
+                orders.filter_map(|result| result.held).max_by_key(|held| held.until.unwrap_or(Mono(u64::MAX)))?,
+            ))
+        };
         Self {
+            forbidden: steps.iter().filter_map(find_order).collect(),
             steps,
             blocked: escalation.repairs().filter(|step| !is_done(step)).filter_map(find_reason).collect(),
         }

@@ -359,6 +359,11 @@ fn unknown_or_invalid_values_are_refused() {
         (json!({"namespaces": "cosmos"}), "namespaces"),
         (json!({"namespaces": ["*"]}), "namespaces"),
         (json!({"config": {"sink": {}}}), "sink"),
+        (json!({"config": {"sinks": {"chat": {"slak": {"urlFile": "/url"}}}}}), "slak"),
+        (
+            json!({"config": {"sinks": {"chat": {"slack": {"urlFile": "/url"}, "minSeverity": "pages"}}}}),
+            "minSeverity",
+        ),
         (json!({"config": {"heartbeat": {"every": 60, "sinks": ["oncall"]}}}), "every"),
         (json!({"config": {"heartbeat": {"every": "60s", "sinks": []}}}), "sinks"),
         (json!({"networkPolicy": {"egressPorts": [0]}}), "egressPorts"),

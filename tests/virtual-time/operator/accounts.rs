@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{
-    scenario::{FULL_NODES, MINUTE, SECOND, Scenario, WARM_UP, text},
+    scenario::{FULL_NODES, MINUTE, SECOND, STOP, Scenario, WARM_UP, emergency_stop, text},
     service::start_with_label,
 };
 
@@ -152,4 +152,21 @@ async fn chart_has_the_rising_lag_with_its_threshold_and_the_siblings() {
     let threshold = lag["thresholds"][0]["value"].as_f64().unwrap();
     assert!(own.len() > 40 && own[0] < threshold && own[own.len() - 1] > threshold, "{lag}");
     assert!(siblings.len() == 2 && siblings.iter().flat_map(values).all(|lag| lag < threshold), "{lag}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn restart_that_the_owner_has_forbidden_is_not_announced() {
+    let window = json!({"windows": [{"deny": {"cron": "0 * * * *", "duration": "1h"}, "reason": "release"}]});
+    for guard in [json!({"pause": ["release"]}), window, json!({})] {
+        let scenario = start_with_label().await;
+        sleep(WARM_UP).await;
+        scenario.edit_policy(FULL_NODES, &json!({"guard": guard})).await;
+        if guard == json!({}) {
+            scenario.patch(STOP, &emergency_stop(Some("release"))).await;
+        }
+        scenario.hang(POD);
+        sleep(MINUTE).await;
+        let next = text(&scenario.list_incidents()[0]["next"]).to_owned();
+        assert!(next.contains("is blocked: ") && next.contains("release") && !next.contains("follows"), "{next}");
+    }
 }

@@ -80,7 +80,7 @@ pub(super) fn list_groups(ctx: &Context) -> Vec<Arc<FailoverGroup>> {
 pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Option<Account> {
     let spec = &object.spec;
     let policy = ctx.fleet().evaluated().into_iter().find(|policy| policy.id.uid == spec.policy.uid)?;
-    let outlook = Outlook { steps: Vec::new(), blocked: RecordedEvidence::of(&spec.decision).blocked };
+    let outlook = Outlook { blocked: RecordedEvidence::of(&spec.decision).blocked, ..Outlook::default() };
     let progress = Progress {
         handling: Handling::Alerted,
         target: None,
