@@ -43,6 +43,10 @@ static SECOND_HAND: LazyLock<Regex> = LazyLock::new(|| {
     compile(r"rpc error|(returned|status|http)[^0-9/]{0,10}[45][0-9][0-9]([^0-9]|$)|inotify|flag 0x")
 });
 
+/// A program cannot start without a library that it needs. So one that goes on after these words has only looked for it.
+static OPTIONAL_LIBRARY: LazyLock<Regex> =
+    LazyLock::new(|| compile(r"cannot open shared object file|dlopen|in java\.library\.path"));
+
 const DAMAGE: &str = concat!(
     r"corrupt|checksum|bad magic|malformed|truncated|inconsisten|mismatch|not match|missing|not.?found|no such|enoent|not exist|eof|empty",
     r"|unexpected (end|token|char)|invalid|unmarshal|decod|deserial|pars(e|ing)|syntax|decrypt|incorrect|out of (range|bounds)|regression|not open|no .{1,40} found",
@@ -156,11 +160,29 @@ impl Log {
         self.list_suspects().into_iter().enumerate().find_map(|(rank, entry)| {
             let has_ended_it = self.has_failed && rank == 0;
             // Every node loses peers all the time.
-            let kind = classify(&entry.text).filter(|_| has_ended_it || !is_about(&entry.text, Subject::Peer))?;
+            let is_harmless = || is_about(&entry.text, Subject::Peer) || OPTIONAL_LIBRARY.is_match(&entry.text);
+            let kind = classify(&entry.text).filter(|_| has_ended_it || !is_harmless())?;
             Some((
                 entry,
                 if has_ended_it && !SECOND_HAND.is_match(&entry.text) { &kind.at_exit } else { &kind.elsewhere },
             ))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::signal::log::UsualLines;
+
+    #[test]
+    fn missing_library_is_a_cause_only_if_the_program_has_ended_by_it() {
+        let infer =
+            |log, has_failed| Some(Log::read(log, has_failed, &UsualLines::default()).infer_cause()?.cause);
+        // Agave 3.1.12 prints this at every start without its optional libraries.
+        let optional = "[2027-01-03T08:59:11Z ERROR solana_entry::entry] Unable to load \"libpoh-simd.so\": Could not open \
+                        library: libpoh-simd.so: cannot open shared object file: No such file or directory";
+        let needed = "gaiad: error while loading shared libraries: libwasmvm.so: cannot open shared object file";
+        assert_eq!([infer(optional, false), infer(needed, true)], [None, Some(BadRelease)]);
     }
 }
