@@ -50,24 +50,27 @@ pub async fn connect(total: Option<Duration>) -> Result<Cluster, kube::Error> {
     let url = config.cluster_url.to_string().trim_end_matches('/').to_owned();
     let route =
         proxy.as_ref().map_or_else(|| url.clone(), |proxy| format!("{url} through the proxy {}", proxy.uri()));
+    // Without a plugin, only a busy machine makes this slow, and there is nothing to announce.
+    let has_no_plugin =
+        AtomicBool::new(config.auth_info.exec.is_none() && config.auth_info.auth_provider.is_none());
     // Runs the credential plugin of the kubeconfig, which blocks. It has no deadline: it may ask for a password.
     let builder = tokio::task::spawn_blocking(move || match proxy {
         Some(proxy) => Ok(ClientBuilder::new(proxy::connect_through(&proxy, &config)?, config.default_namespace)),
         None => ClientBuilder::try_from(config),
     });
-    let builder = announced("the credential plugin of the kubeconfig", &AtomicBool::new(false), builder).await;
+    let builder = announced("the credential plugin of the kubeconfig", &has_no_plugin, builder).await;
     let builder = builder.map_err(|error| kube::Error::Service(error.into()))??;
     let requests = layer_fn(|service| Requests::new(service, route.clone(), total).into_service());
     Ok(Cluster { client: builder.with_layer(&requests).build(), namespace, url })
 }
 
-/// Waits, and prints what it waits for after `QUIET`, unless `said` is set.
-async fn announced<T>(what: &str, said: &AtomicBool, work: impl Future<Output = T>) -> T {
+/// Waits, and prints what it waits for after `QUIET`, unless `is_silent` is set. Sets it then.
+async fn announced<T>(what: &str, is_silent: &AtomicBool, work: impl Future<Output = T>) -> T {
     let mut work = pin!(work);
     if let Ok(done) = tokio::time::timeout(QUIET, &mut work).await {
         return done;
     }
-    if !said.swap(true, Ordering::Relaxed) {
+    if !is_silent.swap(true, Ordering::Relaxed) {
         complain(&format!("waiting for {what}"));
     }
     work.await

@@ -43,8 +43,7 @@ async fn stop_at_an_unavailable_api_server_gives_up_and_names_kubectl() {
         let output = cli_with(&[fault(0, u32::MAX, effect)]).await.run(&["stop", "--why", "chain halt"]).await;
         let errors = &output.stderr;
         assert_eq!(output.code, Some(2), "{reason}: {errors}");
-        assert!(errors.starts_with("mainstay: waiting for "), "{errors}");
-        assert!(errors.contains("waiting for the API server http://127.0.0.1:"), "{errors}");
+        assert!(errors.starts_with("mainstay: waiting for the API server http://127.0.0.1:"), "{errors}");
         assert!(errors.contains(&format!("ops/mainstay: NOT stopped: {reason}")), "{errors}");
         let by_hand =
             "kubectl annotate --field-manager=mainstay-stop configmap mainstay-stop -n ops --overwrite mainstay.dev/stop='chain halt'";
