@@ -1,6 +1,6 @@
 //! Reads what other nodes know of the validators of a policy: their signatures, and their next proposals.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_core::{
     fleet::{CommitRequest, KeyRequest, LIVENESS_EVERY, Observer, Votes},
@@ -10,11 +10,7 @@ use mainstay_core::{
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};
 
-use super::{
-    context::Context,
-    observation::{list_members, wake},
-    recent_commits::CommitQuery,
-};
+use super::{context::Context, observation::wake, recent_commits::CommitQuery};
 
 /// How often the fleet state is asked whether a commit or a schedule is due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -25,15 +21,15 @@ const POWERS_EVERY: Duration = Duration::from_secs(600);
 const WITHIN: Duration = Duration::from_secs(8);
 
 /// Members of a failover group are left out, unless a `CometBFT` policy fails over first: then it follows which of them signs.
-pub(super) fn is_wanted(ctx: &Context, policy: &Policy) -> bool {
+pub(super) fn is_wanted(ctx: &Context, policy: &Policy, members: &BTreeSet<Key>) -> bool {
     let has_member = || {
-        let (members, pods) = (list_members(ctx), ctx.fleet().pods_of(&Key::of(policy)));
+        let pods = ctx.fleet().pods_of(&Key::of(policy));
         pods.into_iter().any(|(name, _)| members.contains(&Key { namespace: policy.id.namespace.clone(), name }))
     };
     let escalation = &policy.escalation;
     let is_observed = policy.reads_commits() || policy.reads_vote_accounts() || policy.reads_liveness();
     (policy.reads_commits() && escalation.fails_over_first())
-        || (is_observed && escalation.failover.is_none() && !has_member())
+        || (is_observed && escalation.failover.is_none() && (members.is_empty() || !has_member()))
 }
 
 /// The status of a group may be late. It only suggests a step, whose guards read the signing record.

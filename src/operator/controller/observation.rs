@@ -182,6 +182,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let pods = probes.replicas.assign(ctx.stores.pods.list(), ctx.stores.remediations.list());
     // Before any probe starts: a new pod may have the address of one that had a credential.
     super::credentials::bind_to_pods(ctx, pods);
+    let members = list_members(ctx);
     let (wanted, policies, touched) = {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, pods, seen_at, now);
@@ -194,7 +195,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
                 ctx.now(),
             );
         }
-        fleet.note_declared_signers(&list_members(ctx));
+        fleet.note_declared_signers(&members);
         fleet.note_standbys(list_standbys(ctx));
         for network in ctx.stores.networks.list() {
             let Some(status) = &network.status else { continue };
@@ -227,7 +228,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         tokio::spawn(running.run_until_cancelled_owned(ports::search(Arc::clone(ctx), search)));
     });
     probes.follow_references(ctx, &networks, stop);
-    let validators = policies.iter().filter(|policy| commits::is_wanted(ctx, policy));
+    let validators = policies.iter().filter(|policy| commits::is_wanted(ctx, policy, &members));
     probes.commits.follow(validators.map(|policy| Key::of(policy)), stop, |policy, running| {
         tokio::spawn(running.run_until_cancelled_owned(commits::watch(Arc::clone(ctx), policy)));
     });

@@ -12,7 +12,7 @@ use mainstay_core::{
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 
 use super::conditions::{NewCondition, listed};
-use crate::controller::context::Context;
+use crate::controller::{commits, context::Context, observation::list_members};
 
 pub(super) fn conditions(
     ctx: &Context,
@@ -76,14 +76,14 @@ fn missing_signals(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Optio
 
 fn describe_unchecked_signatures(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<String> {
     let policy = &snapshot.policy;
+    let pods = listed(ctx.fleet().list_unchecked_validators(&Key::of(policy), now).into_iter())?;
     let advice = if policy.counts_work() {
         "its metrics cannot be read, or lack those of its client: check the port of the source `work` and spec.client, or disable preset/unsigned"
     } else {
-        crate::controller::commits::is_wanted(ctx, policy).then_some(
+        commits::is_wanted(ctx, policy, &list_members(ctx)).then_some(
             "no node returns the commits or the vote accounts: check that their RPC allows these requests",
         )?
     };
-    let pods = listed(ctx.fleet().list_unchecked_validators(&Key::of(policy), now).into_iter())?;
     Some(format!("{pods} may miss duties unnoticed: {advice}"))
 }
 
