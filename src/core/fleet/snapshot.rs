@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use mainstay_resources::{Family, NodeRemediation, Phase, policy::Role};
 
 use super::{
-    Fleet, NetworkEntry, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, seen::sync, slot_of,
-    validators::has_stopped_answering_and_signing,
+    Fleet, NetworkEntry, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, needs::Partners,
+    seen::sync, slot_of, validators::has_stopped_answering_and_signing,
 };
 use crate::{
     chain::{Chain, ReferenceHead, Split},
@@ -60,7 +60,7 @@ impl Fleet {
     ) -> Option<PolicySnapshot> {
         let here = all.iter().filter(|step| step.metadata.namespace.as_ref() == Some(&key.namespace));
         let journal = &here.cloned().collect::<Vec<_>>();
-        let (now, server) = (at.mono, at.server);
+        let now = at.mono;
         let entry = self.policies.get(key)?;
         let network = self.networks.get(&entry.policy.network)?;
         // A pod that takes long to end must not count against the replica that its replacement already is.
@@ -77,49 +77,9 @@ impl Fleet {
             || sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let partners = self.partners(entry, journal, at);
         let rises = partners.list_rises_without_failing_upstream(&self.networks);
-        let targets = sorted
-            .into_iter()
-            .map(|(_, target)| (target, self.upgrade_facts((entry, target), network, journal, at)))
-            .map(|(target, upgrade)| TargetSnapshot {
-                facts: TargetFacts {
-                    bad_release: upgrade.bad_release.clone(), restart_obstacle: self.find_sequencer_obstacle(entry, target, &partners, now).map(Into::into),
-                    dependency: partners.find_dependency(target),
-// The budget of a network is never a preset's, and a dry run would be due again at once.
-only_reconnects: network.plan.budget.is_empty() && entry.policy.mode.acts() && partners.only_reconnects(target),
-restart_has_failed: target.state.health().kind != HealthState::Healthy && has_last_restart_failed(&entry.policy, &target.pod, journal),
-                    ..target_facts(self, entry, target, network, any_cut_off, now, server)
-                },
-                pod: Arc::clone(&target.pod),
-                peers: target.state.latest_values.read(Signal::Peers, now).whole(),
-                disk_used: target
-                    .state
-                    .latest_values
-                    .read(Signal::DiskUsedRatio, now)
-                    .known()
-                    .and_then(|used| used.value.micros()?.try_into().ok()),
-                is_optimistic: target.optimism.is_lasting(),
-                accepts_connections: target.answers.accepts_connections(),
-                timed_out_at: target.answers.timed_out_at,
-logged: target.logged_cause().cloned(),
-                inspection: target.inspection.clone(),
-                switch_reason: partners.find_reason_to_switch(target),
-rewound_partner: partners.find_rewound_partner(target).map(|partner| slot_of(&partner.pod).into_owned()),
-restart_reason: partners.find_restart_reason(target),
-                missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
-                is_unreliable: target.state.work.record.is_unreliable(),
-owes_attestation: matches!(target.state.work.role, RoleWork::Validator(work) if work.owes_attestation),
-overtaken_at: target.state.latest_values.heads.overtaken_at(),
-                lost_time: target.state.work.record.count_lost_time(now),
-                is_stopped_sequencer: target.is_sequencer() && target.state.work.sequencing.is_stopped(),
-live: cached(&target.pod, server),
-                chain: chain_facts(self, network, entry, target, &upgrade, &rises, now),
-                upgrade,
-                joined: joined(&self.networks, &entry.policy, target, &rises, now),
-                node: target.pod.node.clone().unwrap_or_default(),
-                claimed_by: target.rivals.acting.clone(),
-                zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
-            })
-            .collect();
+        let source =
+            SnapshotSource { fleet: self, entry, network, partners: &partners, rises, journal, any_cut_off, at };
+        let targets = sorted.into_iter().map(|(_, target)| source.describe_target(target)).collect();
         let mut snapshot = PolicySnapshot {
             policy: Arc::clone(&entry.policy),
             network: Arc::clone(&network.plan),
@@ -178,6 +138,74 @@ live: cached(&target.pod, server),
             }
         }
         split
+    }
+}
+
+/// What the snapshots of all targets of a policy are made from.
+struct SnapshotSource<'a> {
+    fleet: &'a Fleet,
+    entry: &'a PolicyEntry,
+    network: &'a NetworkEntry,
+    partners: &'a Partners<'a>,
+    /// By network, when the head rose without the vote of a failing upstream.
+    rises: BTreeMap<&'a str, Mono>,
+    journal: &'a [Arc<NodeRemediation>],
+    any_cut_off: bool,
+    at: Now,
+}
+
+impl<'a> SnapshotSource<'a> {
+    fn describe_target(&self, target: &'a TargetEntry) -> TargetSnapshot {
+        let Self { fleet, entry, network, partners, journal, at, .. } = *self;
+        let (now, state) = (at.mono, &target.state);
+        let upgrade = fleet.upgrade_facts((entry, target), network, journal, at);
+        let disk_used = state.latest_values.read(Signal::DiskUsedRatio, now);
+        TargetSnapshot {
+            facts: self.gather_facts(target, &upgrade),
+            pod: Arc::clone(&target.pod),
+            peers: state.latest_values.read(Signal::Peers, now).whole(),
+            disk_used: disk_used.known().and_then(|used| used.value.micros()?.try_into().ok()),
+            is_optimistic: target.optimism.is_lasting(),
+            accepts_connections: target.answers.accepts_connections(),
+            timed_out_at: target.answers.timed_out_at,
+            logged: target.logged_cause().cloned(),
+            inspection: target.inspection.clone(),
+            switch_reason: partners.find_reason_to_switch(target),
+            rewound_partner: partners
+                .find_rewound_partner(target)
+                .map(|partner| slot_of(&partner.pod).into_owned()),
+            restart_reason: partners.find_restart_reason(target),
+            missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
+            is_unreliable: state.work.record.is_unreliable(),
+            owes_attestation: matches!(state.work.role, RoleWork::Validator(work) if work.owes_attestation),
+            overtaken_at: state.latest_values.heads.overtaken_at(),
+            lost_time: state.work.record.count_lost_time(now),
+            is_stopped_sequencer: target.is_sequencer() && state.work.sequencing.is_stopped(),
+            live: cached(&target.pod, at.server),
+            chain: chain_facts(fleet, network, entry, target, &upgrade, &self.rises, now),
+            upgrade,
+            joined: joined(&fleet.networks, &entry.policy, target, &self.rises, now),
+            node: target.pod.node.clone().unwrap_or_default(),
+            claimed_by: target.rivals.acting.clone(),
+            zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
+        }
+    }
+
+    fn gather_facts(&self, target: &'a TargetEntry, upgrade: &UpgradeFacts) -> TargetFacts {
+        let Self { fleet, entry, network, partners, journal, any_cut_off, at, .. } = *self;
+        let policy = &entry.policy;
+        TargetFacts {
+            bad_release: upgrade.bad_release.clone(),
+            restart_obstacle: fleet.find_sequencer_obstacle(entry, target, partners, at.mono).map(Into::into),
+            dependency: partners.find_dependency(target),
+            // The budget of a network is never a preset's, and a dry run would be due again at once.
+            only_reconnects: network.plan.budget.is_empty()
+                && policy.mode.acts()
+                && partners.only_reconnects(target),
+            restart_has_failed: target.state.health().kind != HealthState::Healthy
+                && has_last_restart_failed(policy, &target.pod, journal),
+            ..target_facts(fleet, entry, target, network, any_cut_off, at.mono, at.server)
+        }
     }
 }
 
