@@ -122,6 +122,17 @@ pub enum Family {
     Other,
 }
 
+impl Family {
+    pub const ALL: [Self; 6] = [
+        Self::CometBFT,
+        Self::EthereumExecution,
+        Self::EthereumConsensus,
+        Self::Substrate,
+        Self::Solana,
+        Self::Other,
+    ];
+}
+
 /// A node outside the cluster that votes on the head.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]

@@ -10,7 +10,6 @@ use mainstay_core::{
 use serde_json::{Value as Json, json};
 
 use super::Subject;
-use crate::cli::family::FAMILIES;
 
 struct Row {
     signal: Signal,
@@ -41,7 +40,7 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
         if subject.source.kind.picks().is_empty() && subject.client.is_none() {
             family(subject)
         } else {
-            &subject.source.name
+            subject.source.name.clone()
         },
         subject.base,
         if version.is_empty() { "" } else { ", version " }
@@ -106,8 +105,8 @@ pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wal
     })
 }
 
-fn family(subject: &Subject) -> &'static str {
-    FAMILIES.iter().find(|(_, family)| *family == subject.family).map_or("Other", |(name, _)| *name)
+fn family(subject: &Subject) -> String {
+    format!("{:?}", subject.family)
 }
 
 /// Whole numbers, such as heights, stay exact; the others become floats.

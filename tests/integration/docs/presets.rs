@@ -45,14 +45,6 @@ const ROLES: [(Role, &str); 5] = [
     (Role::Relayer, "Relayers"),
     (Role::Oracle, "Oracles"),
 ];
-pub(super) const FAMILIES: [Family; 6] = [
-    Family::CometBFT,
-    Family::EthereumExecution,
-    Family::EthereumConsensus,
-    Family::Substrate,
-    Family::Solana,
-    Family::Other,
-];
 
 /// A field of a policy, and its value in a preset.
 type Setting = (&'static str, fn(&Preset, RestartStep) -> String);
@@ -90,7 +82,7 @@ fn list_presets(role: Role) -> Vec<(String, Preset)> {
     let policy = json!({"network": "any", "role": role, "selector": {"matchLabels": {"app": "any"}}});
     let policy = serde_json::from_value(policy).expect("a policy");
     let of_family = |family| preset(ChainKind::from(family).with_client_of(&policy).expect("a client"), role);
-    FAMILIES.map(|family| (format!("{family:?}"), of_family(family))).into()
+    Family::ALL.map(|family| (format!("{family:?}"), of_family(family))).into()
 }
 
 /// Each text once, with the families that have it.
@@ -106,7 +98,7 @@ fn group_by_text<T: PartialEq>(texts: impl Iterator<Item = (T, String)>) -> Vec<
 }
 
 fn name_families(families: &[String]) -> String {
-    if families.len() == FAMILIES.len() { "all".into() } else { families.join(", ") }
+    if families.len() == Family::ALL.len() { "all".into() } else { families.join(", ") }
 }
 
 fn describe_settings(presets: &[(String, Preset)]) -> String {

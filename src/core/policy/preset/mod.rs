@@ -108,19 +108,11 @@ mod tests {
     use super::*;
     use mainstay_resources::policy::{PRESET_RULES, Severity};
 
-    const FAMILIES: [Family; 6] = [
-        Family::CometBFT,
-        Family::EthereumExecution,
-        Family::EthereumConsensus,
-        Family::Substrate,
-        Family::Solana,
-        Family::Other,
-    ];
     const ROLES: [Role; 6] =
         [Role::FullNode, Role::Sentry, Role::Validator, Role::Signer, Role::Relayer, Role::Oracle];
 
     fn all() -> impl Iterator<Item = (Family, Role, Preset)> {
-        FAMILIES.into_iter().flat_map(|family| ROLES.map(|role| (family, role, preset(family, role))))
+        Family::ALL.into_iter().flat_map(|family| ROLES.map(|role| (family, role, preset(family, role))))
     }
 
     #[test]
