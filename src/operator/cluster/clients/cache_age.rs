@@ -30,20 +30,9 @@ impl CacheAge {
     /// The age (milliseconds) of the cache of a kind, given by its plural such as `pods`: that of its oldest stream. `None`
     /// if it has no stream, or one that was never alive.
     pub fn age(&self, kind: &str, now: Mono) -> Option<u64> {
-        self.oldest(now, |key| key.kind == kind)
-    }
-
-    /// The age (milliseconds) of the cache of a kind for one namespace, unaffected by other namespaces that may be
-    /// unreadable.
-    pub fn age_in(&self, kind: &str, namespace: &str, now: Mono) -> Option<u64> {
-        let covers = |key: &StreamKey| key.namespace.as_deref().is_none_or(|own| own == namespace);
-        self.oldest(now, |key| key.kind == kind && covers(key))
-    }
-
-    fn oldest(&self, now: Mono, wanted: impl Fn(&StreamKey) -> bool) -> Option<u64> {
         let streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
         let mut oldest = None;
-        for (_, beat) in streams.iter().filter(|(key, _)| wanted(key)) {
+        for (_, beat) in streams.iter().filter(|(key, _)| key.kind == kind) {
             let age = now.since((*beat)?);
             oldest = oldest.max(Some(age));
         }
@@ -89,8 +78,6 @@ mod tests {
         b.beat(Mono(140));
         other.beat(Mono(0));
         assert_eq!(ages.age("pods", Mono(150)), Some(50));
-        assert_eq!(ages.age_in("pods", "b", Mono(150)), Some(10));
-        assert_eq!(ages.age_in("networks", "b", Mono(150)), Some(150));
         drop(a);
         assert_eq!(ages.age("pods", Mono(150)), Some(10));
     }

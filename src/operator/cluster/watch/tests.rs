@@ -375,6 +375,6 @@ async fn several_namespaces_share_one_store() {
     assert!(!store.is_ready());
     let WatchState::Waiting(why) = store.state() else { panic!("{:?}", store.state()) };
     assert!(why.starts_with("pods in b: failed to list: 403"), "{why}");
-    assert_eq!((store.age(Mono(9)), env.cache_age.age_in("pods", "a", Mono(9))), (None, Some(9)));
+    assert_eq!(store.age(Mono(9)), None);
     task.abort();
 }
