@@ -12,8 +12,6 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use regex::Regex;
 use serde_json::{Value, json};
 
-use super::presets::FAMILIES;
-
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 #[derive(Debug, Default)]
@@ -133,7 +131,7 @@ fn list_smallest_objects() -> Vec<(&'static str, Value, Family)> {
     let group = json!({"network": "any", "identity": "any", "handover": {"gate": {}},
         "members": [{"name": "a", "statefulSet": "a"}, {"name": "b", "statefulSet": "b"}]});
     let mut objects = vec![("FailoverGroup", group, Family::CometBFT)];
-    for family in FAMILIES {
+    for family in Family::ALL {
         objects.push(("Network", json!({"family": family, "chainId": "1", "allowedNamespaces": ["any"]}), family));
         for role in ["FullNode", "Validator", "Signer", "Relayer", "Oracle"] {
             let spec = json!({"network": "any", "role": role, "selector": {"matchLabels": {"app": "any"}}});
@@ -158,7 +156,9 @@ fn every_part_of_a_manifest_passes_check() {
             let fields = part.get("spec").unwrap_or(&part).as_object().filter(|_| part.get("kind").is_none());
             let Some(fields) = fields else { continue };
             let mut fitting = list_smallest_objects();
-            fitting.retain(|(kind, ..)| fields.keys().all(|field| has_field(kind, field)));
+            // Half of the fields are enough: one may be mistyped. Drill files and statements of witnesses share fewer.
+            let count_known = |kind| fields.keys().filter(|field| has_field(kind, field)).count();
+            fitting.retain(|(kind, ..)| 2 * count_known(kind) >= fields.len());
             let mut errors = Vec::new();
             let is_valid = fitting.into_iter().any(|(kind, mut spec, family)| {
                 spec.as_object_mut().expect("fields").extend(fields.clone());

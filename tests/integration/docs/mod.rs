@@ -94,8 +94,9 @@ fn definitions_and_approval_policy_have_this_schema() {
 }
 
 #[test]
-fn reference_is_current() {
+fn references_are_current() {
     assert_current("reference.md", &reference());
+    assert_current("status-fields.md", &list_status_fields());
 }
 
 #[test]
@@ -182,8 +183,8 @@ fn known_metrics() -> String {
 
 /// Every field of a spec, from the definitions.
 fn reference() -> String {
-    let mut text = "# Reference\n\nAll fields of the custom resources, generated from their definitions. `mainstay explain` \
-                    shows the presets' values\nfor omitted fields, and `mainstay check` finds errors in manifests.\n"
+    let mut text = "# Reference\n\nAll fields that you write in the custom resources, generated from their definitions. `mainstay explain` \
+                    shows the presets' values\nfor omitted fields, and `mainstay check` finds errors in manifests. Mainstay writes the [status fields](status-fields.md).\n"
         .to_owned();
     for crd in crds::all() {
         let kind = crd["spec"]["names"]["kind"].as_str().unwrap_or_default();
@@ -199,6 +200,19 @@ fn reference() -> String {
         let about = words(&schema["description"]);
         let _ = write!(text, "\n## {kind}\n\n{about} ({scope})\n\n| field | type | meaning |\n|---|---|---|\n");
         rows(&mut text, "", &schema["properties"]["spec"]);
+    }
+    text
+}
+
+fn list_status_fields() -> String {
+    let mut text = "# Status fields\n\nWhat Mainstay writes under `status`, generated from the definitions. Read these fields in \
+                    scripts and GitOps tools;\n`mainstay status` shows the most important ones to a person.\n"
+        .to_owned();
+    for crd in crds::all() {
+        let Some(status) = crds::schema(&crd)["properties"].get("status") else { continue };
+        let kind = crd["spec"]["names"]["kind"].as_str().unwrap_or_default();
+        let _ = write!(text, "\n## {kind}\n\n| field | type | meaning |\n|---|---|---|\n");
+        rows(&mut text, "", status);
     }
     text
 }
