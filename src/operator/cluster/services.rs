@@ -6,7 +6,7 @@ use k8s_openapi::api::{
     core::v1::Service,
     discovery::v1::{Endpoint, EndpointSlice},
 };
-use kube::{Api, Client, api::ListParams};
+use kube::{Api, Client, ResourceExt, api::ListParams};
 use mainstay_core::{
     limitations::{ServiceObstacle, has_client_port, names_single_pods},
     pod::{PodView, ServiceFacts, Switch},
@@ -20,6 +20,18 @@ const MOST: u32 = 500;
 /// The label by which slices name their Service.
 const SERVICE: &str = "kubernetes.io/service-name";
 
+/// To list slices by their label, an API server may have to decode all of the namespace: 50 ms for 200 Services, in Kubernetes
+/// 1.33.4 with etcd 3.4.16. With so many Services, it is asked for their names from its cache, and then for each by name.
+const MANY_SERVICES: usize = 20;
+
+/// How current endpoints have to be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Freshness {
+    Live,
+    /// From the cache of the API server, which may lag behind.
+    Cached,
+}
+
 /// The Services of a namespace.
 #[derive(Clone, Debug, Default)]
 pub struct ServiceList(std::sync::Arc<[Service]>);
@@ -28,7 +40,7 @@ pub struct ServiceList(std::sync::Arc<[Service]>);
 pub async fn read_upstream_services(actuator: &Client, pod: &PodView) -> Result<Vec<ServiceFacts>, Failed> {
     ServiceList::read(actuator, &pod.namespace)
         .await?
-        .read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING))
+        .read_chosen(actuator, pod, |service, pod| selects_by(service, pod, SERVING), Freshness::Live)
         .await
 }
 
@@ -39,7 +51,16 @@ impl ServiceList {
         actuator: &Client,
         pod: &PodView,
     ) -> Result<Vec<ServiceFacts>, Failed> {
-        self.read_chosen(actuator, pod, chooses).await
+        self.read_chosen(actuator, pod, chooses, Freshness::Live).await
+    }
+
+    /// The same at less cost, for a proposal. They may be outdated.
+    pub async fn read_cached_endpoints(
+        &self,
+        actuator: &Client,
+        pod: &PodView,
+    ) -> Result<Vec<ServiceFacts>, Failed> {
+        self.read_chosen(actuator, pod, chooses, Freshness::Cached).await
     }
 
     /// Whether no other Service than these follows the rotation of a pod, and each of these does.
@@ -84,15 +105,13 @@ impl ServiceList {
         actuator: &Client,
         pod: &PodView,
         chooses: fn(&Service, &PodView) -> bool,
+        freshness: Freshness,
     ) -> Result<Vec<ServiceFacts>, Failed> {
         let slices: Api<EndpointSlice> = Api::namespaced(actuator.clone(), &pod.namespace);
-        let all = ListParams::default().limit(MOST);
-
         let mut found = Vec::new();
         for service in self.0.iter().filter(|service| chooses(service, pod)) {
             let name = service.metadata.name.clone().unwrap_or_default();
-            let its = all.clone().labels(&format!("{SERVICE}={name}"));
-            let slices = list("read the endpoints", MOST, slices.list(&its)).await?;
+            let slices = self.read_slices(&slices, &name, freshness).await?;
             let ready = ready(&slices);
             let others = ready.iter().filter(|uid| **uid != pod.uid).count();
             found.push(ServiceFacts {
@@ -103,6 +122,30 @@ impl ServiceList {
         }
         found.sort();
         Ok(found)
+    }
+
+    async fn read_slices(
+        &self,
+        api: &Api<EndpointSlice>,
+        service: &str,
+        freshness: Freshness,
+    ) -> Result<Vec<EndpointSlice>, Failed> {
+        let its = ListParams::default().limit(MOST).labels(&format!("{SERVICE}={service}"));
+        let read = async |params: ListParams| list("read the endpoints", MOST, api.list(&params)).await;
+        if freshness == Freshness::Live && self.0.len() < MANY_SERVICES {
+            return read(its).await;
+        }
+        // With a limit, kube 5.0.0 would not ask for the cache.
+        let cached = read(ListParams { limit: None, ..its.clone() }.match_any()).await?;
+        if freshness == Freshness::Cached {
+            return Ok(cached);
+        }
+        // A slice that the cache lacks can only lower the number of ready pods, so no Service is emptied because of it.
+        let mut live = Vec::new();
+        for slice in &cached {
+            live.extend(read(its.clone().fields(&format!("metadata.name={}", slice.name_any()))).await?);
+        }
+        if live.is_empty() || live.len() < cached.len() { read(its).await } else { Ok(live) }
     }
 }
 
@@ -196,6 +239,35 @@ mod tests {
         let requests = fake.requests();
         assert_eq!(requests.len(), 2, "no requests for the other Services");
         assert!(requests[1].query().contains("kubernetes.io%2Fservice-name%3Drpc"), "{}", requests[1].query());
+    }
+
+    #[tokio::test]
+    async fn among_many_services_the_cache_only_names_the_slices() {
+        let mut services = vec![service("other", &json!({"app": "other"})); MANY_SERVICES];
+        services.push(service("rpc", &json!({"app": "full", "mainstay.dev/in-rotation": "true"})));
+        let list_slice = |uids: &[&str]| {
+            let endpoints: Vec<_> = uids.iter().map(|uid| endpoint(uid, &json!({}))).collect();
+            Answer::list(
+                &[json!({"metadata": {"name": "rpc-a"}, "addressType": "IPv4", "endpoints": endpoints})],
+                "",
+            )
+        };
+        let (outdated, current, none) =
+            (|| list_slice(&["u1", "u2"]), || list_slice(&["u1"]), || Answer::list(&[], ""));
+        // The slice has changed, has been replaced, or is new.
+        for (answers, is_read_by_name) in [
+            (vec![outdated(), current()], true),
+            (vec![outdated(), none(), current()], false),
+            (vec![none(), current()], false),
+        ] {
+            let (client, fake) = Fake::answering([Answer::list(&services, "")].into_iter().chain(answers));
+            let found = read(&client, &pod()).await.unwrap();
+            assert_eq!(found, [ServiceFacts { name: "rpc".into(), serves: true, others: 0 }]);
+            let requests = fake.requests();
+            let (first, last) = (requests[1].query(), requests.last().unwrap().query());
+            assert!(first.contains("resourceVersion=0") && !last.contains("resourceVersion"), "{first} {last}");
+            assert_eq!(last.contains("metadata.name%3Drpc-a"), is_read_by_name, "{last}");
+        }
     }
 
     #[tokio::test]

@@ -278,12 +278,10 @@ impl Context {
         }
     }
 
-    /// Waits while steps are being taken, for at most so many milliseconds.
-    pub async fn wait_for_steps(&self, most: u64) {
-        let until = self.clock.mono().plus(most);
-        while self.queues.remediations.is_busy() && self.clock.mono() < until {
-            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
-        }
+    /// Whether steps wait for a worker, or for the decision about them while others are taken. All that can wait then does.
+    pub fn are_steps_waiting(&self) -> bool {
+        let Queues { remediations, policies, .. } = &self.queues;
+        remediations.has_backlog() || (remediations.is_busy() && policies.has_backlog())
     }
 
     /// Whether this replica is the leader right now.

@@ -101,9 +101,7 @@ pub(super) fn wake(ctx: &Context, snapshot: &PolicySnapshot, journal: &[Arc<Node
 }
 
 pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
-    if ctx.queues.remediations.has_backlog()
-        && ctx.stores.prioritize_policies()(&key) != super::queue::Priority::High
-    {
+    if ctx.are_steps_waiting() && ctx.stores.prioritize_policies()(&key) != super::queue::Priority::High {
         return Some(DOWN_FOR);
     }
     let now = ctx.now();

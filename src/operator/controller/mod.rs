@@ -20,6 +20,7 @@ mod incident_metrics;
 mod inspection;
 mod installation;
 mod labelling;
+mod large_policies;
 mod learning;
 mod live_checks;
 mod logs;

@@ -64,7 +64,7 @@ impl<T: Clone> Obstacles<T> {
         if self
             .lock()
             .get(&key)
-            .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.queues.remediations.has_backlog())
+            .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.are_steps_waiting())
         {
             let found = read.await.unwrap_or_else(|_| self.get(&key));
             self.lock().insert(key.clone(), (now, found));

@@ -7,14 +7,17 @@ use mainstay_core::{
         self, Decision, DecisionContext, Guard, Hours, Outlook, Proposal, Refusal, Step, propose,
         steps::{About, acted_at},
     },
+    pod::PodView,
+    policy::Policy,
     remediation::entry::entry,
     signal::{Mono, Now, Server},
     snapshot::{Blocked, Live, PeerView, PolicySnapshot, TargetSnapshot},
 };
-use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase};
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, policy::Mode};
 
 use super::{
     context::Context,
+    large_policies,
     peers::Others,
     report::{self, Decided},
 };
@@ -64,15 +67,15 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     snapshot.note_journal(&journal, now);
     super::inspection::wake(&ctx, &snapshot, &journal, now.mono);
     report::observe(&ctx, &object, &mut snapshot, now).await;
+    if large_policies::waits_for_siblings(&ctx, &snapshot) && has_just_failed(&ctx, &key, now.mono) {
+        return Some(SOON);
+    }
     let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
         tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
         report::reconcile_error(&ctx.metrics, "policy", "read");
         (without_ledger(&snapshot, &error), SOON)
     });
-    if ctx.queues.remediations.has_backlog()
-        && snapshot.policy.serves_clients()
-        && has_just_failed(&ctx, &key, now.mono)
-    {
+    if ctx.are_steps_waiting() && snapshot.policy.serves_clients() && has_just_failed(&ctx, &key, now.mono) {
         return Some(again.min(SOON));
     }
     let alert_due = report::policy(&ctx, &object, &snapshot, &journal, &decided, now).await;
@@ -200,65 +203,14 @@ async fn begin(
 ) -> Result<Begun, cluster::Failed> {
     let snapshot = round.snapshot();
     let policy = &snapshot.policy;
-    let mut proposal = proposal.clone();
-    let mut about = About::default();
-    if proposal.step != Step::Page {
-        let (checks, step, uid) = (&ctx.known.live_checks, proposal.step, &target.facts.uid);
-        if let Some(refusal) = checks.find_refusal(uid, step, now.mono).filter(|_| policy.serves_clients()) {
-            return Ok(Begun::No(refusal));
+    let (proposal, about) = if proposal.step == Step::Page {
+        (proposal.clone(), About::default())
+    } else {
+        match check_again(ctx, target, proposal.step, round, others, now).await? {
+            Ok(confirmed) => confirmed,
+            Err(refusal) => return Ok(Begun::No(refusal)),
         }
-        // The fleet state follows the cache a moment later.
-        let cached = ctx.stores.pods.get(&policy.id.namespace, &target.facts.pod);
-        if cached.is_some_and(|pod| Some(pod.rotation(now.server).place) == step.place()) {
-            return Ok(Begun::No(moved("the state changed during the check")));
-        }
-        let services =
-            if step.is_a_rotation() { Some(ctx.list_services(&policy.id.namespace).await?) } else { None };
-        let job = step == Step::Job;
-        let peers = if target.facts.health.is_a_silence() {
-            others.say(ctx, &policy.id.uid, &target.facts.uid).await
-        } else {
-            PeerView::Unread
-        };
-        let live = cluster::read_live(
-            &ctx.clients.actuator,
-            &policy.id.namespace,
-            &target.facts.pod,
-            &ctx.installation.stop,
-            now.server,
-            cluster::Also {
-                services: services.as_ref(),
-                only_pod: false,
-                cron_job: policy.escalation.job.as_ref().filter(|_| job).map(|job| (job.cron_job.as_str(), "")),
-                // Read for every step: with the live data, the next step may turn out to be a failover.
-                group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
-                    name: &step.group,
-                    network: &policy.network,
-                    pod: &target.facts.uid,
-                    order: "",
-                }),
-            },
-            &|pod| ctx.installation.is_protected(pod),
-        )
-        .await?;
-        let live = Live { peers, ..live };
-        about = About::of(&live);
-        match propose(&round.facts(target, &live)) {
-            // The `CronJob` was not read for a job that is next only now: the next reconcile does.
-            Decision::Proposed(again) if again.step == Step::Job && !job => {
-                return Ok(Begun::No(moved("the state changed during the check")));
-            }
-            Decision::Proposed(again) => proposal = again,
-            Decision::Refused(refusal) => {
-                checks.note(uid, step, Err(refusal.clone()), now.mono);
-                return Ok(Begun::No(refusal));
-            }
-            Decision::Nothing => return Ok(Begun::No(moved("the state changed during the check"))),
-        }
-        if step.is_a_rotation() && policy.mode == mainstay_resources::policy::Mode::Enforce {
-            checks.note(uid, step, Ok(live), now.mono);
-        }
-    }
+    };
     let slot = &target.facts.slot;
     let record = plan::ledger::record(round.ledger(), &policy.id.uid, slot, false).attempt;
     let own = journal.iter().filter(|entry| entry.spec.target.slot == *slot && !entry.spec.by_hand());
@@ -281,6 +233,87 @@ async fn begin(
         }
     }
     Ok(Begun::No(moved("the state changed during the check")))
+}
+
+/// Decides about a proposed step again, with what the fleet state does not have. The result may be another step.
+async fn check_again(
+    ctx: &Context,
+    target: &TargetSnapshot,
+    step: Step,
+    round: &DecisionContext<'_>,
+    others: &mut Others,
+    now: Now,
+) -> Result<Result<(Proposal, About), Refusal>, cluster::Failed> {
+    let (policy, checks, uid) = (&round.snapshot().policy, &ctx.known.live_checks, &target.facts.uid);
+    let has_changed = || Ok(Err(moved("the state changed during the check")));
+    if let Some(refusal) = checks.find_refusal(uid, step, now.mono).filter(|_| policy.serves_clients()) {
+        return Ok(Err(refusal));
+    }
+    // The fleet state follows the cache a moment later.
+    let cached = ctx.stores.pods.get(&policy.id.namespace, &target.facts.pod);
+    if cached.is_some_and(|pod| Some(pod.rotation(now.server).place) == step.place()) {
+        return has_changed();
+    }
+    let services = if step.is_a_rotation() { Some(ctx.list_services(&policy.id.namespace).await?) } else { None };
+    let peers = if target.facts.health.is_a_silence() {
+        others.say(ctx, &policy.id.uid, uid).await
+    } else {
+        PeerView::Unread
+    };
+    let confirmed = match &services {
+        Some(services) => large_policies::confirm_rotation(ctx, round, (target, step), services, &peers).await?,
+        None => None,
+    };
+    let (proposal, live) = if let Some(confirmed) = confirmed {
+        confirmed
+    } else {
+        let live = Live { peers, ..read_live(ctx, policy, (target, step), services.as_ref(), now).await? };
+        match propose(&round.facts(target, &live)) {
+            // The `CronJob` was not read for a job that is next only now: the next reconcile does.
+            Decision::Proposed(again) if again.step == Step::Job && step != Step::Job => return has_changed(),
+            Decision::Proposed(again) => (again, live),
+            Decision::Refused(refusal) => {
+                checks.note(uid, step, Err(refusal.clone()), now.mono);
+                return Ok(Err(refusal));
+            }
+            Decision::Nothing => return has_changed(),
+        }
+    };
+    let about = About::of(&live);
+    if step.is_a_rotation() && policy.mode == Mode::Enforce {
+        checks.note(uid, step, Ok(live), now.mono);
+    }
+    Ok(Ok((proposal, about)))
+}
+
+async fn read_live(
+    ctx: &Context,
+    policy: &Policy,
+    (target, step): (&TargetSnapshot, Step),
+    services: Option<&cluster::ServiceList>,
+    now: Now,
+) -> Result<Live, cluster::Failed> {
+    let also = cluster::Also {
+        services,
+        only_pod: false,
+        cron_job: policy
+            .escalation
+            .job
+            .as_ref()
+            .filter(|_| step == Step::Job)
+            .map(|job| (job.cron_job.as_str(), "")),
+        // Read for every step: with the live data, the next step may turn out to be a failover.
+        group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
+            name: &step.group,
+            network: &policy.network,
+            pod: &target.facts.uid,
+            order: "",
+        }),
+    };
+    let (namespace, stop) = (&policy.id.namespace, &ctx.installation.stop);
+    let is_protected = |pod: &PodView| ctx.installation.is_protected(pod);
+    cluster::read_live(&ctx.clients.actuator, namespace, &target.facts.pod, stop, now.server, also, &is_protected)
+        .await
 }
 
 fn moved(why: &str) -> Refusal {

@@ -131,7 +131,7 @@ impl<'a> RunningRemediation<'a> {
                 }
                 Ok(Effect::Advance { stage }) => self.advance(stage).await,
                 // Steps that are not taken yet come first.
-                Ok(Effect::Observe { .. }) if self.ctx.queues.remediations.has_backlog() => return Some(RETRY),
+                Ok(Effect::Observe { .. }) if self.ctx.are_steps_waiting() => return Some(RETRY),
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
                 Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
                 Ok(Effect::LetGo) => self.let_go().await,

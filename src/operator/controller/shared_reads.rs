@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_core::{pod::PodView, signal::Mono};
+use mainstay_core::{pod::PodView, signal::Mono, snapshot::Stop};
 use mainstay_resources::NetworkLedgerSpec;
 use tokio::sync::OnceCell;
 
@@ -24,6 +24,7 @@ const TURN_WITHIN: Duration = Duration::from_secs(1);
 pub(super) struct SharedReads {
     ledgers: Answers<NetworkLedgerSpec, 5_000>,
     services: Answers<ServiceList, 2_000>,
+    stops: Answers<Stop, 1_000>,
     replicas: Answers<Vec<PodView>, 1_000>,
     machine_losses: Answers<Option<&'static str>, 10_000>,
     ledger_turns: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
@@ -33,8 +34,14 @@ pub(super) struct SharedReads {
 type Answer<T> = (Mono, Arc<OnceCell<Result<T, Failed>>>);
 
 /// By name, each for so many milliseconds.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Answers<T, const VALID_FOR: u64>(Mutex<BTreeMap<String, Answer<T>>>);
+
+impl<T, const VALID_FOR: u64> Default for Answers<T, VALID_FOR> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
 
 impl<T: Clone, const VALID_FOR: u64> Answers<T, VALID_FOR> {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Answer<T>>> {
@@ -80,15 +87,26 @@ impl Context {
                 .entry(network.to_owned())
                 .or_default(),
         );
-        let _turn = tokio::time::timeout(TURN_WITHIN, turn.lock()).await;
+        let turn = tokio::time::timeout(TURN_WITHIN, turn.lock()).await;
+        let asked_at = self.clock.mono();
         let result = ledger::swap(&self.clients.actuator, network, change).await;
-        reads.ledgers.lock().remove(network);
+        let mut ledgers = reads.ledgers.lock();
+        // Out of turn, another swap may have written a later one.
+        match result.as_ref().ok().filter(|_| turn.is_ok()) {
+            Some(written) => ledgers.insert(network.to_owned(), (asked_at, Arc::new(Ok(written.clone()).into()))),
+            None => ledgers.remove(network),
+        };
         result
     }
 
     pub(super) async fn list_services(&self, namespace: &str) -> Result<ServiceList, Failed> {
         let read = Box::pin(ServiceList::read(&self.clients.actuator, namespace));
         self.known.reads.services.get_or_read(namespace, self.clock.mono(), read).await
+    }
+
+    pub(super) async fn read_recent_stop(&self) -> Result<Stop, Failed> {
+        let read = Box::pin(cluster::read_stop(&self.clients.actuator, &self.installation.stop));
+        self.known.reads.stops.get_or_read("", self.clock.mono(), read).await
     }
 
     pub(super) async fn list_other_replicas(&self) -> Result<Vec<PodView>, Failed> {

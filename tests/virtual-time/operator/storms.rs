@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::{
     scenario::{FULL_NODES, MINUTE, SECOND, STOP, Scenario, WARM_UP, emergency_stop, policy_with, text},
-    service::{serving, start_behind_service},
+    service::{IN_ROTATION, serving, start_behind_service},
 };
 
 fn name_pods(policy: &str, count: usize) -> impl Iterator<Item = String> {
@@ -58,6 +58,37 @@ async fn pods_that_leave_together_heed_the_emergency_stop_and_leave_the_last_of_
     sleep(10 * SECOND).await;
     assert_eq!(list_left(), ["full-nodes-0", "full-nodes-1", "full-nodes-2", "full-nodes-4"]);
     assert_eq!(scenario.fleet.list("noderemediations").len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_list_of_endpoints() {
+    let (mut scenario, policies) = (Scenario::empty(), name_pods("shard", 24).collect::<Vec<_>>());
+    for name in &policies {
+        let (mut nodes, labels) = (stateful_set(name, 10), json!({"app": name, IN_ROTATION: "true"}));
+        nodes["spec"]["template"]["metadata"]["labels"] = labels.clone();
+        scenario.fleet.create(nodes);
+        scenario.fleet.create(
+            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "chain"},
+            "spec": {"selector": labels, "ports": [{"port": 26657}]}}),
+        );
+        scenario.fleet.create(policy_with(name, "FullNode", &json!({})));
+    }
+    scenario.start_operator();
+    scenario.wait_until_healthy(240).await;
+    scenario.operators[0]
+        .intercept(|request| request.uri().path().starts_with("/api").then_some(Interference::Delay(SECOND / 10)));
+    let before = scenario.api_requests().len();
+    policies.iter().flat_map(|name| name_pods(name, 3)).for_each(|pod| scenario.hang(&pod));
+    sleep(30 * SECOND).await;
+    assert_eq!(serving(&scenario).len(), 24 * 7);
+    let remediations = scenario.fleet.list("noderemediations").len();
+    assert!(remediations < 2 * policies.len(), "{remediations} remediations");
+    let requests = scenario.api_requests().split_off(before);
+    let of_endpoints =
+        requests.iter().map(|request| request.uri.to_string()).filter(|uri| uri.contains("/endpointslices"));
+    let (cheap, whole): (Vec<_>, Vec<_>) =
+        of_endpoints.partition(|uri| uri.contains("resourceVersion=0") || uri.contains("fieldSelector"));
+    assert!(!cheap.is_empty() && whole.is_empty(), "{whole:?}");
 }
 
 #[tokio::test(start_paused = true)]

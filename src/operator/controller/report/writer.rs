@@ -28,6 +28,8 @@ use crate::{
 const WORKERS: usize = 2;
 const SHORTEST_PAUSE: u64 = 100;
 const LONGEST_PAUSE: u64 = 2_000;
+/// For so long a report waits while steps do (milliseconds).
+const LONGEST_WAIT: u64 = 8_000;
 /// Further Events are dropped. The journal and the log have what they would say.
 const MOST_WAITING: usize = 2_000;
 
@@ -94,8 +96,9 @@ impl Writer {
 
 /// Runs until `stop`, and then writes what waits: the next leader continues from it.
 pub async fn write_reports(ctx: Arc<Context>, stop: CancellationToken) {
-    let work = |subject| write_in_turn(Arc::clone(&ctx), subject);
-    queue::run("report", Arc::clone(&ctx.reports.queue), Arc::clone(&ctx.clock), WORKERS, stop, work).await;
+    let work = |subject| write_in_turn(Arc::clone(&ctx), subject, stop.clone());
+    queue::run("report", Arc::clone(&ctx.reports.queue), Arc::clone(&ctx.clock), WORKERS, stop.clone(), work)
+        .await;
     let left: Vec<_> = ctx.reports.lock().keys().cloned().collect();
     let write_all = async {
         for subject in &left {
@@ -105,13 +108,32 @@ pub async fn write_reports(ctx: Arc<Context>, stop: CancellationToken) {
     let _ = tokio::time::timeout(Duration::from_millis(LONGEST_PAUSE), write_all).await;
 }
 
-async fn write_in_turn(ctx: Arc<Context>, subject: Subject) -> Option<u64> {
+async fn write_in_turn(ctx: Arc<Context>, subject: Subject, stop: CancellationToken) -> Option<u64> {
     ctx.reports.lock().get(&subject)?;
-    ctx.wait_for_steps(LONGEST_PAUSE).await;
+    stop.run_until_cancelled(wait_for_steps(&ctx, &subject)).await;
     let begun = ctx.clock.mono();
     write(&ctx, &subject).await;
     sleep(Duration::from_millis(ctx.clock.mono().since(begun).clamp(SHORTEST_PAUSE, LONGEST_PAUSE))).await;
     None
+}
+
+async fn wait_for_steps(ctx: &Context, subject: &Subject) {
+    let is_urgent =
+        matches!(subject, Subject::Policy(key) if ctx.stores.prioritize_policies()(key) == Priority::High);
+    let begun = ctx.clock.mono();
+    loop {
+        let most = if ctx.are_steps_waiting() && !is_urgent {
+            LONGEST_WAIT
+        } else if ctx.queues.remediations.is_busy() {
+            LONGEST_PAUSE
+        } else {
+            0
+        };
+        if ctx.clock.mono().since(begun) >= most {
+            return;
+        }
+        sleep(Duration::from_millis(SHORTEST_PAUSE)).await;
+    }
 }
 
 /// A status that fails is not repeated here: the next reconcile finds that the cache has another.
