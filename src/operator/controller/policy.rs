@@ -310,10 +310,18 @@ async fn read_live(
             order: "",
         }),
     };
-    let (namespace, stop) = (&policy.id.namespace, &ctx.installation.stop);
+    let (namespace, emergency_stop) = (&policy.id.namespace, &ctx.installation.stop);
     let is_protected = |pod: &PodView| ctx.installation.is_protected(pod);
-    cluster::read_live(&ctx.clients.actuator, namespace, &target.facts.pod, stop, now.server, also, &is_protected)
-        .await
+    cluster::read_live(
+        &ctx.clients.actuator,
+        namespace,
+        &target.facts.pod,
+        emergency_stop,
+        now.server,
+        also,
+        &is_protected,
+    )
+    .await
 }
 
 fn moved(why: &str) -> Refusal {
