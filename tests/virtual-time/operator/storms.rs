@@ -61,6 +61,31 @@ async fn pods_that_leave_together_heed_the_emergency_stop_and_leave_the_last_of_
 }
 
 #[tokio::test(start_paused = true)]
+async fn emergency_stop_and_change_of_mode_end_a_batch_that_has_begun() {
+    let observe = json!({"spec": {"mode": "Observe"}});
+    let policy = format!("/apis/mainstay.dev/v1alpha1/namespaces/chain/nodehealthpolicies/{FULL_NODES}");
+    for (path, change) in [(STOP, emergency_stop(Some("maintenance"))), (&policy, observe)] {
+        let scenario = start_behind_service(40).await;
+        // All are due when the first remediation begins.
+        scenario.patch(STOP, &emergency_stop(Some("not yet"))).await;
+        name_pods(FULL_NODES, 15).for_each(|pod| scenario.hang(&pod));
+        sleep(20 * SECOND).await;
+        scenario.operators[0].intercept(|request| {
+            let is_rotation = request.method() == Method::PATCH && request.uri().path().contains("/pods/");
+            is_rotation.then_some(Interference::Delay(2 * SECOND))
+        });
+        scenario.patch(STOP, &emergency_stop(None)).await;
+        while scenario.fleet.list("noderemediations").is_empty() {
+            sleep(SECOND / 10).await;
+        }
+        sleep(SECOND).await;
+        scenario.patch(path, &change).await;
+        sleep(10 * SECOND).await;
+        assert_eq!(serving(&scenario).len(), 40 - 9, "{path}: the eight writes under way, and the target");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_list_of_endpoints() {
     let (mut scenario, policies) = (Scenario::empty(), name_pods("shard", 24).collect::<Vec<_>>());
     for name in &policies {

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use mainstay_core::{
     plan::{DecisionContext, Step},
     pod::PodView,
-    snapshot::Live,
+    snapshot::{Live, Stop},
 };
 
 use super::RunningRemediation;
@@ -53,11 +53,21 @@ impl RunningRemediation<'_> {
         batch
     }
 
+    /// The writes of a large batch take seconds, in which a person may stop Mainstay or pause the policy.
+    async fn may_continue_batch(&self) -> bool {
+        let (ctx, Some(snapshot)) = (self.ctx, self.snapshot()) else { return false };
+        snapshot.policy.generation == self.object.spec.policy.generation
+            && self.is_current(&snapshot.policy).await.is_ok()
+            && cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop)
+                .await
+                .is_ok_and(|stop| stop == Stop::Go)
+    }
+
     /// Before the target itself: when the endpoints show its change, which frees the lock, they also show these.
     pub(super) async fn rotate_batch(&mut self) {
         let (ctx, step, until) = (self.ctx, self.order.step, self.ctx.clock.mono().plus(WITHIN));
-        for pods in std::mem::take(&mut self.batch).chunks(AT_ONCE) {
-            if ctx.clock.mono() >= until {
+        for (index, pods) in std::mem::take(&mut self.batch).chunks(AT_ONCE).enumerate() {
+            if ctx.clock.mono() >= until || (index > 0 && !self.may_continue_batch().await) {
                 break;
             }
             let policy = &self.object.spec.policy.uid;

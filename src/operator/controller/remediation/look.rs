@@ -138,7 +138,7 @@ impl RunningRemediation<'_> {
     }
 
     /// Fails while the cached policy is outdated, so that a new mode, pause or limit applies at once.
-    async fn is_current(&self, policy: &Policy) -> Result<(), String> {
+    pub(super) async fn is_current(&self, policy: &Policy) -> Result<(), String> {
         if self.order.step == Step::Page {
             return Ok(());
         }
