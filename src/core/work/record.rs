@@ -100,11 +100,21 @@ impl WorkRecord {
         if let Some(downtime) = downtime {
             self.add(downtime, has_worked, now);
         }
-        if let Some(downtime) = downtime.filter(Downtime::adds_up) {
+        if let Some(downtime) = downtime.filter(|downtime| downtime.adds_up() && !self.is_stray_poll(now)) {
             self.episode = Some(self.extend_episode(downtime, now));
         } else if let Some(episode) = &mut self.episode {
             episode.paused_at.get_or_insert(now);
         }
+    }
+
+    /// Whether the last loss is one of a few failed polls of a pod that is unreliable in another way. Sound pods have those too, so
+    /// they do not bring back a stall that has ended.
+    fn is_stray_poll(&self, now: Mono) -> bool {
+        let is_poll = |downtime: &Downtime| downtime.loss == Loss::Answers;
+        self.is_unreliable()
+            && self.episode.is_some_and(|episode| !is_poll(&episode.worst) && episode.paused_at.is_some())
+            && self.downtimes.back().is_some_and(|(last, _)| is_poll(last))
+            && sum(&self.list_failures(Mono(now.0.saturating_sub(RECOVERY)), is_poll)) < PAUSE / 2
     }
 
     fn add(&mut self, downtime: Downtime, has_worked: bool, now: Mono) {
@@ -277,7 +287,7 @@ impl WorkRecord {
         if self.is_calming_down(now) {
             return false;
         }
-        !self.works
+        !(self.works || self.is_stray_poll(now))
             || (self.is_unreliable()
                 && self.episode.is_some_and(|episode| {
                     now.since(episode.worst.to) < PAUSE && episode.worst.to > episode.since
