@@ -187,7 +187,8 @@ impl Outages {
         };
         self.had_pods = !snapshot.targets.is_empty()
             || (self.had_pods && (self.replicas.is_empty() || !self.replicas.keys().all(has_moved)));
-        (self.chain_alert, self.observed_at) = (seen.chain_alert, now.mono);
+        self.chain_alert = seen.chain_alert;
+        let last_observed_at = std::mem::replace(&mut self.observed_at, now.mono);
         self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
@@ -248,7 +249,7 @@ impl Outages {
                 outage.note_failure(&case, diagnosis);
                 outage.note_effect(effect.unwrap_or_default());
             } else if let Some(outage) = entry {
-                outage.enter(State::Working, now.mono);
+                outage.note_work(target.facts.health.since, last_observed_at, now.mono);
                 entry.take_if(|outage| outage.is_over(now.mono));
             }
         }

@@ -136,12 +136,23 @@ impl Outage {
     }
 
     pub(super) fn is_over(&self, now: Mono) -> bool {
+        self.ends_at().is_some_and(|end| now >= end)
+    }
+
+    /// When it is over if the replica goes on working.
+    pub(super) fn ends_at(&self) -> Option<Mono> {
         let recovery = match self.repetition {
             Some(_) => RECOVERY_FROM_REPEATS,
             None if self.is_unreliable => crate::work::RECOVERY,
             None => RECOVERY,
         };
-        self.recovers() && self.in_state(now) >= recovery
+        self.recovers().then(|| self.state_since.plus(recovery))
+    }
+
+    /// A new leader has seen the recovery before it led. Health that is older than the last failure says nothing about its end.
+    pub(super) fn note_work(&mut self, healthy_since: Mono, last_observed_at: Mono, now: Mono) {
+        let has_seen_recovery = healthy_since > self.state_since.max(last_observed_at);
+        self.enter(State::Working, if has_seen_recovery { healthy_since } else { now });
     }
 
     /// Whether it fails right now.
