@@ -17,7 +17,7 @@ use crate::{
 /// The fewest targets of a large policy.
 pub const LARGE_POLICY: u32 = 10;
 /// As in the schema of `status.otherPods`.
-const MOST_PODS: u32 = 256;
+pub const LARGEST_BATCH: u32 = 256;
 
 impl DecisionContext<'_> {
     /// How many other pods may share the step of a target, whose Services `live` has.
@@ -37,10 +37,10 @@ impl DecisionContext<'_> {
         let room = match step {
             // Half of the ready pods stay, so that no Service is emptied even if its endpoints lag behind.
             Step::Reroute => services.iter().map(|service| service.others / 2).min().unwrap_or(0),
-            Step::Rejoin => MOST_PODS,
+            Step::Rejoin => LARGEST_BATCH,
             _ => 0,
         };
-        room.min(MOST_PODS).try_into().unwrap_or(0)
+        room.min(LARGEST_BATCH).try_into().unwrap_or(0)
     }
 
     /// Whether the step is due for this target too, and none of its guards blocks it after that of the first.

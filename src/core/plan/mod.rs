@@ -23,7 +23,7 @@ mod tests;
 mod upgrade_readiness;
 
 pub use approval::{APPROVAL_AT_MOST, Approval, ApprovalRecord, Asked, approval};
-pub use batch::LARGE_POLICY;
+pub use batch::{LARGE_POLICY, LARGEST_BATCH};
 pub use context::DecisionContext;
 pub use decision::{Decision, Proposal, Refusal, may_need_a_step, propose};
 pub use escalation::{current_record, is_to_rejoin, next_steps};

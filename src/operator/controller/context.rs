@@ -32,7 +32,7 @@ use super::{
     installation::Installation,
     poll_threads::PollThreads,
     ports::FoundPorts,
-    queue::{Priority, Queue},
+    queue::{LONGEST_DEFERRAL, Priority, Queue},
     witnesses_and_governance::External,
 };
 use crate::{
@@ -278,10 +278,12 @@ impl Context {
         }
     }
 
-    /// Whether steps wait for a worker, or for the decision about them while others are taken. All that can wait then does.
+    /// Whether steps wait for a worker, or for the decision about them while others are taken. All that can wait then does, but
+    /// not for ever.
     pub fn are_steps_waiting(&self) -> bool {
         let Queues { remediations, policies, .. } = &self.queues;
-        remediations.has_backlog() || (remediations.is_busy() && policies.has_backlog())
+        remediations.busy_since().is_some_and(|since| self.clock.mono().since(since) < LONGEST_DEFERRAL)
+            && (remediations.has_backlog() || policies.has_backlog())
     }
 
     /// Whether this replica is the leader right now.

@@ -75,11 +75,32 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         report::reconcile_error(&ctx.metrics, "policy", "read");
         (without_ledger(&snapshot, &error), SOON)
     });
+    promote_awaited_rotations(&ctx, &key, &decided, &journal);
     if ctx.are_steps_waiting() && snapshot.policy.serves_clients() && has_just_failed(&ctx, &key, now.mono) {
         return Some(again.min(SOON));
     }
     let alert_due = report::policy(&ctx, &object, &snapshot, &journal, &decided, now).await;
     Some(alert_due.map_or(again, |due| due.min(again)))
+}
+
+/// A change of rotation keeps its lock until it is verified, which is as urgent as a step that waits for that lock.
+fn promote_awaited_rotations(
+    ctx: &Context,
+    policy: &Key,
+    decided: &[Decided<'_>],
+    journal: &[Arc<NodeRemediation>],
+) {
+    let awaits_lock = |Decided { target, decision, .. }: &Decided<'_>| {
+        matches!(decision, Decision::Refused(refusal) if refusal.guard == Guard::MaxConcurrent
+            && !refusal.step.is_some_and(|step| has_rotated(ctx, target, step)))
+    };
+    if decided.iter().any(awaits_lock) {
+        let rotations =
+            journal.iter().filter(|of| Step::of(&of.spec.action).is_a_rotation() && journal::is_held(of));
+        for name in rotations.filter_map(|entry| entry.metadata.name.clone()) {
+            ctx.queues.remediations.promote(&Key { namespace: policy.namespace.clone(), name });
+        }
+    }
 }
 
 /// Whether it has outages, and all are too young for an alert. Their report can then wait for the steps of others.
@@ -249,9 +270,7 @@ async fn check_again(
     if let Some(refusal) = checks.find_refusal(uid, step, now.mono).filter(|_| policy.serves_clients()) {
         return Ok(Err(refusal));
     }
-    // The fleet state follows the cache a moment later.
-    let cached = ctx.stores.pods.get(&policy.id.namespace, &target.facts.pod);
-    if cached.is_some_and(|pod| Some(pod.rotation(now.server).place) == step.place()) {
+    if has_rotated(ctx, target, step) {
         return has_changed();
     }
     let services = if step.is_a_rotation() { Some(ctx.list_services(&policy.id.namespace).await?) } else { None };
@@ -284,6 +303,12 @@ async fn check_again(
         checks.note(uid, step, Ok(live), now.mono);
     }
     Ok(Ok((proposal, about)))
+}
+
+/// Whether the cache shows the effect of a change of rotation. The fleet state follows it a moment later.
+fn has_rotated(ctx: &Context, target: &TargetSnapshot, step: Step) -> bool {
+    let cached = ctx.stores.pods.get(&target.pod.namespace, &target.pod.name);
+    cached.is_some_and(|pod| Some(pod.rotation(ctx.now().server).place) == step.place())
 }
 
 async fn read_live(

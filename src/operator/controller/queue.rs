@@ -13,12 +13,16 @@ use mainstay_net::Clock;
 use tokio::{sync::Notify, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
+/// Work that can wait does so for at most this long (milliseconds).
+pub const LONGEST_DEFERRAL: u64 = 60_000;
+
 /// The order of the keys that are due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {
     /// Has workers of its own, and so waits for no other key.
     High,
     Normal,
+    /// Comes last, until it has waited for [`LONGEST_DEFERRAL`].
     Low,
 }
 
@@ -36,10 +40,18 @@ pub struct Queue<K> {
 struct Due<K> {
     at: BTreeMap<K, Mono>,
     later: BTreeSet<(Mono, K)>,
-    ready: BTreeSet<(Priority, Mono, K)>,
+    /// By priority.
+    ready: [BTreeSet<(Mono, K)>; 3],
+    /// The keys whose next call has at least the normal priority.
+    promoted: BTreeSet<K>,
+    busy_since: Option<Mono>,
 }
 
 impl<K: Ord + Clone> Due<K> {
+    fn has_backlog(&self) -> bool {
+        self.ready[..Priority::Low as usize].iter().any(|keys| !keys.is_empty())
+    }
+
     fn push(&mut self, key: K, at: Mono) {
         if self.at.get(&key).is_none_or(|known| *known > at && self.later.remove(&(*known, key.clone()))) {
             self.at.insert(key.clone(), at);
@@ -54,27 +66,49 @@ impl<K: Ord + Clone> Queue<K> {
     }
 
     pub fn with_priority(prioritize: impl Fn(&K) -> Priority + Send + Sync + 'static) -> Arc<Self> {
-        let due = Mutex::new(Due { at: BTreeMap::new(), later: BTreeSet::new(), ready: BTreeSet::new() });
+        let due = Mutex::new(Due {
+            at: BTreeMap::new(),
+            later: BTreeSet::new(),
+            ready: Default::default(),
+            promoted: BTreeSet::new(),
+            busy_since: None,
+        });
         Arc::new(Self { due, begun: Mutex::default(), prioritize: Box::new(prioritize), woken: Notify::new() })
     }
 
     /// Whether a key above [`Priority::Low`] waits for a worker.
     pub fn has_backlog(&self) -> bool {
-        let due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
-        due.ready.first().is_some_and(|(priority, ..)| *priority < Priority::Low)
+        self.due().has_backlog()
     }
 
-    /// Whether such a key runs.
-    pub fn is_busy(&self) -> bool {
-        self.begun().values().any(|(_, priority)| *priority < Priority::Low)
+    /// Since when such keys have waited or run without a break.
+    pub fn busy_since(&self) -> Option<Mono> {
+        self.due().busy_since
+    }
+
+    /// Whether a key runs with a priority above the low one.
+    pub fn runs_ahead(&self, key: &K) -> bool {
+        self.begun().get(key).is_some_and(|(_, priority)| *priority < Priority::Low)
     }
 
     /// Makes `key` due at `at`, unless it is due earlier already.
     pub fn push(&self, key: K, at: Mono) {
-        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
-        due.push(key, at);
-        drop(due);
+        self.due().push(key, at);
         self.woken.notify_one();
+    }
+
+    /// Gives the next call of a queued key at least the normal priority.
+    pub fn promote(&self, key: &K) {
+        let mut due = self.due();
+        let Some(&at) = due.at.get(key) else { return };
+        due.promoted.insert(key.clone());
+        if let Some(entry) = due.ready[Priority::Low as usize].take(&(at, key.clone())) {
+            due.ready[Priority::Normal as usize].insert(entry);
+        }
+    }
+
+    fn due(&self) -> MutexGuard<'_, Due<K>> {
+        self.due.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How long the oldest running call has taken (milliseconds); 0 when none runs.
@@ -88,24 +122,31 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// Begins a due key that does not run and has a free worker, or returns when the next one is due.
     fn pop(&self, now: Mono, concurrency: usize) -> Result<K, Option<Mono>> {
-        let (mut due, mut begun) = (self.due.lock().unwrap_or_else(PoisonError::into_inner), self.begun());
+        use Priority::{High, Low, Normal};
+        let (mut due, mut begun) = (self.due(), self.begun());
         // The priority of a key that runs may be another when it has ended.
         while let Some(next) =
             due.later.iter().find(|(_, key)| !begun.contains_key(key)).filter(|(at, _)| *at <= now).cloned()
         {
             due.later.remove(&next);
-            due.ready.insert(((self.prioritize)(&next.1), next.0, next.1));
+            let lowest = if due.promoted.contains(&next.1) { Normal } else { Low };
+            due.ready[(self.prioritize)(&next.1).min(lowest) as usize].insert(next);
         }
-        let high = begun.values().filter(|(_, priority)| *priority == Priority::High).count();
-        let next = due.ready.iter().find(|(priority, ..)| *priority != Priority::High || high < concurrency);
-        let Some(next) =
-            next.filter(|(priority, ..)| *priority == Priority::High || begun.len() - high < concurrency).cloned()
-        else {
+        let is_busy = begun.values().any(|(_, priority)| *priority < Low) || due.has_backlog();
+        due.busy_since = is_busy.then(|| due.busy_since.unwrap_or(now));
+        let high = begun.values().filter(|(_, priority)| *priority == High).count();
+        // One worker is enough, so that thousands of overdue keys do not shut out the others.
+        let is_overdue = begun.values().all(|(_, priority)| *priority != Low)
+            && due.ready[Low as usize].first().is_some_and(|(at, _)| now.since(*at) >= LONGEST_DEFERRAL);
+        let next = if is_overdue { [High, Low, Normal] } else { [High, Normal, Low] }
+            .into_iter()
+            .filter(|priority| concurrency > if *priority == High { high } else { begun.len() - high })
+            .find_map(|priority| Some((priority, due.ready[priority as usize].pop_first()?.1)));
+        let Some((priority, key)) = next else {
             return Err(due.later.iter().find(|(_, key)| !begun.contains_key(key)).map(|(at, _)| *at));
         };
-        due.ready.remove(&next);
-        let (priority, _, key) = next;
         due.at.remove(&key);
+        due.promoted.remove(&key);
         begun.insert(key.clone(), (now, priority));
         Ok(key)
     }
@@ -189,6 +230,19 @@ mod tests {
         assert!(queue.has_backlog());
         queue.push(3, Mono(1));
         assert_eq!([1, 3, 3].map(|workers| queue.pop(Mono(1), workers)), [Ok(3), Ok(2), Ok(0)]);
+    }
+
+    #[test]
+    fn low_priority_ends_by_promotion_and_gets_one_worker_when_it_is_overdue() {
+        let queue = Queue::with_priority(|key: &usize| if *key < 3 { Priority::Low } else { Priority::Normal });
+        (0..6).for_each(|key| queue.push(key, Mono(0)));
+        assert_eq!(queue.pop(Mono(1), 9), Ok(3));
+        queue.promote(&2);
+        assert_eq!(queue.pop(Mono(1), 9), Ok(2));
+        assert_eq!([(); 4].map(|()| queue.pop(Mono(LONGEST_DEFERRAL), 9)), [0, 4, 5, 1].map(Ok));
+        assert_eq!(queue.busy_since(), Some(Mono(1)));
+        queue.begun().retain(|key, _| *key < 2);
+        assert_eq!((queue.pop(Mono(LONGEST_DEFERRAL), 9), queue.busy_since()), (Err(None), None));
     }
 
     // The supported scale: ten thousand policies.

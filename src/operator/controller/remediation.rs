@@ -78,6 +78,8 @@ struct RunningRemediation<'a> {
     switch: Switch,
     /// The other pods whose rotation changes with its own, as of the last check.
     batch: Vec<Arc<mainstay_core::pod::PodView>>,
+    /// Whether an earlier run had announced the step.
+    was_interrupted: bool,
 }
 
 impl<'a> RunningRemediation<'a> {
@@ -95,6 +97,7 @@ impl<'a> RunningRemediation<'a> {
         order.within = order.within.saturating_add(old_pod.map_or(0, |pod| pod.grace.saturating_mul(1_000)));
         Some(Self {
             ctx,
+            was_interrupted: object.phase() == Phase::Acting,
             object,
             order,
             key,
@@ -120,6 +123,8 @@ impl<'a> RunningRemediation<'a> {
         let end = End::of(status.phase, &status.reason, status.acted_at);
         let mut executor = Executor::resume(status.phase, self.deadline(status.deadline), &end)
             .at_stage(&self.order, status.stage);
+        let is_awaited = status.phase == Phase::Verifying && self.ctx.queues.remediations.runs_ahead(&self.key);
+        let can_wait = self.order.step.is_a_rotation() && !is_awaited;
         while self.ctx.leads() {
             let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
                 Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
@@ -131,7 +136,7 @@ impl<'a> RunningRemediation<'a> {
                 }
                 Ok(Effect::Advance { stage }) => self.advance(stage).await,
                 // Steps that are not taken yet come first.
-                Ok(Effect::Observe { .. }) if self.ctx.are_steps_waiting() => return Some(RETRY),
+                Ok(Effect::Observe { .. }) if can_wait && self.ctx.are_steps_waiting() => return Some(RETRY),
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
                 Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
                 Ok(Effect::LetGo) => self.let_go().await,

@@ -85,9 +85,42 @@ async fn emergency_stop_and_change_of_mode_end_a_batch_that_has_begun() {
     }
 }
 
+/// Three of twenty pods are due when the first remediation begins, whose target is the first of them.
+async fn start_batch_with_interference_at_its_target(interference: fn() -> Interference) -> Scenario {
+    let mut scenario = start_behind_service(20).await;
+    scenario.start_operator();
+    scenario.patch(STOP, &emergency_stop(Some("not yet"))).await;
+    sleep(MINUTE).await;
+    name_pods(FULL_NODES, 3).for_each(|pod| scenario.hang(&pod));
+    sleep(20 * SECOND).await;
+    scenario.operators[0].intercept(move |request| {
+        (request.method() == Method::PATCH && request.uri().path().ends_with("/pods/full-nodes-0"))
+            .then(interference)
+    });
+    scenario.patch(STOP, &emergency_stop(None)).await;
+    scenario
+}
+
 #[tokio::test(start_paused = true)]
-async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_list_of_endpoints() {
-    let (mut scenario, policies) = (Scenario::empty(), name_pods("shard", 24).collect::<Vec<_>>());
+async fn next_leader_records_the_pods_of_an_interrupted_batch() {
+    let scenario = start_batch_with_interference_at_its_target(|| Interference::KillAfter).await;
+    let remediation = scenario.wait_for_phase("full-nodes-0", "reroute", "Succeeded").await;
+    assert_eq!(remediation["status"]["otherPods"], json!(["full-nodes-1", "full-nodes-2"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn withdrawn_remediation_names_the_pods_that_have_left_all_the_same() {
+    let scenario = start_batch_with_interference_at_its_target(|| Interference::Drop).await;
+    scenario.wait_until("two pods leave", || serving(&scenario).len() == 18).await;
+    scenario.patch(STOP, &emergency_stop(Some("maintenance"))).await;
+    let remediation = scenario.wait_for_phase("full-nodes-0", "reroute", "Withdrawn").await;
+    let message = text(&remediation["status"]["message"]);
+    assert!(message.ends_with("the step was already taken for full-nodes-1, full-nodes-2"), "{message}");
+}
+
+/// Each has ten pods behind a Service.
+async fn start_policies_at_a_slow_api_server(count: usize) -> (Scenario, Vec<String>) {
+    let (mut scenario, policies) = (Scenario::empty(), name_pods("shard", count).collect::<Vec<_>>());
     for name in &policies {
         let (mut nodes, labels) = (stateful_set(name, 10), json!({"app": name, IN_ROTATION: "true"}));
         nodes["spec"]["template"]["metadata"]["labels"] = labels.clone();
@@ -99,9 +132,15 @@ async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_l
         scenario.fleet.create(policy_with(name, "FullNode", &json!({})));
     }
     scenario.start_operator();
-    scenario.wait_until_healthy(240).await;
+    scenario.wait_until_healthy(10 * count).await;
     scenario.operators[0]
         .intercept(|request| request.uri().path().starts_with("/api").then_some(Interference::Delay(SECOND / 10)));
+    (scenario, policies)
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_list_of_endpoints() {
+    let (scenario, policies) = start_policies_at_a_slow_api_server(24).await;
     let before = scenario.api_requests().len();
     policies.iter().flat_map(|name| name_pods(name, 3)).for_each(|pod| scenario.hang(&pod));
     sleep(30 * SECOND).await;

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
-    plan::{DecisionContext, Step},
+    plan::{DecisionContext, LARGEST_BATCH, Step},
     pod::PodView,
-    snapshot::{Live, Stop},
+    signal::Server,
+    snapshot::{Live, PolicySnapshot, Stop},
 };
 
 use super::RunningRemediation;
@@ -51,6 +52,24 @@ impl RunningRemediation<'_> {
             batch.push(Arc::clone(pod));
         }
         batch
+    }
+
+    /// The journal gets the pods of a batch after their writes, and so lacks them if those were interrupted. A policy has one lock
+    /// for changes of rotation, so they are the pods that it has changed since that lock was taken.
+    pub(super) fn recall_batch(&mut self, snapshot: &PolicySnapshot, locked_at: Server, now: Server) {
+        let (order, policy) = (&self.order, &self.object.spec.policy.uid);
+        let is_unrecorded = self.was_interrupted && order.step.is_a_rotation();
+        let Some(status) = self.object.status.as_mut().filter(|of| is_unrecorded && of.other_pods.is_empty())
+        else {
+            return;
+        };
+        let changed = snapshot.targets.iter().map(|target| &target.pod).filter(|pod| {
+            pod.uid != order.uid
+                && pod.rotated_by == *policy
+                && pod.rotated_at >= Some(locked_at)
+                && Some(pod.rotation(now).place) == order.step.place()
+        });
+        status.other_pods = changed.take(LARGEST_BATCH as usize).map(|pod| pod.name.clone()).collect();
     }
 
     /// The writes of a large batch take seconds, in which a person may stop Mainstay or pause the policy.

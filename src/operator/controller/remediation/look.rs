@@ -9,6 +9,7 @@ use mainstay_core::{
         Event,
         entry::{late, unlawful},
     },
+    signal::Server,
     snapshot::{Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase};
@@ -37,6 +38,7 @@ impl RunningRemediation<'_> {
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
             return Err(why);
         }
+        let locked_at = record.seats.iter().find(|lock| lock.remediation.uid == self.uid).map(|lock| lock.since);
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
         let live = match proposed {
@@ -66,6 +68,9 @@ impl RunningRemediation<'_> {
             }
             return refuse(Guard::Conflict, "the policy or its network is gone or invalid".into());
         };
+        if let Some(locked_at) = locked_at {
+            self.recall_batch(&snapshot, Server(locked_at), now.server);
+        }
         if !was_checked {
             self.is_current(&snapshot.policy).await?;
         }

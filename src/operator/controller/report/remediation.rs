@@ -58,8 +58,10 @@ pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> N
 fn explain(object: &NodeRemediation, entry: &Entry) -> String {
     let is_proposal = matches!(entry.phase, Phase::DryRun | Phase::AwaitingApproval);
     let change = super::step_texts::describe_change(object).filter(|_| is_proposal);
+    let is_untaken = matches!(entry.phase, Phase::Acting | Phase::Withdrawn | Phase::Superseded);
+    let words = if is_untaken { "the step was already taken" } else { "the same" };
     let others =
-        super::step_texts::describe_batch(object).map(|pods| format!("; the same for {pods}")).unwrap_or_default();
+        super::step_texts::describe_batch(object).map(|pods| format!("; {words} for {pods}")).unwrap_or_default();
     change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message)) + &others
 }
 

@@ -24,9 +24,9 @@ use crate::{
     },
 };
 
-/// Each pauses after a write for as long as that took, within these bounds (milliseconds): at most 20 writes a second in all.
+/// Each pauses after a write for as long as that took, within these bounds (milliseconds): at most 40 writes a second in all.
 const WORKERS: usize = 2;
-const SHORTEST_PAUSE: u64 = 100;
+const SHORTEST_PAUSE: u64 = 50;
 const LONGEST_PAUSE: u64 = 2_000;
 /// For so long a report waits while steps do (milliseconds).
 const LONGEST_WAIT: u64 = 8_000;
@@ -121,17 +121,7 @@ async fn wait_for_steps(ctx: &Context, subject: &Subject) {
     let is_urgent =
         matches!(subject, Subject::Policy(key) if ctx.stores.prioritize_policies()(key) == Priority::High);
     let begun = ctx.clock.mono();
-    loop {
-        let most = if ctx.are_steps_waiting() && !is_urgent {
-            LONGEST_WAIT
-        } else if ctx.queues.remediations.is_busy() {
-            LONGEST_PAUSE
-        } else {
-            0
-        };
-        if ctx.clock.mono().since(begun) >= most {
-            return;
-        }
+    while !is_urgent && ctx.are_steps_waiting() && ctx.clock.mono().since(begun) < LONGEST_WAIT {
         sleep(Duration::from_millis(SHORTEST_PAUSE)).await;
     }
 }
