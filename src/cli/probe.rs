@@ -53,6 +53,9 @@ pub struct Args {
     /// A file with the value of the header Authorization, for a node that needs a password
     #[arg(long, value_name = "FILE")]
     authorization_file: Option<std::path::PathBuf>,
+    /// Another header, with the file that has its value, such as x-api-key=key.txt; may be repeated
+    #[arg(long, value_name = "NAME=FILE", value_parser = parse_header_file)]
+    header_file: Vec<(http::HeaderName, std::path::PathBuf)>,
     /// The vote account of a Solana validator
     #[arg(long, value_name = "ADDRESS")]
     vote_account: Option<String>,
@@ -100,23 +103,26 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     };
     // It runs as the caller, so it may connect wherever the caller may.
     let client = Client::new(Reach::Anywhere, &[]).map_err(ProbeError::from)?;
-    let credentials = subjects.iter().filter_map(|subject| {
-        let headers = vec![SecretHeader {
-            name: http::header::AUTHORIZATION,
-            scheme: "",
-            file: args.authorization_file.clone()?,
-        }];
-        let allowed = AllowedRequests::for_clients(subject.client.iter().map(|client| &client.spec));
-        Some(Arc::new(Credential {
-            name: "of --authorization-file".into(),
+    let authorization = args.authorization_file.clone().map(|file| (http::header::AUTHORIZATION, file));
+    let files: Vec<_> = authorization.into_iter().chain(args.header_file.clone()).collect();
+    let credentials = subjects.iter().filter(|_| !files.is_empty()).map(|subject| {
+        Arc::new(Credential {
+            name: "of the command line".into(),
             url: subject.base.parse().ok(),
             url_file: None,
-            headers,
-            allowed,
-        }))
+            headers: files.iter().cloned().map(|(name, file)| SecretHeader { name, scheme: "", file }).collect(),
+            allowed: AllowedRequests::for_clients(subject.client.iter().map(|client| &client.spec)),
+        })
     });
     let client = client.with_credentials(credentials);
     block_on(watch(args, &subjects, &client))?
+}
+
+fn parse_header_file(text: &str) -> Result<(http::HeaderName, std::path::PathBuf), &'static str> {
+    text.split_once('=')
+        .filter(|(_, file)| !file.is_empty())
+        .and_then(|(name, file)| Some((name.parse().ok()?, file.into())))
+        .ok_or("write the name of a header and a file, such as x-api-key=key.txt")
 }
 
 async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<ExitCode, CliError> {

@@ -10,6 +10,7 @@ fn args(what: &str, address: &str) -> Args {
         vote_account: None,
         watch: None,
         authorization_file: None,
+        header_file: Vec::new(),
         timeout: 5,
         output: Output::Table,
     }
