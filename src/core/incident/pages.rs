@@ -248,7 +248,8 @@ impl Outages {
             outage.was_repaired |=
                 outage.absent_since.is_some() && matches!(handling, Handling::Repairing | Handling::Verifying);
             outage.has_step_page = matches!(handling, Handling::Alerted);
-            next = next.into_iter().chain(outage.ends_at().filter(|end| *end > now && outage.is_paged())).min();
+            // Also without a page: a new leader does not know that of a remediation as active.
+            next = next.into_iter().chain(outage.ends_at().filter(|end| *end > now)).min();
             // A policy with a higher priority watches the pod, or the conflict has its own alert.
             if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
                 outage.urgency = None;

@@ -141,29 +141,28 @@ async fn stuck_node_of_a_chain_that_is_far_faster_than_declared_is_restarted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn next_leader_counts_the_recovery_that_it_saw_before_it_led() {
-    let mut scenario = Scenario::of_full_nodes(3, &json!({})).await;
-    scenario.start_operator();
-    let mut times = Vec::new();
-    for kills_leader in [false, true] {
-        sleep(35 * MINUTE).await;
-        let (pods, before) = (["full-nodes-0", POD, "full-nodes-2"], scenario.pages().len());
-        let has_page = |state: &str| scenario.pages()[before..].iter().any(|page| page["state"] == state);
-        for pod in pods {
-            scenario.hang(pod);
+async fn page_ends_a_minute_after_the_recovery_also_if_the_leader_changes() {
+    // The page of a step, and that of a whole policy.
+    for pods in [&[POD][..], &["full-nodes-0", POD, "full-nodes-2"]] {
+        for kills_leader in [false, true] {
+            let mut scenario = Scenario::of_full_nodes(3, &json!({"remediation": {"page": {}}})).await;
+            scenario.start_operator();
+            sleep(MINUTE).await;
+            for pod in pods {
+                scenario.hang(pod);
+            }
+            scenario.wait_for_page("firing").await;
+            for pod in pods {
+                scenario.recover(pod);
+            }
+            scenario.wait_until_healthy(3).await;
+            let healthy_at = scenario.elapsed();
+            if kills_leader {
+                scenario.operators[0].kill();
+            }
+            scenario.wait_for_page("resolved").await;
+            let waited = scenario.elapsed().saturating_sub(healthy_at);
+            assert!(waited.abs_diff(MINUTE) <= 5 * SECOND, "{pods:?}, {kills_leader}: {waited:?}");
         }
-        scenario.wait_until("the page", || has_page("firing")).await;
-        sleep(5 * SECOND).await;
-        for pod in pods {
-            scenario.recover(pod);
-        }
-        let recovered_at = scenario.elapsed();
-        scenario.wait_until_healthy(3).await;
-        if kills_leader {
-            scenario.operators[0].kill();
-        }
-        scenario.wait_until("its end", || has_page("resolved")).await;
-        times.push(scenario.elapsed().saturating_sub(recovered_at));
     }
-    assert!(times[0].abs_diff(times[1]) <= 5 * SECOND, "{times:?}");
 }

@@ -156,6 +156,23 @@ async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_l
 }
 
 #[tokio::test(start_paused = true)]
+async fn status_does_not_wait_for_a_slow_step_while_workers_are_free() {
+    let scenario = start_behind_service(3).await;
+    scenario.operators[0].intercept(|request| {
+        let is_rotation = request.method() == Method::PATCH && request.uri().path().contains("/pods/");
+        is_rotation.then_some(Interference::Delay(8 * SECOND))
+    });
+    scenario.hang("full-nodes-0");
+    scenario.wait_until("a step", || !scenario.remediations("full-nodes-0").is_empty()).await;
+    let policies: Vec<_> = name_pods("shard", 10).collect();
+    for name in &policies {
+        scenario.fleet.create(policy_with(name, "FullNode", &json!({})));
+    }
+    sleep(2 * SECOND).await;
+    assert!(policies.iter().all(|name| scenario.get("nodehealthpolicies", name)["status"].is_object()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn slow_writes_of_status_and_events_delay_no_step() {
     let scenario = start_behind_service(3).await;
     scenario.operators[0].intercept(|request| {

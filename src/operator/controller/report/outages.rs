@@ -324,7 +324,7 @@ fn list_lasting(outages: &Outages, now: Now) -> Vec<(&str, &Outage)> {
     let mut lasting: Vec<_> = outages.all().collect();
     let lasts =
         |outage: &Outage| (outage.fails() || outage.flaps()) && now.mono.since(outage.since) >= LISTED_AFTER;
-    lasting.retain(|(_, outage)| outage.shared_page.is_some() || outage.urgency.is_some() || lasts(outage));
+    lasting.retain(|(_, outage)| outage.is_paged() || outage.urgency.is_some() || lasts(outage));
     lasting.sort_by_key(|(_, outage)| {
         (outage.urgency != Some(Urgency::Page), outage.urgency.is_none(), !outage.is_paged())
     });
