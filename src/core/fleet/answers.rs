@@ -1,9 +1,12 @@
 //! Which targets have answered, and what that says about one that does not.
 
 use crate::{
+    health::TargetHealth,
     pod::PodView,
+    policy::{Policy, Trigger},
     signal::{Fault, Mono, Poll, Signal, Timeout, Unknown},
     snapshot::Start,
+    work::PAUSE,
 };
 
 /// The answers of one target.
@@ -15,6 +18,8 @@ pub(super) struct Answers {
     pub first: Option<Mono>,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
+    /// Before its first answer: the last poll that was refused, or got an error.
+    closed_at: Option<Mono>,
     silence: Option<Silence>,
     pub timed_out_at: Option<Mono>,
     /// Since when every poll has got a connection, and not even an error for an answer.
@@ -55,7 +60,15 @@ enum Silence {
 impl Answers {
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
-        Self { last: None, first: None, saw_start: is_new, silence: None, timed_out_at: None, hung_since: None }
+        Self {
+            last: None,
+            first: None,
+            saw_start: is_new,
+            closed_at: None,
+            silence: None,
+            timed_out_at: None,
+            hung_since: None,
+        }
     }
 
     /// Notes a change of the pod's status.
@@ -82,8 +95,12 @@ impl Answers {
         if before == Some(Silence::Dropped) && poll.timeout != Some(Timeout::Connection) {
             of_policy.reconnected_at = Some(poll.observed_at);
         }
+        let has_answered = reachable.as_ref().is_ok_and(|value| value.whole() == Some(1));
+        if self.last.is_none() && !has_answered && poll.timeout.is_none() {
+            self.closed_at = Some(poll.observed_at);
+        }
         match reachable {
-            Ok(value) if value.whole() == Some(1) => {
+            Ok(_) if has_answered => {
                 self.last = Some(poll.observed_at);
                 self.first = self.first.or(self.last);
                 *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true, ..*of_policy };
@@ -143,13 +160,30 @@ impl Answers {
     pub fn start(&self, pod: &PodView, fault: Option<Fault>) -> Start {
         if pod.is_pending() {
             Start::Pending
-        } else if self.last.is_none()
-            && fault != Some(Fault::Hung)
-            && (self.saw_start || !(pod.ready || pod.was_ready))
-        {
+        } else if self.last.is_none() && fault != Some(Fault::Hung) && self.has_seen_start(pod) {
             Start::NoAnswerYet
         } else {
             Start::Done
         }
+    }
+
+    const fn has_seen_start(&self, pod: &PodView) -> bool {
+        self.saw_start || !(pod.ready || pod.was_ready)
+    }
+
+    /// The silence of a start is no part of a hang. If a breach began in the start, this is when it has lasted long enough since.
+    pub fn find_end_of_grace(&self, pod: &PodView, policy: &Policy, health: &TargetHealth) -> Option<Mono> {
+        let closed_at = self.closed_at.filter(|_| self.has_seen_start(pod))?;
+        let silences =
+            health.critical().filter(|of| of.signal == Some(Signal::Reachable) && of.breach_since <= closed_at);
+        let waits = silences.filter_map(|finding| {
+            Some(match policy.rules.iter().find(|rule| rule.name == finding.rule)?.trigger {
+                Trigger::For(hold) if finding.firing => hold,
+                // Another rule asks for the step, such as that about missed blocks.
+                Trigger::For(hold) => hold.min(PAUSE),
+                Trigger::Samples { .. } => PAUSE,
+            })
+        });
+        waits.min().map(|wait| closed_at.plus(wait))
     }
 }

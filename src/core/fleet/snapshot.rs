@@ -392,7 +392,11 @@ fn target_facts(
         {
             Start::NoPodHasAnswered
         } else {
-            target.answers.start(&target.pod, values.fault)
+            let grace = || target.answers.find_end_of_grace(&target.pod, policy, target.state.health());
+            match target.answers.start(&target.pod, values.fault) {
+                Start::Done => grace().filter(|end| now < *end).map_or(Start::Done, Start::JustOpened),
+                start => start,
+            }
         },
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent,

@@ -154,12 +154,13 @@ pub enum Start {
     Pending,
     /// Its containers run, and it has not answered since they started.
     NoAnswerYet,
+    /// Its port has opened, and until then its silence may still be that of its start.
+    JustOpened(Mono),
     /// No target of the policy has answered this process, so the port may be the wrong one.
     NoPodHasAnswered,
 }
 
 impl Start {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
     fn is_done(&self) -> bool {
         *self == Self::Done
     }

@@ -5,7 +5,9 @@ use mainstay_demo::virtual_time::Interference;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::scenario::{FULL_NODES, PODS, SEVERAL_EVALUATIONS, Scenario, goes_to, text};
+use super::scenario::{
+    FULL_NODES, MINUTE, PODS, REACTION, RULE_FOR, SECOND, SEVERAL_EVALUATIONS, Scenario, goes_to, text,
+};
 
 const POD: &str = "full-nodes-0";
 
@@ -25,6 +27,23 @@ async fn node_that_has_not_opened_its_port_since_its_start_is_not_restarted() {
     scenario.operators[0].intercept(|_| None);
     scenario.wait_until_healthy(2).await;
     scenario.assert_removed(&[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn silence_of_a_long_start_does_not_count_for_a_hang_right_after_it() {
+    for answers_for in [0, 5] {
+        let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+        close_port(&scenario);
+        scenario.delete(&format!("{PODS}/{POD}")).await;
+        sleep(8 * MINUTE).await;
+        scenario.operators[0].intercept(|_| None);
+        sleep(answers_for * SECOND).await;
+        scenario.hang(POD);
+        sleep(RULE_FOR.saturating_sub(15 * SECOND)).await;
+        scenario.assert_removed(&[]);
+        sleep(15 * SECOND + REACTION).await;
+        scenario.assert_removed(&[POD]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -42,6 +42,9 @@ pub(crate) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
+    if let Some(Start::JustOpened(until)) = silent_start(facts) {
+        return Blocked::until(until, "the node has just opened its port, and may answer soon");
+    }
     if silent_start(facts) != Some(Start::NoAnswerYet) {
         return pod_is_pending(facts);
     }

@@ -42,7 +42,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::Budget, |facts| checks::budget(facts).filter(|_| !only_reconnects(facts))),
         (Guard::Storm, |facts| checks::storm(facts).filter(|_| !only_reconnects(facts))),
         (Guard::WarmUp, |facts| {
-            let has_started = facts.target.start == Start::Done && !facts.policy.written.warm_up;
+            let has_started =
+                matches!(facts.target.start, Start::Done | Start::JustOpened(_)) && !facts.policy.written.warm_up;
             start::containers_warm_up(facts).filter(|_| !(only_reconnects(facts) && has_started))
         }),
     ],
