@@ -18,7 +18,7 @@ pub(super) struct Answers {
     pub first: Option<Mono>,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     saw_start: bool,
-    /// Before its first answer: the last poll that was refused, or got an error.
+    /// Before its first answer: the last poll that got no connection, or an error.
     closed_at: Option<Mono>,
     silence: Option<Silence>,
     pub timed_out_at: Option<Mono>,
@@ -96,7 +96,8 @@ impl Answers {
             of_policy.reconnected_at = Some(poll.observed_at);
         }
         let has_answered = reachable.as_ref().is_ok_and(|value| value.whole() == Some(1));
-        if self.last.is_none() && !has_answered && poll.timeout.is_none() {
+        let is_open = poll.timeout.is_some_and(|timeout| timeout == Timeout::Answer || hung_since.is_some());
+        if self.last.is_none() && !has_answered && !is_open {
             self.closed_at = Some(poll.observed_at);
         }
         match reachable {
@@ -172,7 +173,7 @@ impl Answers {
     }
 
     /// The silence of a start is no part of a hang. If a breach began in the start, this is when it has lasted long enough since.
-    pub fn find_end_of_grace(&self, pod: &PodView, policy: &Policy, health: &TargetHealth) -> Option<Mono> {
+    pub fn find_answer_deadline(&self, pod: &PodView, policy: &Policy, health: &TargetHealth) -> Option<Mono> {
         let closed_at = self.closed_at.filter(|_| self.has_seen_start(pod))?;
         let silences =
             health.critical().filter(|of| of.signal == Some(Signal::Reachable) && of.breach_since <= closed_at);

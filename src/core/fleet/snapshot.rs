@@ -392,9 +392,9 @@ fn target_facts(
         {
             Start::NoPodHasAnswered
         } else {
-            let grace = || target.answers.find_end_of_grace(&target.pod, policy, target.state.health());
+            let deadline = || target.answers.find_answer_deadline(&target.pod, policy, target.state.health());
             match target.answers.start(&target.pod, values.fault) {
-                Start::Done => grace().filter(|end| now < *end).map_or(Start::Done, Start::JustOpened),
+                Start::Done => deadline().filter(|end| now < *end).map_or(Start::Done, Start::JustOpened),
                 start => start,
             }
         },

@@ -1,5 +1,7 @@
 //! Nodes that do not answer because they start, or because the policy names the wrong port.
 
+use std::time::Duration;
+
 use axum::{Json, Router};
 use mainstay_demo::virtual_time::Interference;
 use serde_json::json;
@@ -12,9 +14,32 @@ use super::scenario::{
 const POD: &str = "full-nodes-0";
 
 fn close_port(scenario: &Scenario) {
-    let api = scenario.fleet.cluster.api.clone();
-    scenario.operators[0]
-        .intercept(move |request| goes_to(&api, request.uri(), POD).then_some(Interference::Refuse));
+    intercept_polls(scenario, POD, || Some(Interference::Refuse));
+}
+
+fn intercept_polls(scenario: &Scenario, pod: &'static str, interference: fn() -> Option<Interference>) {
+    let (api, operator) = (scenario.fleet.cluster.api.clone(), scenario.operators.last().unwrap());
+    operator.intercept(move |request| interference().filter(|_| goes_to(&api, request.uri(), pod)));
+}
+
+/// Replaces a pod with one that opens its port after this time.
+async fn start_slowly(
+    scenario: &Scenario,
+    pod: &'static str,
+    time: Duration,
+    meanwhile: fn() -> Option<Interference>,
+) {
+    intercept_polls(scenario, pod, meanwhile);
+    scenario.delete(&format!("{PODS}/{pod}")).await;
+    sleep(time).await;
+    intercept_polls(scenario, pod, || None);
+}
+
+async fn assert_restart_between(scenario: &Scenario, pod: &str, earliest: Duration, latest: Duration) {
+    sleep(earliest).await;
+    scenario.assert_removed(&[]);
+    sleep(latest.saturating_sub(earliest)).await;
+    scenario.assert_removed(&[pod]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -31,19 +56,41 @@ async fn node_that_has_not_opened_its_port_since_its_start_is_not_restarted() {
 
 #[tokio::test(start_paused = true)]
 async fn silence_of_a_long_start_does_not_count_for_a_hang_right_after_it() {
+    for meanwhile in [|| Some(Interference::Refuse), || Some(Interference::Drop)] {
+        for answers_for in [0, 5] {
+            let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+            start_slowly(&scenario, POD, 8 * MINUTE, meanwhile).await;
+            sleep(answers_for * SECOND).await;
+            scenario.hang(POD);
+            assert_restart_between(&scenario, POD, RULE_FOR.saturating_sub(REACTION), RULE_FOR + REACTION).await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_leader_does_not_count_the_silence_of_a_long_start_either() {
     for answers_for in [0, 5] {
-        let scenario = Scenario::of_full_nodes(3, &json!({})).await;
-        close_port(&scenario);
-        scenario.delete(&format!("{PODS}/{POD}")).await;
-        sleep(8 * MINUTE).await;
-        scenario.operators[0].intercept(|_| None);
+        let mut scenario = Scenario::of_full_nodes(3, &json!({})).await;
+        start_slowly(&scenario, POD, 8 * MINUTE, || Some(Interference::Refuse)).await;
         sleep(answers_for * SECOND).await;
         scenario.hang(POD);
-        sleep(RULE_FOR.saturating_sub(15 * SECOND)).await;
-        scenario.assert_removed(&[]);
-        sleep(15 * SECOND + REACTION).await;
-        scenario.assert_removed(&[POD]);
+        sleep(MINUTE).await;
+        scenario.operators[0].kill();
+        scenario.start_operator();
+        assert_restart_between(&scenario, POD, RULE_FOR.saturating_sub(MINUTE + REACTION), RULE_FOR + MINUTE)
+            .await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn validator_that_has_missed_blocks_in_its_start_has_30_s_to_answer() {
+    let (scenario, pod) = (Scenario::of_full_nodes(3, &json!({})).await, "validators-0");
+    scenario.fleet.add("validators", "Validator", 4);
+    scenario.edit_policy("validators", &json!({"guard": {"warmUp": "30s"}})).await;
+    sleep(8 * MINUTE).await;
+    scenario.keep_hanging(&["validators-0"]);
+    start_slowly(&scenario, pod, 2 * MINUTE, || Some(Interference::Refuse)).await;
+    assert_restart_between(&scenario, pod, 20 * SECOND, 30 * SECOND + REACTION).await;
 }
 
 #[tokio::test(start_paused = true)]
