@@ -271,11 +271,9 @@ impl Outage {
         }) {
             self.since = self.since.min(episode.since);
         }
-        // One lost poll does not bring back a fault that has ended.
-        let is_more_than_a_poll = work.lost_since(Mono(now.0.saturating_sub(MINUTE)), now) >= PAUSE / 3;
         self.has_lost_enough = case.symptoms.pod.terminating
             || (work.is_losing(now)
-                && is_more_than_a_poll
+                && work.loses_more_than_noise(now)
                 && work.lost_since(self.since, now) + PAUSE >= patience(Role::Validator));
         // The minute lets the log be read, which may name the cause.
         if let Some(first) = find_crash_loop(case)
@@ -291,7 +289,7 @@ impl Outage {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }
         } else if self.repetition.is_none()
-            && is_more_than_a_poll
+            && work.loses_more_than_noise(now)
             && work.lost_since(self.since, now) + PAUSE <= work.lost_in_repeated_failures(now)
             && work.lost_in_repeated_failures(now) >= LONGEST_PATIENCE
         {

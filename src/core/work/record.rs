@@ -17,6 +17,8 @@ const UNRELIABLE_FROM: [(u64, u64); 2] = [(25, RECOVERY), (15, 10 * MINUTE)];
 pub const RECOVERY: u64 = 2 * MINUTE;
 /// A shorter failure is a pause.
 pub const PAUSE: u64 = MINUTE / 2;
+/// The presets' interval of polls.
+const POLL: u64 = 5_000;
 /// So many failures or crashes are no coincidence.
 pub const REPEATED: usize = 3;
 
@@ -72,6 +74,8 @@ pub struct WorkRecord {
     is_untried: bool,
     /// What earlier processes of Mainstay have seen it lose, in a fault that has not ended.
     inherited: u64,
+    /// The time for which the last failed poll stands.
+    poll_length: u64,
 }
 
 impl Downtime {
@@ -99,6 +103,9 @@ impl WorkRecord {
         self.is_untried &= downtime.is_some_and(|downtime| !downtime.adds_up());
         if let Some(downtime) = downtime {
             self.add(downtime, has_worked, now);
+            if downtime.loss == Loss::Answers {
+                self.poll_length = downtime.to.since(downtime.from);
+            }
         }
         if let Some(downtime) = downtime.filter(|downtime| downtime.adds_up() && !self.is_stray_poll(now)) {
             self.episode = Some(self.extend_episode(downtime, now));
@@ -107,14 +114,23 @@ impl WorkRecord {
         }
     }
 
-    /// Whether the last loss is one of a few failed polls of a pod that is unreliable in another way. Sound pods have those too, so
-    /// they do not bring back a stall that has ended.
+    /// Whether the last loss is a stray poll of a pod that is unreliable in another way. A single one always is, however rare
+    /// polls are.
     fn is_stray_poll(&self, now: Mono) -> bool {
         let is_poll = |downtime: &Downtime| downtime.loss == Loss::Answers;
         self.is_unreliable()
             && self.episode.is_some_and(|episode| !is_poll(&episode.worst) && episode.paused_at.is_some())
             && self.downtimes.back().is_some_and(|(last, _)| is_poll(last))
-            && sum(&self.list_failures(Mono(now.0.saturating_sub(RECOVERY)), is_poll)) < PAUSE / 2
+            && self.sum_last(RECOVERY, is_poll, now) < limit_of_noise(RECOVERY).max(self.poll_length + POLL)
+    }
+
+    /// Whether the last minute has cost more than a stray poll.
+    pub fn loses_more_than_noise(&self, now: Mono) -> bool {
+        self.lost_since(Mono(now.0.saturating_sub(MINUTE)), now) >= limit_of_noise(MINUTE)
+    }
+
+    fn sum_last(&self, span: u64, counts: impl Fn(&Downtime) -> bool, now: Mono) -> u64 {
+        sum(&self.list_failures(Mono(now.0.saturating_sub(span)), counts))
     }
 
     fn add(&mut self, downtime: Downtime, has_worked: bool, now: Mono) {
@@ -159,7 +175,7 @@ impl WorkRecord {
         let divisor = if episode.unreliable_until.is_some() { 200 } else { 100 };
         let lately = sum(&self.list_failures(ago(RECOVERY), Downtime::adds_up));
         for (percent, span) in UNRELIABLE_FROM {
-            // One failed poll does not bring back a fault that has ended.
+            // The share has to hold for the last minutes too, or the fault has ended.
             let is_current = lately >= RECOVERY * percent / divisor;
             let (failures, least) = (self.list_failures(ago(span), Downtime::adds_up), span * percent / divisor);
             // A long failure does not make an unreliable pod reliable.
@@ -273,13 +289,13 @@ impl WorkRecord {
         self.episode.is_some_and(|episode| episode.unreliable_until.is_some())
     }
 
-    /// Whether it has lost at most one poll in the minute after a long fault. That does not bring the fault back.
+    /// Whether it has lost at most a stray poll in the minute after a long fault.
     pub fn is_calming_down(&self, now: Mono) -> bool {
         self.is_unreliable()
             && self.episode.is_some_and(|episode| {
                 episode.fires && episode.worst.loss == Loss::Answers && now.since(episode.since) >= 4 * RECOVERY
             })
-            && sum(&self.list_failures(Mono(now.0.saturating_sub(MINUTE)), |_| true)) < PAUSE / 3
+            && self.sum_last(MINUTE, |_| true, now) < limit_of_noise(MINUTE)
     }
 
     /// Whether it loses work now. An unreliable pod does so until it has worked for more than a pause.
@@ -319,6 +335,11 @@ impl WorkRecord {
         let (first, last) = (*self.crashes.first()?, *self.crashes.get(REPEATED - 1)?);
         (now.since(first) <= KEPT).then_some((first, last))
     }
+}
+
+/// Sound pods fail a poll a minute too. So a smaller loss within `span` does not bring back a fault that has ended.
+const fn limit_of_noise(span: u64) -> u64 {
+    (span / MINUTE + 1) * POLL
 }
 
 fn sum(failures: &[(Mono, u64)]) -> u64 {

@@ -60,14 +60,15 @@ fn node_that_fails_nearly_all_polls_needs_two_good_minutes() {
 }
 
 #[test]
-fn two_failed_polls_do_not_bring_back_repeated_stalls_and_a_hang_does() {
-    let find_last_loss_and_recovery = |fails_poll: &dyn Fn(u64) -> bool| {
+fn stray_polls_do_not_bring_back_repeated_stalls_and_a_hang_does() {
+    let find_last_loss_and_recovery = |interval: u16, fails_poll: &dyn Fn(u64) -> bool| {
         let (mut record, mut losing, mut unreliable) = (WorkRecord::default(), 0, 0);
-        for second in (0..1_200).step_by(5) {
+        for second in (0..1_200).step_by(interval.into()) {
             let now = Mono(86_400_000 + second * 1000);
             let stall = (second < 800 && second % 100 >= 40).then_some(Loss::Blocks);
             let loss = stall.or(fails_poll(second).then_some(Loss::Answers));
-            record.note(loss.map(|loss| Downtime { to: now.plus(5_000), ..Downtime::at(loss, now) }), now);
+            let to = now.plus(u64::from(interval) * 1000);
+            record.note(loss.map(|loss| Downtime { to, ..Downtime::at(loss, now) }), now);
             record.settle(Some(180_000), 15_000, now);
             if record.is_unreliable() {
                 (losing, unreliable) = (if record.is_losing(now) { second } else { losing }, second);
@@ -75,11 +76,16 @@ fn two_failed_polls_do_not_bring_back_repeated_stalls_and_a_hang_does() {
         }
         (losing, unreliable)
     };
-    let undisturbed = find_last_loss_and_recovery(&|_| false);
+    let undisturbed = find_last_loss_and_recovery(5, &|_| false);
     for first in (810..930).step_by(5) {
-        assert_eq!(find_last_loss_and_recovery(&|at| at == first || at == first + 20), undisturbed, "{first}");
+        assert_eq!(find_last_loss_and_recovery(5, &|at| at == first || at == first + 20), undisturbed, "{first}");
     }
-    assert_eq!(find_last_loss_and_recovery(&|at| (880..940).contains(&at)), (965, 1_050));
+    assert_eq!(find_last_loss_and_recovery(5, &|at| (880..940).contains(&at)), (965, 1_050));
+    for interval in [15, 30] {
+        let undisturbed = find_last_loss_and_recovery(interval, &|_| false);
+        assert_eq!(find_last_loss_and_recovery(interval, &|at| at == 840), undisturbed, "{interval}");
+        assert!(find_last_loss_and_recovery(interval, &|at| (840..900).contains(&at)) > undisturbed, "{interval}");
+    }
 }
 
 #[test]
