@@ -15,6 +15,8 @@ use tokio_util::sync::CancellationToken;
 
 /// Work that can wait does so for at most this long (milliseconds).
 pub const LONGEST_DEFERRAL: u64 = 60_000;
+/// Then it has at least this long to take its turn, which is more than any of it waits before it asks again (milliseconds).
+const SHORTEST_TURN: u64 = 15_000;
 
 /// The order of the keys that are due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,12 +46,23 @@ struct Due<K> {
     ready: [BTreeSet<(Mono, K)>; 3],
     /// The keys whose next call has at least the normal priority.
     promoted: BTreeSet<K>,
-    busy_since: Option<Mono>,
+    is_busy: bool,
+    /// The start and the end of the last time in which work that can wait had to.
+    deferral: Option<(Mono, Mono)>,
 }
 
 impl<K: Ord + Clone> Due<K> {
     fn has_backlog(&self) -> bool {
         self.ready[..Priority::Low as usize].iter().any(|keys| !keys.is_empty())
+    }
+
+    fn note_load(&mut self, is_busy: bool, now: Mono) {
+        let was_busy = std::mem::replace(&mut self.is_busy, is_busy);
+        if was_busy || is_busy {
+            let continued = self.deferral.filter(|(_, end)| was_busy || now.since(*end) < SHORTEST_TURN);
+            let start = continued.map_or(now, |(start, _)| start);
+            self.deferral = Some((start, now.min(start.plus(LONGEST_DEFERRAL))));
+        }
     }
 
     fn push(&mut self, key: K, at: Mono) {
@@ -71,7 +84,8 @@ impl<K: Ord + Clone> Queue<K> {
             later: BTreeSet::new(),
             ready: Default::default(),
             promoted: BTreeSet::new(),
-            busy_since: None,
+            is_busy: false,
+            deferral: None,
         });
         Arc::new(Self { due, begun: Mutex::default(), prioritize: Box::new(prioritize), woken: Notify::new() })
     }
@@ -81,9 +95,10 @@ impl<K: Ord + Clone> Queue<K> {
         self.due().has_backlog()
     }
 
-    /// Since when such keys have waited or run without a break.
+    /// Since when such keys have waited or run. A break counts only if deferred work has had its turn.
     pub fn busy_since(&self) -> Option<Mono> {
-        self.due().busy_since
+        let due = self.due();
+        due.deferral.filter(|_| due.is_busy).map(|(start, _)| start)
     }
 
     /// Whether a key runs with a priority above the low one.
@@ -133,7 +148,7 @@ impl<K: Ord + Clone> Queue<K> {
             due.ready[(self.prioritize)(&next.1).min(lowest) as usize].insert(next);
         }
         let is_busy = begun.values().any(|(_, priority)| *priority < Low) || due.has_backlog();
-        due.busy_since = is_busy.then(|| due.busy_since.unwrap_or(now));
+        due.note_load(is_busy, now);
         let high = begun.values().filter(|(_, priority)| *priority == High).count();
         // One worker is enough, so that thousands of overdue keys do not shut out the others.
         let is_overdue = begun.values().all(|(_, priority)| *priority != Low)
@@ -243,6 +258,20 @@ mod tests {
         assert_eq!(queue.busy_since(), Some(Mono(1)));
         queue.begun().retain(|key, _| *key < 2);
         assert_eq!((queue.pop(Mono(LONGEST_DEFERRAL), 9), queue.busy_since()), (Err(None), None));
+    }
+
+    #[test]
+    fn short_breaks_do_not_renew_the_deferral_of_other_work() {
+        let queue = Queue::new();
+        let starts = [(0, 50), (51, 70), (71, 80), (81, 90), (110, 120)].map(|(from, to)| {
+            queue.push((), Mono(0));
+            assert_eq!(queue.pop(Mono(from * 1000), 1), Ok(()));
+            let since = queue.busy_since().unwrap();
+            queue.begun().clear();
+            assert_eq!(queue.pop(Mono(to * 1000), 1), Err(None));
+            since.0 / 1000
+        });
+        assert_eq!(starts, [0, 0, 0, 81, 110]);
     }
 
     // The supported scale: ten thousand policies.
