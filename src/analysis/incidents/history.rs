@@ -165,11 +165,19 @@ impl<'a> ReplicaSteps<'a> {
             && page.until.as_ref().is_none_or(|until| until.0 >= self.began)
     }
 
+    /// The index of the first recovery that no relapse has followed.
+    fn find_lasting_recovery(&self) -> Option<usize> {
+        (0..self.entries.len()).find(|&index| {
+            let entry = self.entries[index];
+            recovers(entry) && !self.entries[index + 1..].iter().any(|later| is_a_relapse(entry, later))
+        })
+    }
+
     /// The step that ended the fault. A larger disk or memory limit does if nothing else was needed.
     pub fn find_recovery(&self) -> Option<&'a NodeRemediation> {
         let is_resize =
             |entry: &&NodeRemediation| entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).resizes();
-        self.entries.iter().copied().find(|entry| recovers(entry)).or(Some(self.last()).filter(is_resize))
+        self.find_lasting_recovery().map(|index| self.entries[index]).or(Some(self.last()).filter(is_resize))
     }
 
     pub fn find_outcome(&self) -> Outcome {
@@ -178,7 +186,7 @@ impl<'a> ReplicaSteps<'a> {
                 || entry.status.iter().flat_map(|of| &of.timeline).any(|of| of.phase == Phase::AwaitingApproval)
         };
         // A page after a failover is about the former signer, and has no part in the recovery.
-        let mut before = self.entries.iter().take_while(|entry| !recovers(entry));
+        let mut before = self.entries.iter().take(self.find_lasting_recovery().unwrap_or(usize::MAX));
         let paged = before.any(|entry| entry.spec.action.page.is_some() && entry.phase() == Phase::Succeeded);
         let repairs = |entry| Step::of(entry) != Step::Rejoin || self.entries.iter().any(|of| is_a_repair(of));
         match self.find_recovery() {
@@ -240,6 +248,15 @@ fn began(entry: &NodeRemediation) -> Timestamp {
 
 fn recovers(entry: &NodeRemediation) -> bool {
     entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).spec().recovers
+}
+
+/// Once the work has moved to another pod, this one may go on failing.
+fn is_a_relapse(recovery: &NodeRemediation, later: &NodeRemediation) -> bool {
+    !Step::of(&recovery.spec.action).spec().moves_the_work
+        && !later.spec.rules.is_empty()
+        && later.spec.action.rejoin.is_none()
+        && !matches!(later.phase(), Phase::Withdrawn | Phase::Superseded)
+        && created(later) > changed(recovery)
 }
 
 /// Whether it has done more than to keep clients away from a pod.

@@ -54,6 +54,23 @@ fn all_steps_on_pods_that_failed_together_are_one_incident() {
 }
 
 #[test]
+fn incident_with_a_relapse_ends_as_its_last_failure_does() {
+    for (action, phase, outcome, seconds) in [
+        ("restart", "Succeeded", Outcome::Repaired, Some(520)),
+        ("restart", "Verifying", Outcome::Unverified, None),
+        ("page", "Succeeded", Outcome::OperatorAlerted, None),
+        ("restart", "Withdrawn", Outcome::Repaired, Some(200)),
+    ] {
+        let mut journal = [step("a", "restart", (0, 180), "Succeeded"), step("a", action, (230, 500), phase)];
+        for entry in &mut journal {
+            entry.metadata.labels = Some([(mainstay_resources::INCIDENT.into(), "same".into())].into());
+        }
+        let summary: Vec<_> = group(&journal).iter().map(|of| (of.outcome, of.seconds_to_recover)).collect();
+        assert_eq!(summary, [(outcome, seconds)], "{action} {phase}");
+    }
+}
+
+#[test]
 fn worth_has_only_repairs_without_a_person() {
     let incidents = group(&[
         step("a", "restart", (0, 100), "Succeeded"),

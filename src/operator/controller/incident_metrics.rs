@@ -1,6 +1,10 @@
 //! Counts the incidents that have ended, as the dashboard and reports group them.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use jiff::{SignedDuration, Timestamp};
 use mainstay_analysis::{
@@ -15,6 +19,8 @@ use crate::server::{IncidentEnd, Metrics};
 const EVERY: Duration = Duration::from_secs(30);
 /// An incident is counted this long after its end: a page about the former signer may follow a failover.
 const SETTLES_WITHIN: SignedDuration = SignedDuration::from_mins(3);
+/// An incident with a relapse ends a second time. It is not counted again within this time.
+const REMEMBERED: SignedDuration = SignedDuration::from_hours(24);
 const ENDS: [&str; 4] = ["repaired", "only_rerouted", "repaired_on_request", "paged"];
 
 /// Runs until it is cancelled.
@@ -23,21 +29,27 @@ pub(super) async fn follow(ctx: Arc<Context>) {
     for (cause, outcome) in Cause::ALL.iter().flat_map(|cause| ENDS.map(|outcome| (*cause, outcome))) {
         drop(ctx.metrics.incidents.get_or_create(&IncidentEnd { cause: cause.name(), outcome }));
     }
-    let mut counted_until = None;
+    let (mut counted_until, mut counted) = (None, BTreeMap::new());
     loop {
         tokio::time::sleep(EVERY).await;
         let now = timestamp(mainstay_core::signal::Wall(ctx.now().server.0));
         let until = now.saturating_sub(SETTLES_WITHIN).unwrap_or(now);
         // Only the leader counts, so that the replicas can be added up.
         if let Some(from) = counted_until.filter(|_| ctx.leads()) {
-            count(&ctx, from, until);
+            for incident in list_ended(&ctx, from, until) {
+                let key = (incident.namespace.clone(), incident.id.clone(), incident.began);
+                if counted.insert(key, now).is_none() {
+                    note(&ctx.metrics, &incident);
+                }
+            }
         }
+        counted.retain(|_, at| now.duration_since(*at) < REMEMBERED);
         counted_until = counted_until.max(Some(until));
     }
 }
 
 /// Those that ended after `from`, and no later than `until`.
-fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
+fn list_ended(ctx: &Context, from: Timestamp, until: Timestamp) -> Vec<Incident> {
     let is_new = |at: Timestamp| from < at && at <= until;
     let has_changed = |entry: &&Arc<NodeRemediation>| {
         entry.status.iter().filter_map(|status| status.timeline.last()).any(|last| is_new(last.at.0))
@@ -49,7 +61,8 @@ fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
     let (journal, policies) = (ctx.stores.remediations.list(), ctx.stores.policies.list());
     let of_steps = journal.iter().filter(has_changed).map(|entry| &entry.spec.network);
     let of_pages = policies.iter().filter(has_ended_page).map(|policy| &policy.spec.network);
-    for network in of_steps.chain(of_pages).collect::<std::collections::BTreeSet<_>>() {
+    let mut ended = Vec::new();
+    for network in of_steps.chain(of_pages).collect::<BTreeSet<_>>() {
         if ctx.is_foreign(network) {
             continue;
         }
@@ -57,11 +70,9 @@ fn count(ctx: &Context, from: Timestamp, until: Timestamp) {
             journal.iter().filter(|entry| entry.spec.network == *network).map(AsRef::as_ref),
             policies.iter().filter(|policy| policy.spec.network == *network).map(AsRef::as_ref),
         );
-        incidents
-            .iter()
-            .filter(|of| !of.planned && of.ended.is_some_and(is_new))
-            .for_each(|of| note(&ctx.metrics, of));
+        ended.extend(incidents.into_iter().filter(|of| !of.planned && of.ended.is_some_and(is_new)));
     }
+    ended
 }
 
 fn note(metrics: &Metrics, incident: &Incident) {

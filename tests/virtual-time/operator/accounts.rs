@@ -79,6 +79,20 @@ async fn pods_that_hang_together_are_one_incident_until_all_work_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn incident_with_a_relapse_lasts_until_the_second_repair_and_is_counted_once() {
+    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    scenario.hang(POD);
+    scenario.wait_until_restarted(POD).await;
+    scenario.hang(POD);
+    sleep(30 * MINUTE).await;
+    scenario.assert_removed(&[POD, POD]);
+    let incidents = &scenario.read_page("/").await["incidents"];
+    assert_eq!(incidents.as_array().unwrap().len(), 1, "{incidents:#}");
+    assert!(incidents[0]["secondsToRecover"].as_u64().unwrap() > 2 * 180, "{incidents:#}");
+    assert_eq!(scenario.read_metric(r#"mainstay_incidents_total{cause="Hung",outcome="repaired"}"#).await, "1");
+}
+
+#[tokio::test(start_paused = true)]
 async fn cause_that_comes_back_is_named_and_a_short_pause_avoids_no_page() {
     let scenario = start_with_label().await;
     sleep(WARM_UP).await;
