@@ -119,7 +119,7 @@ async fn withdrawn_remediation_names_the_pods_that_have_left_all_the_same() {
 }
 
 /// Each has ten pods behind a Service.
-async fn start_policies_at_a_slow_api_server(count: usize) -> (Scenario, Vec<String>) {
+async fn start_policies_at_a_slow_api_server(count: usize, config: &str) -> (Scenario, Vec<String>) {
     let (mut scenario, policies) = (Scenario::empty(), name_pods("shard", count).collect::<Vec<_>>());
     for name in &policies {
         let (mut nodes, labels) = (stateful_set(name, 10), json!({"app": name, IN_ROTATION: "true"}));
@@ -131,7 +131,7 @@ async fn start_policies_at_a_slow_api_server(count: usize) -> (Scenario, Vec<Str
         );
         scenario.fleet.create(policy_with(name, "FullNode", &json!({})));
     }
-    scenario.start_operator();
+    scenario.start_configured_operator(config);
     scenario.wait_until_healthy(10 * count).await;
     scenario.operators[0]
         .intercept(|request| request.uri().path().starts_with("/api").then_some(Interference::Delay(SECOND / 10)));
@@ -140,7 +140,7 @@ async fn start_policies_at_a_slow_api_server(count: usize) -> (Scenario, Vec<Str
 
 #[tokio::test(start_paused = true)]
 async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_list_of_endpoints() {
-    let (scenario, policies) = start_policies_at_a_slow_api_server(24).await;
+    let (scenario, policies) = start_policies_at_a_slow_api_server(24, "").await;
     let before = scenario.api_requests().len();
     policies.iter().flat_map(|name| name_pods(name, 3)).for_each(|pod| scenario.hang(&pod));
     sleep(30 * SECOND).await;
@@ -153,6 +153,55 @@ async fn many_policies_at_a_slow_api_server_need_few_remediations_and_no_whole_l
     let (cheap, whole): (Vec<_>, Vec<_>) =
         of_endpoints.partition(|uri| uri.contains("resourceVersion=0") || uri.contains("fieldSelector"));
     assert!(!cheap.is_empty() && whole.is_empty(), "{whole:?}");
+}
+
+/// One pod of each policy but `shard-0` is due to leave its Service, which keeps all workers busy for most of a minute.
+async fn start_backlog_of_steps() -> Scenario {
+    let (scenario, policies) = start_policies_at_a_slow_api_server(13, "concurrency: 2").await;
+    // Until then, the unknown health after the start counts as an outage, which is too old to wait.
+    sleep(2 * MINUTE).await;
+    scenario.operators[0].intercept(|request| {
+        let is_rotation = request.method() == Method::PATCH && request.uri().path().contains("/pods/");
+        is_rotation.then_some(Interference::Delay(9 * SECOND))
+    });
+    policies[1..].iter().flat_map(|name| name_pods(name, 1)).for_each(|pod| scenario.hang(&pod));
+    scenario.wait_until("the first pods leave", || serving(&scenario).len() < 10 * policies.len()).await;
+    scenario
+}
+
+#[tokio::test(start_paused = true)]
+async fn in_a_backlog_a_pod_waits_for_a_sibling_that_is_due_soon() {
+    let mut waits = Vec::new();
+    for count in [1, 4] {
+        let scenario = start_backlog_of_steps().await;
+        let began = tokio::time::Instant::now();
+        for pod in name_pods("shard-0", count) {
+            scenario.hang(&pod);
+            sleep(3 * SECOND).await;
+        }
+        let list_steps = || name_pods("shard-0", count).flat_map(|pod| scenario.steps(&pod)).collect::<Vec<_>>();
+        scenario.wait_until("a step", || !list_steps().is_empty()).await;
+        waits.push(began.elapsed());
+        sleep(90 * SECOND).await;
+        assert_eq!(list_steps(), ["reroute"]);
+        assert!(name_pods("shard-0", count).all(|pod| !serving(&scenario).contains(&pod)));
+    }
+    assert!(waits[0] + SECOND < waits[1] && waits[1] < waits[0] + 15 * SECOND, "{waits:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn in_a_backlog_only_the_rerouting_that_blocks_another_is_verified() {
+    let scenario = start_backlog_of_steps().await;
+    let list_policies = |phase: &str| -> Vec<_> {
+        let steps =
+            scenario.fleet.list("noderemediations").into_iter().filter(|of| of["status"]["phase"] == phase);
+        steps.map(|of| text(&of["spec"]["policy"]["name"]).to_owned()).collect()
+    };
+    let policy = scenario.wait_for("a step that is taken", || list_policies("Verifying").pop()).await;
+    scenario.hang(&format!("{policy}-1"));
+    scenario.wait_until("a verified step", || !list_policies("Succeeded").is_empty()).await;
+    assert_eq!(list_policies("Succeeded"), [policy]);
+    assert!(serving(&scenario).len() > 13 * 9, "other steps still wait");
 }
 
 #[tokio::test(start_paused = true)]
