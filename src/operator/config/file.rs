@@ -58,6 +58,8 @@ struct RawPrometheus {
 }
 
 /// The fields that every external address may have.
+pub(super) const ACCESS_FIELDS: [&str; 4] = ["authorizationFile", "bearerTokenFile", "caFile", "headers"];
+
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct RawAccess {
@@ -207,7 +209,7 @@ pub(super) fn named(place: &str, name: &str) -> Result<String, Problem> {
 pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), Problem> {
     let mut own = serde_json::Map::new();
     if let Some(fields) = value.as_object_mut() {
-        for name in ["authorizationFile", "bearerTokenFile", "caFile", "headers"] {
+        for name in ACCESS_FIELDS {
             own.extend(fields.remove_entry(name));
         }
     }

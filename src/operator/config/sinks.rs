@@ -228,25 +228,3 @@ fn base(place: &str, url: Option<&str>, default: &str) -> Result<Url, Problem> {
     let Endpoint { url, .. } = checked(place, url.unwrap_or(default), Access::default())?;
     Ok(url)
 }
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    /// Helm would refuse a field that only the operator knows, and the operator would not start with one that only Helm knows.
-    #[test]
-    fn chart_knows_the_same_fields_of_a_sink() {
-        let schema = include_str!("../../../charts/mainstay/values.schema.json");
-        let schema: Value = serde_json::from_str(schema).unwrap();
-        let fields = &schema["properties"]["config"]["properties"]["sinks"]["additionalProperties"]["properties"];
-        let mut of_chart: Vec<_> = fields.as_object().unwrap().keys().collect();
-        // The error lists every field in backticks, after the unknown one.
-        let error = RawSink::deserialize(json!({"unknown": 1})).err().unwrap().to_string();
-        let mut of_operator: Vec<_> = error.split('`').skip(3).step_by(2).collect();
-        of_chart.sort_unstable();
-        of_operator.sort_unstable();
-        assert_eq!(of_chart, of_operator);
-    }
-}

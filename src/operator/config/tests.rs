@@ -1,6 +1,8 @@
 use std::{io::Write, path::Path, time::Duration};
 
-use super::{Access, Config, ConfigError, NamedSink, Severity, Sink};
+use serde_json::{Value, json};
+
+use super::{Access, Config, ConfigError, NamedSink, Severity, Sink, file::ACCESS_FIELDS};
 
 fn parse(text: &str) -> Result<Config, ConfigError> {
     Config::parse(Path::new("c.yaml"), text)
@@ -265,5 +267,28 @@ fn unbound_credential_and_unknown_default_sink_are_refused() {
     ] {
         let error = Config::parse("config.yaml".as_ref(), text).unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
+    }
+}
+
+/// Helm would refuse a field that only the operator knows, and the operator would not start with one that only Helm knows.
+#[test]
+fn chart_knows_the_same_fields_of_sinks_and_credentials() {
+    let schema: Value = serde_json::from_str(include_str!("../../../charts/mainstay/values.schema.json")).unwrap();
+    let compare = |schema: &Value, config: Value, more: &[&str]| {
+        let mut of_chart: Vec<_> = schema["properties"].as_object().unwrap().keys().collect();
+        let error = refusal(&config.to_string());
+        // The error lists every field in backticks, after the unknown one.
+        let mut of_operator: Vec<_> = error.split('`').skip(3).step_by(2).chain(more.iter().copied()).collect();
+        of_chart.sort_unstable();
+        of_operator.sort_unstable();
+        assert_eq!(of_chart, of_operator, "{config}");
+    };
+    let find_entry = |list: &str| &schema["properties"]["config"]["properties"][list]["additionalProperties"];
+    for list in ["sinks", "credentials"] {
+        compare(find_entry(list), json!({list: {"a": {"unknown": 1}}}), &[]);
+    }
+    for kind in ["webhook", "alertmanager", "slack", "discord", "telegram", "pagerduty"] {
+        let access = if ["webhook", "alertmanager"].contains(&kind) { &ACCESS_FIELDS[..] } else { &[] };
+        compare(&find_entry("sinks")["properties"][kind], json!({"sinks": {"a": {kind: {"unknown": 1}}}}), access);
     }
 }

@@ -360,6 +360,9 @@ fn unknown_or_invalid_values_are_refused() {
         (json!({"namespaces": ["*"]}), "namespaces"),
         (json!({"config": {"sink": {}}}), "sink"),
         (json!({"config": {"sinks": {"chat": {"slak": {"urlFile": "/url"}}}}}), "slak"),
+        (json!({"config": {"sinks": {"chat": {"slack": {"url": "https://chat.example.org"}}}}}), "urlFile"),
+        (json!({"config": {"sinks": {"oncall": {"webhook": {"uri": "https://pager.example.org"}}}}}), "uri"),
+        (json!({"config": {"credentials": {"provider": {"urlfile": "/url"}}}}), "urlfile"),
         (
             json!({"config": {"sinks": {"chat": {"slack": {"urlFile": "/url"}, "minSeverity": "pages"}}}}),
             "minSeverity",
