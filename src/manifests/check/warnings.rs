@@ -33,6 +33,7 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
         let mut warn = |path: &str, message: String| findings.push(object.finding(Weight::Warning, path, message));
         if let Some((written, policy)) = &object.policy {
             thresholds(written, policy, &mut warn);
+            missing_prefixes(written, policy, &mut warn);
             admission(&policy.network, &policy.id.namespace, &networks, &mut warn);
             escalation(policy, &mut warn);
             if let Some((path, message)) =
@@ -83,6 +84,7 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
                 warn("spec.hostNetworkNamespaces", message);
             }
             declared_upgrades(spec, &mut warn);
+            keys_in_references(spec, &mut warn);
             if network.spec.allowed_namespaces.is_empty() {
                 warn("spec.allowedNamespaces", "it allows no namespace: no policy can use this network".into());
             }
@@ -221,6 +223,35 @@ fn thresholds(written: &NodeHealthPolicy, policy: &Policy, warn: &mut impl FnMut
     }
 }
 
+/// Rules that look like the replacement of a preset's rule, and leave that rule in force.
+fn missing_prefixes(written: &NodeHealthPolicy, policy: &Policy, warn: &mut impl FnMut(&str, String)) {
+    let is_written = |name: &str| written.spec.rules.iter().any(|rule| rule.name == name);
+    for (index, own) in written.spec.rules.iter().enumerate() {
+        let name = format!("preset/{}", own.name);
+        if !is_written(&name) && policy.rules.iter().any(|rule| rule.name == name) {
+            let message = format!("the rule {name} applies as well: to replace it, write that name here");
+            warn(&format!("spec.rules[{index}].name"), message);
+        }
+    }
+}
+
+/// Providers put the key into the path, as a long run of letters and digits.
+fn keys_in_references(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
+    let is_key = |word: &str| word.len() >= 20 && word.contains(|letter: char| letter.is_ascii_digit());
+    for (index, reference) in spec.references.iter().enumerate() {
+        for (field, url) in [("url", Some(&reference.url)), ("rest", reference.rest.as_ref())] {
+            let path = url.and_then(|url| url.splitn(4, '/').nth(3)).unwrap_or_default();
+            // Avalanche has the id of a chain after this.
+            let path = path.split("ext/bc/").next().unwrap_or_default();
+            if path.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_key) {
+                let message = "its path seems to contain a key, which all readers of the Network would see: write the \
+                               address without it, and the whole one into a `urlFile` of the chart's config.credentials";
+                warn(&format!("spec.references[{index}].{field}"), message.into());
+            }
+        }
+    }
+}
+
 fn declared_upgrades(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
     for (index, own) in spec.declared_upgrades.iter().enumerate() {
         let (path, name) = (format!("spec.declaredUpgrades[{index}]"), &own.name);
@@ -278,6 +309,22 @@ fn limited(object: &Object, policy: &Policy, networks: &[&Network]) -> Vec<Findi
 mod tests {
     use crate::check::check;
 
+    fn check_network(fields: &str, more_documents: &str) -> String {
+        let text = format!(
+            "apiVersion: mainstay.dev/v1alpha1\nkind: Network\nmetadata: {{name: hub}}\n\
+             spec: {{family: CometBFT, chainId: hub-4, allowedNamespaces: [x], {fields}}}\n{more_documents}"
+        );
+        check(&[("hub.yaml".into(), text)], None).to_string()
+    }
+
+    fn check_rules(rules: &str) -> String {
+        let policy = format!(
+            "---\napiVersion: mainstay.dev/v1alpha1\nkind: NodeHealthPolicy\nmetadata: {{name: a, namespace: x}}\n\
+             spec: {{network: hub, role: FullNode, selector: {{matchLabels: {{a: b}}}}, rules: [{rules}]}}\n"
+        );
+        check_network("references: []", &policy)
+    }
+
     #[test]
     fn rule_beyond_the_values_of_its_signal_gets_a_warning() {
         for (rule, effect) in [
@@ -288,13 +335,7 @@ mod tests {
             ("signal: disk_used_ratio, above: 90%", None),
             ("signal: feed_overdue, above: 2", None),
         ] {
-            let text = format!(
-                "apiVersion: mainstay.dev/v1alpha1\nkind: Network\nmetadata: {{name: hub}}\n\
-                 spec: {{family: CometBFT, chainId: hub-4, allowedNamespaces: [x]}}\n---\n\
-                 apiVersion: mainstay.dev/v1alpha1\nkind: NodeHealthPolicy\nmetadata: {{name: a, namespace: x}}\n\
-                 spec: {{network: hub, role: FullNode, selector: {{matchLabels: {{a: b}}}}, rules: [{{name: own, {rule}}}]}}\n"
-            );
-            let report = check(&[("p.yaml".into(), text)], None).to_string();
+            let report = check_rules(&format!("{{name: own, {rule}}}"));
             let found =
                 ["never", "always"].into_iter().find(|of| report.contains(&format!("the rule {of} fires")));
             assert_eq!(found, effect, "{report}");
@@ -309,12 +350,42 @@ mod tests {
             ("{name: v2, image: 'host:5000/a'}", "[0]: a pod may get any release"),
             ("{name: v2, image: 'a:2.0', height: 5}, {name: v2, image: 'b:latest@sha256:0a'}", "0 warnings"),
         ] {
-            let text = format!(
-                "apiVersion: mainstay.dev/v1alpha1\nkind: Network\nmetadata: {{name: hub}}\n\
-                 spec: {{family: CometBFT, chainId: hub-4, allowedNamespaces: [x], declaredUpgrades: [{entries}]}}\n"
-            );
-            let report = check(&[("n.yaml".into(), text)], None).to_string();
+            let report = check_network(&format!("declaredUpgrades: [{entries}]"), "");
             assert!(report.contains(words), "{report}");
+        }
+    }
+
+    #[test]
+    fn rule_with_the_name_of_a_preset_rule_and_no_prefix_gets_a_warning() {
+        for (rules, words) in [
+            ("{name: stalled, signal: head, stalled: {}, for: 15m}", "the rule preset/stalled applies as well"),
+            ("{name: preset/stalled, signal: head, stalled: {}, for: 15m}", "0 warnings"),
+            ("{name: stalled, signal: head, stalled: {}}, {name: preset/stalled, disabled: true}", "0 warnings"),
+            (
+                "{name: lonely, signal: peers, below: 5}, {name: preset/lonely, signal: peers, below: 1}",
+                "0 warnings",
+            ),
+        ] {
+            let report = check_rules(rules);
+            assert!(report.contains(words), "{rules}: {report}");
+        }
+    }
+
+    #[test]
+    fn key_in_the_address_of_a_reference_gets_a_warning_that_does_not_repeat_it() {
+        const KEY: &str = "0123456789abcdef0123456789abcdef";
+        for (addresses, words) in [
+            (format!("url: 'https://rpc.example.org/v2/{KEY}'"), "[0].url: its path seems"),
+            (
+                format!("url: 'https://rpc.example.org', rest: 'https://a.example.org/{KEY}/'"),
+                "[0].rest: its path",
+            ),
+            (format!("url: 'https://rpc.example.org/{KEY}/ext/bc/C/rpc'"), "[0].url: its path seems"),
+            (format!("url: 'https://rpc.example.org/ext/bc/{KEY}/rpc'"), "0 warnings"),
+            (format!("url: 'https://{KEY}.example.org/cosmoshub-4-archive-mainnet-rpc'"), "0 warnings"),
+        ] {
+            let report = check_network(&format!("references: [{{name: a, {addresses}}}]"), "");
+            assert!(report.contains(words) && !report.contains(KEY), "{addresses}: {report}");
         }
     }
 }
