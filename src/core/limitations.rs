@@ -235,7 +235,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         );
     }
     if let Some(obstacle) = cluster.eviction_obstacle.filter(|_| restarts_by_eviction(policy)) {
-        add(Guarded, "spec.remediation.restart.method", &obstacle.message);
+        add(Guarded, "spec.remediation.restart", &obstacle.message);
     }
     if let Some(ServiceObstacle::KeepsThePod(name)) = cluster.service_obstacle {
         let message = format!(

@@ -91,9 +91,7 @@ fn allows_some(
                     .any(|target| standing_obstacle(policy, cluster, target, step).is_none()),
             )
         }
-        (Guarded, Step::Restart, "spec.remediation.restart.method") => {
-            Some(cluster?.eviction_obstacle?.exempts_unready)
-        }
+        (Guarded, Step::Restart, "spec.remediation.restart") => Some(cluster?.eviction_obstacle?.exempts_unready),
 
         _ => None,
     }

@@ -56,7 +56,7 @@ const SETTINGS: [Setting; 13] = [
     ("`remediation.reroute.after`", |preset, _| {
         preset.escalation.reroute.and_then(|reroute| reroute.after).map(duration).unwrap_or_default()
     }),
-    ("`remediation.restart.method`", |_, restart| format!("`{:?}`", restart.method)),
+    ("method of a restart, fixed by the role", |_, restart| format!("`{:?}`", restart.method)),
     ("`remediation.restart.attempts`", |_, restart| restart.attempts.to_string()),
     ("`remediation.restart.within`", |_, restart| duration(restart.within)),
     ("`remediation.restart.cooldown`", |_, restart| duration(restart.cooldown)),
@@ -177,4 +177,12 @@ fn page_of_presets_is_current() {
 #[test]
 fn sentries_have_the_presets_of_full_nodes() {
     assert_eq!(list_presets(Role::Sentry), list_presets(Role::FullNode));
+}
+
+#[test]
+fn every_setting_that_is_written_as_a_field_exists() {
+    let reference = super::read("reference.md");
+    for (field, _) in SETTINGS.iter().filter(|(name, _)| name.starts_with('`')) {
+        assert!(reference.contains(&format!("| {field} |")), "a policy has no field {field}");
+    }
 }
