@@ -37,7 +37,7 @@ pub struct Guard {
     pub budget_per_target: Option<Vec<Budget>>,
     /// After actions on many targets in a short time, further actions wait and an alert is sent.
     pub storm: Option<Storm>,
-    /// Recurring times in which no action is started, or outside of which none is. Alerts are sent at any time.
+    /// Recurring times in which no action is started, or outside of which none is. Alerts and re-routing go on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub windows: Vec<Window>,

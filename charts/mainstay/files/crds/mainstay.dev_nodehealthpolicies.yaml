@@ -548,7 +548,7 @@ spec:
                     - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                       rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                   windows:
-                    description: Recurring times in which no action is started, or outside of which none is. Alerts are sent at any time.
+                    description: Recurring times in which no action is started, or outside of which none is. Alerts and re-routing go on.
                     items:
                       description: A recurring time in which actions are either denied or allowed.
                       properties:
