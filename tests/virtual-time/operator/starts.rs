@@ -18,7 +18,7 @@ fn close_port(scenario: &Scenario) {
 }
 
 fn intercept_polls(scenario: &Scenario, pod: &'static str, interference: fn() -> Option<Interference>) {
-    let (api, operator) = (scenario.fleet.cluster.api.clone(), scenario.operators.last().unwrap());
+    let (api, operator) = (scenario.fleet.cluster.api.clone(), scenario.operators.last().expect("an operator"));
     operator.intercept(move |request| interference().filter(|_| goes_to(&api, request.uri(), pod)));
 }
 
