@@ -96,6 +96,26 @@ fn every_page_that_a_message_or_a_value_names_exists() {
 }
 
 #[test]
+fn every_field_that_a_finding_points_to_exists() {
+    let path_in_spec = Regex::new(r#""spec\.([a-zA-Z.]*[a-zA-Z])"#).expect("a pattern");
+    let reference = super::read("reference.md").replace("[]", "");
+    let (mut unknown, mut checked) = (Vec::new(), 0);
+    let folders = ["src/core", "src/manifests"].map(|folder| Path::new(ROOT).join(folder));
+    for path in folders.iter().flat_map(|folder| list_files(folder, &["rs"])) {
+        let source = fs::read_to_string(&path).expect("a file");
+        // Unit tests mistype fields on purpose.
+        let (product, _) = source.split_once("#[cfg(test)]\nmod tests").unwrap_or((&source, ""));
+        for found in path_in_spec.captures_iter(product) {
+            checked += 1;
+            let exists = reference.contains(&format!("| `{}` |", &found[1]));
+            unknown.extend((!exists).then(|| format!("{}: spec.{}", path.display(), &found[1])));
+        }
+    }
+    assert!(checked > 50, "only {checked} fields");
+    assert!(unknown.is_empty(), "{unknown:#?}");
+}
+
+#[test]
 fn site_has_every_page() {
     let summary = super::page("SUMMARY.md");
     let listed: Vec<_> = Page::read(&summary).links.iter().map(|link| summary.with_file_name(link)).collect();
