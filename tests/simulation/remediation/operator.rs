@@ -3,7 +3,10 @@
 
 mod effects;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
 
 use mainstay_core::{
     fleet::{Fleet, TargetKey},
@@ -40,6 +43,8 @@ pub struct Run {
     /// The guard that is disabled.
     pub without: Option<Guard>,
     fleet: Fleet,
+    /// Taken once in each tick, after the only change of the fleet.
+    snapshot: Option<Rc<PolicySnapshot>>,
     processes: BTreeMap<(usize, String), Process>,
     leader: usize,
     outages: Outages,
@@ -60,6 +65,7 @@ impl Run {
             network,
             without,
             fleet: Fleet::default(),
+            snapshot: None,
             processes: BTreeMap::new(),
             leader: 0,
             outages: Outages::default(),
@@ -101,10 +107,7 @@ impl Run {
         }
         self.fleet.file_reference("hub", "outside", &self.cluster.reference(), mono);
         self.fleet.tick(mono);
-    }
-
-    pub fn snapshot(&self) -> Option<PolicySnapshot> {
-        self.fleet.snapshot(&key(), self.cluster.mono(), self.cluster.clocks().server)
+        self.snapshot = self.fleet.snapshot(&key(), mono, self.cluster.clocks().server).map(Rc::new);
     }
 
     /// Two seconds pass.
@@ -128,7 +131,7 @@ impl Run {
 
     /// Pages about replicas that neither work nor are being repaired.
     pub fn watch_outages(&mut self) {
-        let Some(mut snapshot) = self.snapshot() else { return };
+        let Some(mut snapshot) = self.snapshot.as_deref().cloned() else { return };
         let now = self.cluster.clocks();
         let seen = self.fleet.observations(&snapshot, now.mono);
         self.outages.observe(&mut snapshot, &seen, now);
@@ -142,11 +145,10 @@ impl Run {
 
     /// The slots of healthy targets whose pods are not terminating.
     pub fn healthy(&self) -> BTreeSet<String> {
-        let targets = self.snapshot().map(|snapshot| snapshot.targets).unwrap_or_default();
-        let well = targets.into_iter().filter(|of| {
+        let well = self.snapshot.iter().flat_map(|snapshot| &snapshot.targets).filter(|of| {
             of.facts.health.kind == HealthState::Healthy && self.cluster.node(&of.facts.slot).ends.is_none()
         });
-        well.map(|of| of.facts.slot).collect()
+        well.map(|of| of.facts.slot.clone()).collect()
     }
 
     fn own(&self) -> OwnFacts {
@@ -201,7 +203,7 @@ impl Run {
 
     /// Turns proposals into journal entries while locks are free.
     fn plan(&mut self) {
-        let Some(snapshot) = self.snapshot() else { return };
+        let Some(snapshot) = self.snapshot.clone() else { return };
         let mut record = self.cluster.ledger.clone();
         for journal in self.cluster.journals.values().filter(|of| of.phase == Phase::Pending && !of.page) {
             if record.seats.iter().all(|lock| lock.slot != journal.slot) {

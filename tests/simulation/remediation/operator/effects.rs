@@ -37,7 +37,7 @@ impl Run {
                 let mut policy = self.policy_now();
                 let mut network_max = self.network.max_concurrent;
                 remove_limit(&mut policy, &mut network_max, self.without);
-                let snapshot = self.snapshot()?;
+                let snapshot = self.snapshot.as_deref()?;
                 let remediation =
                     RemediationRef { namespace: "cosmos".into(), name: name.into(), uid: name.into() };
                 let ask = snapshot.lock_request(INSTALLATION, remediation, &claim, WITHIN, self.cluster.clocks());
@@ -109,9 +109,9 @@ impl Run {
             now,
         };
         let record = ledger::release(&self.cluster.ledger, claim, false, false);
-        let snapshot = self.snapshot();
-        let target = snapshot.as_ref().and_then(|of| of.targets.iter().find(|of| of.facts.uid == journal.uid));
-        let (Some(snapshot), Some(target)) = (&snapshot, target) else {
+        let snapshot = self.snapshot.as_deref();
+        let target = snapshot.and_then(|of| of.targets.iter().find(|of| of.facts.uid == journal.uid));
+        let (Some(snapshot), Some(target)) = (snapshot, target) else {
             return looked(Some((Guard::Moved, "x".into())), false);
         };
         let (refused, simulated) = self.with_facts(snapshot, target, &live, &record, |facts| {
