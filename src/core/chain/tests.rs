@@ -149,6 +149,41 @@ fn network_is_stalled_until_its_head_rises() {
     assert_eq!(scene.head(), None);
 }
 
+/// Whether the network counts as stalled two minutes after a halt at 100, in which the heads are those of `head_in_round`.
+/// No voter reports the time of its block.
+fn is_stalled_after_halt(references: &[&str], nodes: &[&str], head_in_round: impl Fn(&str, u64) -> u64) -> bool {
+    let mut scene = Scene::new(references);
+    for round in 0..=22 {
+        let head = |name| if round > 12 { head_in_round(name, round - 12) } else { 100 };
+        for name in references {
+            scene.reference(name, round * 12, Ok(head(name)));
+        }
+        for name in nodes {
+            scene.own(name, round * 12, head(name));
+        }
+        assert!(round != 12 || scene.0.stalled_since(Mono(144_000)).is_some());
+    }
+    scene.0.stalled_since(Mono(264_000)).is_some()
+}
+
+#[test]
+fn halt_ends_although_voters_stay_stuck_at_its_height() {
+    let head = |name: &str, round| if name.starts_with("stuck") { 100 } else { 100 + 2 * round };
+    assert!(!is_stalled_after_halt(&["a"], &["b", "c", "stuck-1", "stuck-2"], head));
+    assert!(!is_stalled_after_halt(&["a"], &["stuck"], head));
+    assert!(!is_stalled_after_halt(&["a", "stuck"], &[], head));
+    assert!(!is_stalled_after_halt(&[], &["a", "stuck"], head));
+    assert!(is_stalled_after_halt(&["a", "stuck-1", "stuck-2"], &[], head), "the majority of three stands");
+}
+
+#[test]
+fn single_jump_of_a_vote_ends_no_halt() {
+    for at in 1..=10 {
+        let head = |name: &str, round| if name == "wrong" && round >= at { 1_000_000 } else { 100 };
+        assert!(is_stalled_after_halt(&["wrong"], &["a"], head), "in round {at}");
+    }
+}
+
 #[test]
 fn frozen_vote_that_lapses_is_not_a_rise() {
     let mut scene = Scene::new(&["a", "b"]);

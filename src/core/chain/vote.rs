@@ -149,6 +149,11 @@ impl Vote {
         self.fresh(now).map(|head| head.min(self.settled.0))
     }
 
+    /// Whether it was above this height half a minute ago, and has risen since. A wrong head jumps only once.
+    pub fn keeps_rising_above(&self, height: u64, now: Mono) -> bool {
+        self.settled_head(now).is_some_and(|settled| settled > height && self.counted > Some(settled))
+    }
+
     /// Whether it moves, through blocks that were made longer ago than this (milliseconds).
     pub fn has_risen_to_block_older_than(&self, age: u64) -> bool {
         self.age_at_rise > age && !self.has_stood_for(age / 12)

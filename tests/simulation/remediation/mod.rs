@@ -348,6 +348,9 @@ fn no_limit_is_exceeded_with_any_fault() {
                 failures.push(describe_run(seed, &run, &violations));
                 println!("{}", failures[failures.len() - 1]);
             }
+            if (seed + 1).is_multiple_of(2_500) {
+                println!("at seed {seed} after {} s", began.elapsed().as_secs());
+            }
             evictions += run.cluster.evictions.len();
             healed += usize::from(run.all_healthy());
             unhealthy += usize::from(run.cluster.evictions.is_empty());
@@ -408,6 +411,14 @@ fn audit_counts_no_progress_for_repeated_blocks() {
         let mut falls = plan.node_faults.iter().filter(|(_, _, condition, _)| *condition == Condition::CatchesUp);
         falls.any(|(fell_at, ..)| (*fell_at..fell_at + 30 * SECOND).contains(&at))
     });
+}
+
+/// In this run two of four nodes get stuck during a halt, on one Kubernetes node, and the chain goes on without them.
+#[test]
+fn nodes_that_stay_stuck_after_a_halt_are_paged() {
+    let (run, violations) = run(51_702);
+    assert_eq!(violations, [""; 0]);
+    assert_eq!(run.paged.iter().collect::<Vec<_>>(), ["full-1", "full-3"]);
 }
 
 mod show {

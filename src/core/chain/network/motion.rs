@@ -64,8 +64,10 @@ impl Chain {
             .votes()
             .any(|vote| vote.rose_within(now, self.stalled_after) && vote.is_current(self.stalled_after / 2));
         let has_risen = |since| self.whole.risen_at > Some(since);
-        let halt =
-            self.halt.filter(|(height, since)| head <= Some(*height) && !has_new_block && !has_risen(*since));
+        // Voters that stay stuck may hold the head at that height, and not every client tells the time of its block.
+        let is_passed =
+            |height| head > Some(height) || self.votes().any(|vote| vote.keeps_rising_above(height, now));
+        let halt = self.halt.filter(|(height, since)| !is_passed(*height) && !has_new_block && !has_risen(*since));
         self.halt = halt;
         self.halt = halt.map(|(height, _)| height).or(head).zip(self.stalled_since(now));
     }
