@@ -149,17 +149,17 @@ fn network_is_stalled_until_its_head_rises() {
     assert_eq!(scene.head(), None);
 }
 
-/// Whether the network counts as stalled two minutes after a halt at 100, in which the heads are those of `head_in_round`.
-/// No voter reports the time of its block.
+/// Whether the network counts as stalled two minutes after a halt, in whose rounds the heads are those of `head_in_round`.
+/// Round 0 has the heads of the halt. No voter reports the time of its block.
 fn is_stalled_after_halt(references: &[&str], nodes: &[&str], head_in_round: impl Fn(&str, u64) -> u64) -> bool {
     let mut scene = Scene::new(references);
-    for round in 0..=22 {
-        let head = |name| if round > 12 { head_in_round(name, round - 12) } else { 100 };
-        for name in references {
-            scene.reference(name, round * 12, Ok(head(name)));
-        }
+    for round in 0..=22_u64 {
+        let head = |name| head_in_round(name, round.saturating_sub(12));
         for name in nodes {
             scene.own(name, round * 12, head(name));
+        }
+        for name in references {
+            scene.reference(name, round * 12, Ok(head(name)));
         }
         assert!(round != 12 || scene.0.stalled_since(Mono(144_000)).is_some());
     }
@@ -178,9 +178,15 @@ fn halt_ends_although_voters_stay_stuck_at_its_height() {
 
 #[test]
 fn single_jump_of_a_vote_ends_no_halt() {
-    for at in 1..=10 {
-        let head = |name: &str, round| if name == "wrong" && round >= at { 1_000_000 } else { 100 };
-        assert!(is_stalled_after_halt(&["wrong"], &["a"], head), "in round {at}");
+    for (before, after) in [(100, 1_000_000), (101, 1_000_000), (101, 110)] {
+        for at in 1..=10 {
+            let head = |name: &str, round| match name {
+                "wrong" if round >= at => after,
+                "wrong" => before,
+                _ => 100,
+            };
+            assert!(is_stalled_after_halt(&["wrong"], &["a"], head), "from {before} to {after} in round {at}");
+        }
     }
 }
 

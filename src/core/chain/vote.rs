@@ -28,6 +28,8 @@ pub(super) struct Vote {
     head: Option<(u64, Mono)>,
     /// When the head last rose from one sample to the next.
     rose_at: Option<Mono>,
+    /// When it rose the time before.
+    rose_before_at: Option<Mono>,
     /// When the head was first reported.
     reached_at: Mono,
     /// The head, if its last rise was no larger than new blocks allow.
@@ -62,6 +64,7 @@ impl Vote {
         Self {
             head: None,
             rose_at: None,
+            rose_before_at: None,
             reached_at: Mono(0),
             step: None,
             settled: (0, 0, Mono(0)),
@@ -95,7 +98,7 @@ impl Vote {
         self.head = match head {
             Ok(head) => {
                 if let Some((before, at)) = self.head.filter(|(before, _)| *head > *before) {
-                    self.rose_at = Some(*observed_at);
+                    self.rose_before_at = self.rose_at.replace(*observed_at);
                     self.age_at_rise = skew.and_then(|skew| (skew / 1000).try_into().ok()).unwrap_or(0);
                     // A jump means that the node was catching up.
                     self.step =
@@ -149,9 +152,11 @@ impl Vote {
         self.fresh(now).map(|head| head.min(self.settled.0))
     }
 
-    /// Whether it was above this height half a minute ago, and has risen since. A wrong head jumps only once.
-    pub fn keeps_rising_above(&self, height: u64, now: Mono) -> bool {
-        self.settled_head(now).is_some_and(|settled| settled > height && self.counted > Some(settled))
+    /// Whether it was above this height half a minute ago, still rises, and has risen twice after `since`. A wrong head jumps
+    /// only once.
+    pub fn keeps_rising_above(&self, height: u64, since: Mono, now: Mono) -> bool {
+        self.rose_before_at > Some(since)
+            && self.settled_head(now).is_some_and(|settled| settled > height && self.counted > Some(settled))
     }
 
     /// Whether it moves, through blocks that were made longer ago than this (milliseconds).

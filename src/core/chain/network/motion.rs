@@ -65,9 +65,12 @@ impl Chain {
             .any(|vote| vote.rose_within(now, self.stalled_after) && vote.is_current(self.stalled_after / 2));
         let has_risen = |since| self.whole.risen_at > Some(since);
         // Voters that stay stuck may hold the head at that height, and not every client tells the time of its block.
-        let is_passed =
-            |height| head > Some(height) || self.votes().any(|vote| vote.keeps_rising_above(height, now));
-        let halt = self.halt.filter(|(height, since)| !is_passed(*height) && !has_new_block && !has_risen(*since));
+        let is_passed = |height, since: Mono| {
+            let reported_at = since.plus(self.stalled_after);
+            head > Some(height) || self.votes().any(|vote| vote.keeps_rising_above(height, reported_at, now))
+        };
+        let halt =
+            self.halt.filter(|&(height, since)| !is_passed(height, since) && !has_new_block && !has_risen(since));
         self.halt = halt;
         self.halt = halt.map(|(height, _)| height).or(head).zip(self.stalled_since(now));
     }
