@@ -64,7 +64,7 @@ impl Chain {
             .votes()
             .any(|vote| vote.rose_within(now, self.stalled_after) && vote.is_current(self.stalled_after / 2));
         let has_risen = |since| self.whole.risen_at > Some(since);
-        // Voters that stay stuck may hold the head at that height, and not every client tells the time of its block.
+        // Voters that stay stuck may hold the head at that height, and not every client reports block times.
         let is_passed = |height, since: Mono| {
             let reported_at = since.plus(self.stalled_after);
             head > Some(height) || self.votes().any(|vote| vote.keeps_rising_above(height, reported_at, now))
