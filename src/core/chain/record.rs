@@ -15,8 +15,10 @@ pub(super) struct Record {
     pub risen_at: Option<Mono>,
     /// The last new maximum reached by the same voters, whether or not it counted as a rise.
     climbed_at: Option<Mono>,
-    /// When `most` was last set, for any reason.
+    /// When `most` was reached, for any reason.
     noted_at: Mono,
+    /// When the head last changed, up or down.
+    changed_at: Mono,
     /// Since when the head has continuously been below `most`.
     below_since: Option<Mono>,
     /// Whether there was a head at the last refresh.
@@ -48,6 +50,9 @@ impl Record {
             self.below_since = None;
             return;
         };
+        if self.last.is_none_or(|(before, _)| before != head) {
+            self.changed_at = now;
+        }
         self.last = Some((head, now));
         match self.most {
             Some(most) if head == most => self.below_since = None,
@@ -56,7 +61,9 @@ impl Record {
                 self.noted_at = if returned { now } else { self.noted_at };
                 let since = *self.below_since.get_or_insert(now);
                 if now.since(since) >= patience {
-                    *self = Self { most: Some(head), noted_at: now, below_since: None, ..*self };
+                    // To start over is no sign of a new block: a head that has stood meanwhile still stands.
+                    let noted_at = self.noted_at.max(self.changed_at);
+                    *self = Self { most: Some(head), noted_at, below_since: None, ..*self };
                 }
             }
             before => {

@@ -191,6 +191,24 @@ fn single_jump_of_a_vote_ends_no_halt() {
 }
 
 #[test]
+fn halt_below_an_earlier_head_is_reported_after_stalled_after() {
+    // The lower vote joins at once, or the node returns with an older block after its vote has lapsed.
+    for (second_voter, since) in [("b", 0), ("a", 60)] {
+        let mut scene = Scene::new(&[]);
+        scene.own("a", 0, 101);
+        scene.0.refresh(Mono(since * 1000));
+        for at in (since..=since + 240).step_by(10) {
+            if second_voter != "a" {
+                scene.own("a", at, 101);
+            }
+            scene.own(second_voter, at, 100);
+            let expected = (at >= since + 120).then_some(Mono(since * 1000));
+            assert_eq!(scene.0.stalled_since(Mono(at * 1000)), expected, "{second_voter} at {at} s");
+        }
+    }
+}
+
+#[test]
 fn frozen_vote_that_lapses_is_not_a_rise() {
     let mut scene = Scene::new(&["a", "b"]);
     scene.reference("a", 0, Ok(90));
