@@ -1,4 +1,4 @@
-//! A real API server may send the labels of a switch only after that step has ended.
+//! The choice of an upstream, and what follows a switch.
 
 use std::time::Duration;
 
@@ -9,17 +9,39 @@ use tokio::time::sleep;
 
 use super::scenario::{Scenario, policy_with, text};
 
+fn create_two_nodes_and_prefer_the_first() -> Scenario {
+    let scenario = Scenario::empty();
+    let step = json!({"prefer": [{"statefulset.kubernetes.io/pod-name": "full-nodes-0"}]});
+    scenario.add_full_nodes(2, &json!({"remediation": {"switchUpstream": step}}));
+    scenario.fleet.create(
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "upstream", "namespace": NAMESPACE},
+        "spec": {"selector": {SERVING: "true"}, "ports": [{"port": 26657}]}}),
+    );
+    scenario
+}
+
+#[tokio::test(start_paused = true)]
+async fn preferred_pod_that_misses_a_poll_of_a_new_policy_becomes_the_upstream() {
+    for after_health in [2, 5, 8, 11] {
+        let mut scenario = create_two_nodes_and_prefer_the_first();
+        scenario.start_operator();
+        scenario.wait_until_healthy(2).await;
+        sleep(Duration::from_secs(after_health)).await;
+        scenario.hang("full-nodes-0");
+        sleep(Duration::from_secs(5)).await;
+        scenario.recover("full-nodes-0");
+        sleep(Duration::from_secs(90)).await;
+        assert_eq!(scenario.steps("full-nodes-1"), Vec::<String>::new(), "after {after_health} s");
+        assert_eq!(scenario.pod("full-nodes-0")["metadata"]["labels"][SERVING], "true");
+    }
+}
+
+/// A real API server may send the labels of a switch only after that step has ended.
 #[tokio::test(start_paused = true)]
 async fn relayer_is_restarted_as_soon_as_the_labels_show_another_upstream() {
     // One of two moments is far from a regular evaluation.
     for after_warm_up in [200, 215] {
-        let mut scenario = Scenario::empty();
-        let step = json!({"prefer": [{"statefulset.kubernetes.io/pod-name": "full-nodes-0"}]});
-        scenario.add_full_nodes(2, &json!({"remediation": {"switchUpstream": step}}));
-        scenario.fleet.create(
-            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "upstream", "namespace": NAMESPACE},
-            "spec": {"selector": {SERVING: "true"}, "ports": [{"port": 26657}]}}),
-        );
+        let mut scenario = create_two_nodes_and_prefer_the_first();
         scenario.fleet.create(stateful_set("hermes", 1));
         let fields = json!({"telemetry": [{"name": "metrics", "scrape": {"port": "rpc"}}],
             "needs": [{"policy": "full-nodes", "match": "Serving"}]});

@@ -99,12 +99,12 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence, plan: None };
     let chosen = all().filter(|(_, target)| target.pod.is_serving() && target.pod.serving_since.is_some());
     let Some((index, upstream)) = chosen.max_by_key(|(_, target)| target.pod.serving_since) else {
-        // A policy that has just begun knows the health of some pods a poll before that of the others.
-        let is_unseen =
-            |of: &TargetSnapshot| of.facts.never_healthy && now.mono.since(of.facts.first_seen) < 3 * FAILED_FOR;
+        // The choice lasts for `stay`, so a new policy waits for a more wanted pod: it may be seen a poll after the others, or
+        // look stalled for one poll, as after a skipped slot.
+        let is_new = |of: &TargetSnapshot| now.mono.since(of.facts.first_seen) < 3 * FAILED_FOR;
         let first = best(&|_| true).filter(|(_, first)| {
             first.facts.health_before >= 3 * FAILED_FOR
-                || !targets.iter().any(|of| is_unseen(of) && rank(of) < rank(first))
+                || !targets.iter().any(|of| is_new(of) && rank(of) < rank(first))
         })?;
         return Some(due(first, "no pod is the upstream".into()));
     };
