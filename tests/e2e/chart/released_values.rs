@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 
 use crate::chart::CHART;
 
-const RELEASES: [(&str, &str); 3] = [
+const RELEASES: [(&str, &str); 4] = [
     ("439a1b0", include_str!("released/439a1b0.yaml")),
     ("042b77b", include_str!("released/042b77b.yaml")),
     ("68e6720f", include_str!("released/68e6720f.yaml")),
+    ("57902fcf", include_str!("released/57902fcf.yaml")),
 ];
 
 #[test]

@@ -59,6 +59,12 @@ async fn remediation_continues_across_an_upgrade_from_68e6720f_and_a_rollback() 
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn remediation_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
+    switch_versions_during_remediations("57902fcf").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
     switch_versions_during_failovers("439a1b0").await;
 }
@@ -73,6 +79,12 @@ async fn failover_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
     switch_versions_during_failovers("68e6720f").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn failover_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
+    switch_versions_during_failovers("57902fcf").await;
 }
 
 /// The flags of a released version, and those of this one.

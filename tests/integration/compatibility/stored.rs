@@ -16,11 +16,15 @@ use mainstay_resources::{
     Duration, MAINSTAY, Network, NetworkLedger, ResyncOrder, ResyncReport, SigningIdentityStatus, crds,
 };
 use mainstay_signer::{
+    keymanager::export::Exports,
     last_height::{self, Past},
     signature_log::Line,
     store,
 };
-use mainstay_signing::Record;
+use mainstay_signing::{
+    Record,
+    sites::{RecordPin, SiteReport},
+};
 use mainstay_telemetry::witness::{Board, Claim, Signed, Statement, Tally};
 use mainstay_test_support::repository;
 use serde::{Serialize, de::DeserializeOwned};
@@ -33,6 +37,8 @@ use super::{RELEASES, mainstay};
 const SINCE_SECOND: &[&str] = RELEASES.split_at(1).1;
 /// Those with resyncs, and a list of active alerts.
 const SINCE_THIRD: &[&str] = RELEASES.split_at(2).1;
+/// Those with sites, and the stored history of a key manager.
+const SINCE_FOURTH: &[&str] = RELEASES.split_at(3).1;
 
 /// The folders with objects.
 pub fn versions() -> impl Iterator<Item = &'static str> {
@@ -334,6 +340,37 @@ fn active_alerts_of_every_release_are_read_completely() {
     for map in SINCE_THIRD.iter().flat_map(|release| kept(release, "alerts")) {
         let lines = map["data"]["alerts.jsonl"].as_str().filter(|lines| !lines.is_empty()).expect("alerts");
         lines.lines().for_each(assert_read_completely::<StoredAlert>);
+    }
+}
+
+/// A report that another site cannot read blocks its takeover.
+#[test]
+fn site_reports_and_record_pins_of_every_release_are_read_completely() {
+    for release in SINCE_FOURTH {
+        for lease in kept(release, "site-reports") {
+            let report = lease["metadata"]["annotations"]["mainstay.dev/site-report"].as_str();
+            assert_read_completely::<SiteReport>(report.expect("a report"));
+        }
+        for signer in ["signer-a", "signer-b"] {
+            assert_read_completely::<RecordPin>(&text(release, &format!("{signer}/record-pin.json")));
+        }
+    }
+}
+
+/// A history that is not found looks like that of a key that has never signed.
+#[test]
+fn slashing_protection_of_every_release_is_read() {
+    for release in SINCE_FOURTH {
+        let identities = kept(release, "signingidentities");
+        let identity = identities.iter().find(|of| of["spec"]["additionalKeys"].is_array()).expect("many keys");
+        let named = identity["metadata"]["name"].as_str().and_then(|name| name.split_once('.')).expect("a name").1;
+        let additional = identity["spec"]["additionalKeys"][0].as_str().expect("a key");
+        for (key, folder) in
+            [(named, "keymanager".to_owned()), (additional, format!("keymanager/keys/{additional}"))]
+        {
+            let history = Exports::new(&file(release, &folder), key).read().expect("a history");
+            assert!(history.is_some_and(|history| history.contains("target_epoch")), "{release} {key}");
+        }
     }
 }
 

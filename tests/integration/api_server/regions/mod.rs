@@ -293,6 +293,16 @@ async fn sites_with_a_record_each_sign_twice() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs `make suite NAME=upgrade`"]
 async fn released_signer_and_this_one_fail_over_to_each_other() {
-    let released = PathBuf::from(env::var("MAINSTAY_RELEASED").unwrap()).join("mainstay-68e6720f");
+    fail_over_to_release("68e6720f").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs `make suite NAME=upgrade`"]
+async fn released_signer_with_an_arbiter_and_this_one_fail_over_to_each_other() {
+    fail_over_to_release("57902fcf").await;
+}
+
+async fn fail_over_to_release(commit: &str) {
+    let released = PathBuf::from(env::var("MAINSTAY_RELEASED").unwrap()).join(format!("mainstay-{commit}"));
     fail_over_and_back(&mut start_signing(Some(released)).await).await;
 }

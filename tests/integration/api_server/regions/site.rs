@@ -22,7 +22,7 @@ pub struct Site {
     pub operator: Option<Process>,
     pub node: Option<Process>,
     pub signer: Option<Process>,
-    /// An earlier release, which finds the arbiter as its own cluster.
+    /// An earlier release. 68e6720f finds the arbiter as its own cluster.
     pub released_signer: Option<PathBuf>,
     pub index: usize,
     pub to_arbiter: Relay,
@@ -106,7 +106,7 @@ impl Site {
             .env_clear()
             .env("NODE_NAME", "machine")
             .env("POD_UID", get(client, &pod_path).await.unwrap()["metadata"]["uid"].as_str().unwrap());
-        if self.released_signer.is_some() {
+        if self.released_signer.as_ref().is_some_and(|program| program.ends_with("mainstay-68e6720f")) {
             arguments.retain(|argument| !argument.starts_with("--arbiter"));
             signer.env("KUBECONFIG", folder.join("val-arbiter/kubeconfig"));
         }
