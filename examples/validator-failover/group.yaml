@@ -106,7 +106,7 @@ spec:
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
       - name: signer
-        image: "mainstay:0.3.0"
+        image: "mainstay:0.4.0"
         args:
         - signer
         - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
@@ -201,7 +201,7 @@ spec:
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
       - name: signer
-        image: "mainstay:0.3.0"
+        image: "mainstay:0.4.0"
         args:
         - signer
         - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
