@@ -1,13 +1,13 @@
 //! `mainstay store-history`: puts the slashing protection of a former validator client where the signers of its group read it.
 
-use std::{fs::File, io::BufReader, path::PathBuf, process::ExitCode};
+use std::{fs::File, path::PathBuf, process::ExitCode};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api,
     api::{Patch, PatchParams},
 };
-use mainstay_signer::keymanager::former_history::FormerHistory;
+use mainstay_signer::keymanager::interchange::Interchange;
 use serde_json::json;
 
 use super::{
@@ -29,9 +29,9 @@ pub struct Args {
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let history = File::open(&args.file)
-        .and_then(|file| FormerHistory::read(BufReader::new(file)))
+        .and_then(Interchange::read_former)
         .map_err(|error| format!("failed to read {}: {error}", args.file.display()))?;
-    let patch = Patch::Merge(json!({"data": {"interchange.json": history.to_interchange(None)}}));
+    let patch = Patch::Merge(json!({"data": {"interchange.json": history.to_json()}}));
     let stored = block_on(async {
         let cluster = api_server::connect(None).await?;
         let maps =

@@ -98,7 +98,7 @@ pub struct SigningIdentityStatus {
     pub sealed: Option<i64>,
     /// Why the key is disabled (double-sign risk), until a user adopts the identity again.
     pub shut: Option<SigningShut>,
-    /// Signing state that is handed over with the key (Solana's tower and vote history).
+    /// Signing state that is handed over with the key (Solana's tower and vote history, or Ethereum's watermarks).
     pub carried: Option<SigningCarried>,
     /// The keys of this term beside the one in the name: those of the spec when the term began.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Activation, Event, HandOver, Height, Holder, Missing, Phase, Proof, Record, Share, Shut, Unreadable,
+    Activation, Event, HandOver, Height, Holder, LaunchedSigner, Missing, Phase, Proof, Record, Share, Shut,
+    Unreadable,
     candidates::{Candidate, Choice, require_signing_state},
     finalizer::{MemberPod, releasable},
     key_check::KeyCheck,
@@ -13,7 +14,11 @@ use super::{
     sites::{self, OtherSites},
     status::{self, State, Status, Surroundings},
     step,
+    watermark::{BeaconClock, needs_clock},
 };
+
+const NO_BEACON_CLOCK: &str = "no beacon node gives the chain's genesis time, or they disagree. Watch one in this \
+                               namespace, or give the Network a reference";
 
 /// Everything that a decision rests on. What the phase of the record makes irrelevant is left at its default.
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
@@ -40,6 +45,8 @@ pub struct Observed {
     pub next_keys: BTreeSet<String>,
     /// Whether what a signer knows is handed over with its key.
     pub hands_over_memory: bool,
+    /// For the watermarks of Ethereum keys.
+    pub beacon_clock: Option<BeaconClock>,
     /// Whether another member may take over without an operator.
     pub automatic: bool,
     /// Which pod outside of the group, or which other identity, has one of its keys.
@@ -167,6 +174,7 @@ impl Default for Observed {
             next_hand_over: HandOver::Gate,
             next_keys: BTreeSet::new(),
             hands_over_memory: false,
+            beacon_clock: None,
             automatic: false,
             key_elsewhere: None,
             key_in_pod: None,
@@ -247,9 +255,16 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     match (&record.phase, record.shut) {
         (Phase::Revoking { holder, blocked }, _) => revoke(seen, record, holder, *blocked),
         (_, Some(why)) => wait(State::Disabled(why), status::disabled(&seen.namespace, &seen.group, record, why)),
-        (Phase::Active(holder), None) => follow(seen, record, holder),
+        (Phase::Active(holder), None) => {
+            let clock = seen.beacon_clock.as_ref().filter(|_| imports_keys(record.hand_over));
+            clock.and_then(|clock| clock.add_to(record)).map_or_else(|| follow(seen, record, holder), Next::Write)
+        }
         (Phase::Fenced(_), None) => choose(seen, record),
     }
+}
+
+const fn imports_keys(hand_over: HandOver) -> bool {
+    matches!(hand_over, HandOver::Launcher(LaunchedSigner::Key, _))
 }
 
 fn wait(state: State, why: impl Into<String>) -> Next {
@@ -268,7 +283,11 @@ fn follow(seen: &Observed, record: &Record, holder: &Holder) -> Next {
             return activate(seen, record, holder).unwrap_or_else(|| {
                 match status::active(record, holder, around) {
                     Status { state: State::Held, .. } => {
-                        wait(State::Held, pending_change(record, &seen.next_keys))
+                        let mut warning = pending_change(record, &seen.next_keys);
+                        if warning.is_empty() && imports_keys(record.hand_over) && seen.beacon_clock.is_none() {
+                            warning = format!("no member could take over without a seal: {NO_BEACON_CLOCK}");
+                        }
+                        wait(State::Held, warning)
                     }
                     status => Next::Wait(status),
                 }
@@ -412,6 +431,12 @@ fn choose(seen: &Observed, record: &Record) -> Next {
             record.term.epoch.0
         );
         return wait(State::Invalid, why);
+    }
+    if imports_keys(hand_over) && seen.beacon_clock.is_none() && needs_clock(record) {
+        let why = format!(
+            "no seal says what the keys have signed, so only the current epoch limits that: {NO_BEACON_CLOCK}"
+        );
+        return wait(State::NoneFit, why);
     }
     let next = step(record, Event::Offered { pod, activation: seen.activation, hand_over });
     if next == *record {

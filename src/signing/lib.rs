@@ -27,6 +27,7 @@ pub mod signing;
 pub mod sites;
 pub mod status;
 mod transitions;
+pub mod watermark;
 pub mod who_signs;
 mod wire;
 

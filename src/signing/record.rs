@@ -119,8 +119,8 @@ pub enum Proof {
     Asserted,
 }
 
-/// What a signer knew about its own signatures when its term ended, handed over with the key. Only of signers that keep this
-/// in files, such as Solana validators.
+/// What a signer knew about its own signatures when its term ended, handed over with the key. That is the tower of a Solana
+/// validator, or the [`super::watermark`]s of Ethereum keys.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Carried {
     /// The term that ended. The files are complete only for the term right after it.

@@ -30,7 +30,7 @@ pub struct Consensus {
     endpoint: Endpoint,
     chain: Expected,
     support: Support,
-    spec: Option<Spec>,
+    spec: Option<BeaconSpec>,
     validators: Validators,
     /// The epochs of the forks that the node knows.
     forks: Option<Vec<u64>>,
@@ -38,11 +38,13 @@ pub struct Consensus {
 
 /// Constants of the chain.
 #[derive(Clone, Debug)]
-struct Spec {
-    names: [String; 2],
-    genesis: i64,
-    slot_millis: u64,
-    slots_per_epoch: u64,
+pub struct BeaconSpec {
+    name: String,
+    pub genesis_validators_root: String,
+    /// Unix seconds.
+    pub genesis_time: u64,
+    pub slot_millis: u64,
+    pub slots_per_epoch: u64,
 }
 
 #[derive(Deserialize)]
@@ -117,6 +119,29 @@ impl Config {
     }
 }
 
+impl BeaconSpec {
+    /// An error if the node is of another chain.
+    pub(crate) async fn read(session: &Session<'_>, chain: &Expected) -> Result<Self, AskError> {
+        let Data { data: config } = session.get::<Data<Config>>("/eth/v1/config/spec").await?;
+        let Data { data: genesis } = session.get::<Data<Genesis>>("/eth/v1/beacon/genesis").await?;
+        let (slot_millis, slots_per_epoch) = config.lengths()?;
+        let [name, genesis_validators_root] =
+            [config.name, genesis.genesis_validators_root].map(|text| excerpt(text.as_bytes()));
+        chain.check(&[&name, &genesis_validators_root])?;
+        Ok(Self {
+            name,
+            genesis_validators_root,
+            genesis_time: genesis.genesis_time.0,
+            slot_millis,
+            slots_per_epoch,
+        })
+    }
+
+    fn genesis_micros(&self) -> i64 {
+        i64::try_from(self.genesis_time).unwrap_or(i64::MAX).saturating_mul(1_000_000)
+    }
+}
+
 impl Sync {
     /// Also without its execution client, or with blocks that the execution client has not validated.
     pub fn is_unverified(&self) -> bool {
@@ -138,21 +163,11 @@ impl Consensus {
     }
 
     /// The chain's constants. Read once, and again after a failed poll, because another node may have replaced this one.
-    async fn spec(&mut self, session: &Session<'_>) -> Result<Spec, AskError> {
+    async fn spec(&mut self, session: &Session<'_>) -> Result<BeaconSpec, AskError> {
         if let Some(spec) = &self.spec {
             return Ok(spec.clone());
         }
-        let Data { data: config } = session.get::<Data<Config>>("/eth/v1/config/spec").await?;
-        let Data { data: genesis } = session.get::<Data<Genesis>>("/eth/v1/beacon/genesis").await?;
-        let seconds = i64::try_from(genesis.genesis_time.0).unwrap_or(i64::MAX);
-        let (slot_millis, slots_per_epoch) = config.lengths()?;
-        let spec = Spec {
-            names: [excerpt(config.name.as_bytes()), excerpt(genesis.genesis_validators_root.as_bytes())],
-            genesis: seconds.saturating_mul(1_000_000),
-            slot_millis,
-            slots_per_epoch,
-        };
-        self.chain.check(&[&spec.names[0], &spec.names[1]])?;
+        let spec = BeaconSpec::read(session, &self.chain).await?;
         self.spec = Some(spec.clone());
         Ok(spec)
     }
@@ -201,7 +216,7 @@ impl Node for Consensus {
             self.support.version(&excerpt(name.as_bytes()));
         }
         let version = self.support.known_version().to_owned();
-        report.reported.identity = Some(Identity { chain: spec.names[0].clone(), version });
+        report.reported.identity = Some(Identity { chain: spec.name.clone(), version });
         let mut head = syncing.head_slot.0;
         if report.asks_or(syncing.is_syncing, &HEADER) {
             let header = session.get::<Data<Header>>("/eth/v1/beacon/headers/head").await;
@@ -216,7 +231,7 @@ impl Node for Consensus {
         report.report(Signal::ExecutionOffline, syncing.el_offline.ok_or_else(AskError::unsupported), flag);
         let slot_at = |slot: u64| {
             let into = i64::try_from(slot.saturating_mul(spec.slot_millis)).unwrap_or(i64::MAX);
-            spec.genesis.saturating_add(into.saturating_mul(1000))
+            spec.genesis_micros().saturating_add(into.saturating_mul(1000))
         };
         report.put(Signal::BlockTimeSkew, number::since(slot_at(head), clock.wall()));
         if report.asks(&PEERS) {
@@ -225,7 +240,7 @@ impl Node for Consensus {
         }
         if report.asks(&FINALITY) {
             // By the clock, not by the head: finality also lags when the chain stands still.
-            let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis).max(0);
+            let now = clock.wall().0.saturating_mul(1000).saturating_sub(spec.genesis_micros()).max(0);
             let slots = u64::try_from(now / 1000).unwrap_or(0) / spec.slot_millis;
             Self::finality(session, slots / spec.slots_per_epoch, report).await;
         }

@@ -14,7 +14,9 @@ use crate::{
     BeaconReader,
     ask::{Endpoint, Session, uri_outcome},
     cometbft::{SigningKey, commit_at, key_address, signing_key},
+    consensus::BeaconSpec,
     number::Decimal,
+    source::Expected,
     vote_accounts::VoteAccounts,
 };
 
@@ -92,6 +94,12 @@ pub async fn read(client: &Client, base: &str, query: Query<'_>) -> Option<Activ
         Family::Solana => read_votes(&node.session().ok()?, query).await,
         _ => read_commits(client, base, query).await,
     }
+}
+
+/// The constants of a beacon chain; `None` if the node does not answer, or is of another chain.
+pub async fn read_beacon_spec(client: &Client, base: &str, chain: &str) -> Option<BeaconSpec> {
+    let node = Endpoint::new(client.clone(), Ok(base.into()), 2 * SHORT);
+    BeaconSpec::read(&node.session().ok()?, &Expected::exactly(chain)).await.ok()
 }
 
 /// The key that a node of `CometBFT` or Solana runs with.

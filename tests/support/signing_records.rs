@@ -8,7 +8,9 @@ use std::{
 
 use mainstay_resources::SigningIdentitySpec;
 use mainstay_signer::registry::{Registry, RegistryError, Seen};
-use mainstay_signing::{Activation, Epoch, Event, HandOver, Height, LaunchedSigner, Pod, Record, Timing, step};
+use mainstay_signing::{
+    Activation, Epoch, Event, HandOver, Height, LaunchedSigner, Pod, Record, Timing, step, watermark::BeaconClock,
+};
 
 use crate::wait::until;
 
@@ -23,6 +25,7 @@ struct State {
     version: u64,
     record: Record,
     hand_over: HandOver,
+    beacon_clock: Option<BeaconClock>,
     reachable: bool,
     reads: u64,
 }
@@ -35,6 +38,7 @@ impl Records {
             version: 1,
             record,
             hand_over: HandOver::Gate,
+            beacon_clock: None,
             reachable: true,
             reads: 0,
         })))
@@ -55,7 +59,16 @@ impl Records {
     pub fn adopted_for(signer: LaunchedSigner, hold: u64) -> Self {
         let records = Self::adopted(10);
         records.state().hand_over = HandOver::Launcher(signer, Timing { hold, drift: 0, margin: 0 });
+        let genesis_validators_root = format!("0x{}", "0".repeat(64));
+        let clock =
+            BeaconClock { genesis_validators_root, genesis_time: 0, slot_millis: 12_000, slots_per_epoch: 32 };
+        records.set_beacon_clock((signer == LaunchedSigner::Key).then_some(clock));
         records
+    }
+
+    /// What the operator adds to the record of each further term.
+    pub fn set_beacon_clock(&self, clock: Option<BeaconClock>) {
+        self.state().beacon_clock = clock;
     }
 
     /// Offers the next signing term to the pod `uid-MEMBER`.
@@ -74,7 +87,8 @@ impl Records {
         let activation = Activation(u128::from(state.record.term.epoch.0) + 100);
         let offered = step(&state.record, Event::Offered { pod, activation, hand_over: state.hand_over });
         if offered != state.record {
-            state.record = Record { additional_keys: additional_keys.into(), ..offered };
+            let offered = Record { additional_keys: additional_keys.into(), ..offered };
+            state.record = state.beacon_clock.as_ref().and_then(|clock| clock.add_to(&offered)).unwrap_or(offered);
         }
         state.version += 1;
     }

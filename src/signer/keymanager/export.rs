@@ -11,41 +11,6 @@ use std::{
 use mainstay_signing::key_set::is_bls_key;
 use serde_json::Value;
 
-/// How many blocks and how many attestations of a history are imported.
-const RECENT: usize = 1_000;
-
-/// A history with only its newest signatures. A key adds about 12 MB a year, and Lodestar 1.5.1 rejects requests above 20 MiB.
-/// Nothing is lost by that: under EIP-3076 a client signs nothing older than the oldest signature that it imported.
-pub(super) fn recent(history: String) -> String {
-    shortened(&history).unwrap_or(history)
-}
-
-/// `None` if the history is short, or not understood completely.
-fn shortened(history: &str) -> Option<String> {
-    let mut all: Value = serde_json::from_str(history).ok()?;
-    if all["metadata"]["interchange_format_version"] != "5" {
-        return None;
-    }
-    let number = |entry: &Value, field: &str| entry[field].as_str()?.parse::<u64>().ok();
-    let mut changed = false;
-    for key in all.get_mut("data")?.as_array_mut()? {
-        for (list, order, also) in
-            [("signed_blocks", "slot", "slot"), ("signed_attestations", "target_epoch", "source_epoch")]
-        {
-            let entries = key.get_mut(list)?.as_array_mut()?;
-            entries.sort_by_cached_key(|entry| (number(entry, order), number(entry, also)));
-            // An old attestation with a later source than the newer ones would not be covered by them.
-            let covered = entries.is_sorted_by_key(|entry| number(entry, also));
-            if !covered || entries.iter().any(|entry| number(entry, order).and(number(entry, also)).is_none()) {
-                return None;
-            }
-            changed |= entries.len() > RECENT;
-            entries.drain(..entries.len().saturating_sub(RECENT));
-        }
-    }
-    changed.then(|| all.to_string())
-}
-
 /// The stored histories of all keys: that of the identity's own key in the state folder, the others in `keys/KEY` below it.
 #[derive(Clone, Debug)]
 pub(super) struct Histories {
@@ -152,27 +117,7 @@ impl Exports {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
-
-    #[test]
-    fn long_history_is_imported_with_its_newest_signatures_only() {
-        let of = |epochs: &mut dyn Iterator<Item = u64>| {
-            let vote =
-                |epoch: u64| json!({"source_epoch": (epoch - 1).to_string(), "target_epoch": epoch.to_string()});
-            let votes: Vec<_> = epochs.map(vote).collect();
-            let data = json!([{"pubkey": "0xab", "signed_blocks": [{"slot": "7"}], "signed_attestations": votes}]);
-            json!({"metadata": {"interchange_format_version": "5"}, "data": data}).to_string()
-        };
-        let long = of(&mut (10..1_500).rev());
-        assert_eq!(recent(long.clone()), of(&mut (500..1_500)));
-        // Another format, an unreadable epoch, and a source that the newest attestations do not cover.
-        for (from, to) in [(r#""5""#, r#""6""#), (r#""1499""#, "1499"), (r#""9""#, r#""700""#)] {
-            let odd = long.replace(from, to);
-            assert_eq!(recent(odd.clone()), odd, "{to}");
-        }
-    }
 
     #[test]
     fn newest_history_is_stored_and_invalid_ones_are_refused() {

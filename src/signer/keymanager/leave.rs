@@ -2,17 +2,18 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use mainstay_signing::key_set::name_keys;
+use mainstay_signing::{key_set::name_keys, watermark::Watermark};
 
 use super::{
     api::{ApiError, Deleted, TIMEOUT},
+    interchange::Interchange,
     supervisor::Supervisor,
 };
 use crate::client::{Process, end, lives, processes};
 
-/// Timeout of a deletion after the client was killed. The answer has the key's whole history, which can take longer than the
-/// usual timeout in every attempt.
-const EXPORT: Duration = Duration::from_secs(30);
+/// Timeout of a deletion before an import, or after the client was killed. The answer has the key's whole history, which can
+/// take longer than the usual timeout in every attempt.
+pub(super) const EXPORT: Duration = Duration::from_secs(30);
 /// How long the process after a killed one may take to open its API (milliseconds). No other member signs meanwhile: the
 /// signing term is not sealed.
 const START: u64 = 60_000;
@@ -48,13 +49,17 @@ pub struct Removal {
 impl Supervisor<'_> {
     /// Deletes keys, and immediately stores the slashing protection history of each. Those that failed stay in `keys`. One
     /// that the client refuses does not keep the others signing.
-    pub(super) async fn delete_keys(&self, keys: &mut BTreeSet<String>, within: Duration) -> Result<(), Failure> {
+    pub(super) async fn delete_keys(
+        &mut self,
+        keys: &mut BTreeSet<String>,
+        within: Duration,
+    ) -> Result<(), Failure> {
         let mut outcome = Ok(());
         for key in keys.clone() {
             let answer = self.manager.take_out_within(&key, within).await;
             let is_silent = matches!(answer, Err(ApiError::Silent(_)));
             match self.store(&key, answer) {
-                Ok(()) => drop(keys.remove(&key)),
+                Ok(_) => drop(keys.remove(&key)),
                 Err(why) => {
                     let why = format!("failed to delete {} from the client: {why}", name_keys([&key]));
                     outcome = outcome.and(Err(Failure { why, is_silent }));
@@ -68,16 +73,20 @@ impl Supervisor<'_> {
         outcome
     }
 
-    fn store(&self, key: &str, answer: Result<Deleted, ApiError>) -> Result<(), String> {
-        match answer.map_err(|error| error.to_string())? {
-            Deleted::Known(history) => (self.histories.open(key).and_then(|exports| exports.keep(&history)))
-                .map_err(|error| format!("failed to store the key's history, so nothing is sealed: {error}")),
-            Deleted::NotFound => Ok(()),
-        }
+    /// Returns the watermark of the client's history, as far as that can be read.
+    pub(super) fn store(&mut self, key: &str, answer: Result<Deleted, ApiError>) -> Result<Watermark, String> {
+        let Deleted::Known(history) = answer.map_err(|error| error.to_string())? else {
+            return Ok(Watermark::default());
+        };
+        (self.histories.open(key).and_then(|exports| exports.keep(&history)))
+            .map_err(|error| format!("failed to store the key's history, so nothing is sealed: {error}"))?;
+        let Ok(export) = Interchange::read(history.as_bytes()) else { return Ok(Watermark::default()) };
+        self.watermarks.note_export(key, export.watermark(key), &export.genesis_validators_root);
+        Ok(export.watermark(key))
     }
 
     /// Whether it is certain that the client no longer has any of the keys.
-    pub(super) async fn leave(&self, leaving: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
+    pub(super) async fn leave(&mut self, leaving: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
         let running = self.options.client.as_deref().map(processes).transpose();
         let running = running.map_err(|error| format!("failed to list the client's processes: {error}"))?;
         let remaining = leaving.remaining.get_or_insert_with(|| self.guarded.clone());
@@ -155,7 +164,7 @@ impl Supervisor<'_> {
         }
     }
 
-    async fn delete_returned_keys(&self) -> Result<(), String> {
+    async fn delete_returned_keys(&mut self) -> Result<(), String> {
         let listed = self.manager.list_keys().await.map_err(|error| error.to_string())?;
         self.delete_keys(&mut (&listed & &self.guarded), TIMEOUT).await.map_err(|failure| failure.why)
     }

@@ -2,8 +2,8 @@
 //! this member is the active signer. The rules are those of a launcher (`mainstay_signing::signing::Launcher`).
 //!
 //! [`api`] is the client of the Eth2 Keymanager API, and [`certificate`] its TLS. [`keystores`] finds the keys, [`imports`]
-//! says which one is imported when, [`export`] stores their slashing protection histories, [`leave`] removes them, and
-//! [`supervisor`] decides.
+//! says which one is imported when, [`export`] stores their slashing protection histories, [`interchange`] reads them,
+//! [`leave`] removes the keys, and [`supervisor`] decides. What a key is imported with is decided in `mainstay_signing::watermark`.
 //!
 //! Every request is about one key: the history of each grows by 12 MB a year, and a request must end within seconds.
 //!
@@ -17,8 +17,8 @@
 pub mod api;
 mod certificate;
 pub mod export;
-pub mod former_history;
 mod imports;
+pub mod interchange;
 pub mod keystores;
 mod leave;
 mod options;

@@ -1,24 +1,32 @@
 //! The supervisor for a key manager: adds the keys of a signing term to the client while this member is the active signer,
 //! and removes them afterwards.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::SystemTime,
+};
 
 use tracing::{info, warn};
 
 pub use super::options::{KeymanagerError, Options};
 use super::{
     api::{ApiError, Imported, Keymanager, TIMEOUT},
-    export::{Histories, recent},
-    former_history::FormerHistory,
+    export::Histories,
     imports::Imports,
+    interchange::Interchange,
     keystores::{KeyFiles, find_keystores},
-    leave::Removal,
+    leave::{EXPORT, Removal},
 };
 use crate::{
     backend::{self, SigningBackend, TermState},
     boot_clock::boot_time,
 };
-use mainstay_signing::{LaunchedSigner, Record, Term, key_set::name_keys, split};
+use mainstay_signing::{
+    LaunchedSigner, Record, Term,
+    key_set::name_keys,
+    split,
+    watermark::{TermWatermarks, Watermark},
+};
 
 /// For how long keys are imported before the signing record is read again (milliseconds).
 const IMPORT_FOR: u64 = 1_000;
@@ -49,7 +57,10 @@ pub struct Supervisor<'a> {
     pub(super) guarded: BTreeSet<String>,
     /// When this process became the active signer (milliseconds).
     held: Option<u64>,
+    /// When each key was last given to the client (milliseconds).
+    imported_at: BTreeMap<String, u64>,
     imports: Imports,
+    pub(super) watermarks: TermWatermarks,
 }
 
 impl SigningBackend for Supervisor<'_> {
@@ -64,6 +75,7 @@ impl SigningBackend for Supervisor<'_> {
     fn follow(&mut self, record: &Record, now: u64) -> bool {
         self.term_keys = record.additional_keys.iter().chain([&self.histories.named_key]).cloned().collect();
         self.guarded.extend(self.term_keys.iter().cloned());
+        self.watermarks.follow(record);
         let is_complete = |this: &Self| {
             this.has_former_history && this.term_keys.iter().all(|key| this.keystores.contains_key(key))
         };
@@ -88,7 +100,8 @@ impl SigningBackend for Supervisor<'_> {
     }
 
     async fn add(&mut self) -> Result<(), String> {
-        self.imports = Imports::of(&self.term_keys);
+        let held = self.held.filter(|_| self.imported_at.is_empty());
+        self.imports = Imports::of(&self.term_keys, held.unwrap_or_else(boot_time));
         self.import_due_keys().await
     }
 
@@ -99,7 +112,7 @@ impl SigningBackend for Supervisor<'_> {
             self.delete_unpermitted(&(&listed - &self.term_keys), "it is no key of this signing term").await;
         self.import_due_keys().await.and(foreign)?;
         match self.imports.lost() {
-            lost if lost.len() == 0 => Ok(()),
+            lost if lost.is_empty() => Ok(()),
             lost => Err(format!(
                 "the client has lost {}: a key is added again after the pause without signatures",
                 name_keys(lost)
@@ -121,7 +134,11 @@ impl SigningBackend for Supervisor<'_> {
 
     /// While other keys sign, nothing else shows that one does not.
     fn is_stuck(&self, has_key: bool) -> bool {
-        has_key && self.term_keys.len() > 1 && self.imports.lost().len() > 0
+        has_key && self.term_keys.len() > 1 && !self.imports.lost().is_empty()
+    }
+
+    fn sealed(&self, seal: Record) -> Record {
+        self.watermarks.add_to_seal(seal, &self.term_keys)
     }
 }
 
@@ -150,7 +167,9 @@ impl<'a> Supervisor<'a> {
             term_keys: BTreeSet::new(),
             guarded,
             held: None,
+            imported_at: BTreeMap::new(),
             imports: Imports::default(),
+            watermarks: TermWatermarks::default(),
         })
     }
 
@@ -162,8 +181,9 @@ impl<'a> Supervisor<'a> {
         Ok(())
     }
 
-    fn read_former_history(&self) -> Result<Option<FormerHistory>, String> {
-        let read = self.options.former_history.as_ref().map(|path| FormerHistory::read(&std::fs::read(path)?[..]));
+    fn read_former_history(&self) -> Result<Option<Interchange>, String> {
+        let read =
+            self.options.former_history.as_ref().map(|path| Interchange::read_former(std::fs::File::open(path)?));
         read.transpose().map_err(|error| {
             format!(
                 "this member cannot take over without --slashing-protection ({error}): run the job that exports it"
@@ -194,8 +214,8 @@ impl<'a> Supervisor<'a> {
     /// Stops at the first failure: if the client is down, the remaining keys stay due, and need no pause.
     async fn import_due_keys(&mut self) -> Result<(), String> {
         let began = boot_time();
-        while let Some(key) = self.imports.take_next() {
-            let imported = self.import(&key).await;
+        while let Some((key, absent_since)) = self.imports.take_next() {
+            let imported = self.import(&key, absent_since).await;
             imported.map_err(|why| format!("failed to add {} to the client: {why}", name_keys([&key])))?;
             self.imports.confirm(&key);
             if boot_time().saturating_sub(began) >= IMPORT_FOR {
@@ -205,21 +225,16 @@ impl<'a> Supervisor<'a> {
         Ok(())
     }
 
-    async fn import(&mut self, key: &str) -> Result<(), String> {
-        let history = self.histories.open(key).and_then(|exports| exports.read());
-        let history =
-            history.map_err(|error| format!("failed to read its history on the state volume: {error}"))?;
-        let history = match self.read_former_history()? {
-            Some(former) => former.complete(key, history),
-            None => history,
-        };
+    async fn import(&mut self, key: &str, absent_since: u64) -> Result<(), String> {
         let read = |this: &Self| {
             let files = this.keystores.get(key).ok_or("--keystore does not have it")?;
             files.read(key).map_err(|error| error.to_string())
         };
         // The files may have been renamed since they were found.
         let keystore = read(self).or_else(|_| self.search_keystores().and_then(|()| read(self)))?;
-        let answer = self.manager.import(&keystore, history.map(recent).as_deref()).await;
+        let watermark = self.find_watermark(key, absent_since).await?;
+        self.imported_at.insert(key.to_owned(), boot_time());
+        let answer = self.manager.import(&keystore, watermark.as_deref()).await;
         match answer.map_err(|error| error.to_string())? {
             Imported::Imported => info!(key, "the key is in the client"),
             Imported::Duplicate => warn!(key, "the client had the key before it was added"),
@@ -227,8 +242,40 @@ impl<'a> Supervisor<'a> {
         Ok(())
     }
 
+    /// What the client's history of a key lacks of its watermark, in the format of EIP-3076; `None` if it lacks nothing.
+    async fn find_watermark(&mut self, key: &str, absent_since: u64) -> Result<Option<String>, String> {
+        let stored = self.histories.open(key).and_then(|exports| exports.read());
+        let stored = stored.map_err(|error| format!("failed to read its history on the state volume: {error}"))?;
+        // One of a later format is not needed: the seal or the clock covers it.
+        let stored = stored.and_then(|text| Interchange::read(text.as_bytes()).ok());
+        let histories: Vec<_> = stored.into_iter().chain(self.read_former_history()?).collect();
+        let known =
+            histories.iter().map(|history| history.watermark(key)).fold(Watermark::default(), Watermark::merge);
+        // Only a deletion shows what the client has, also of a key that it does not list.
+        let answer = self.manager.take_out_within(key, EXPORT).await;
+        let of_client = self.store(key, answer)?;
+
+        let stopped = absent_since.max(self.imported_at.get(key).copied().unwrap_or(0));
+        let now = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(0));
+        // The former member's clock may be ahead. This margin delays nothing: the rest of the pause is longer than an epoch.
+        let stopped_by = now.saturating_sub(boot_time().saturating_sub(stopped)) + self.options.silence / 3;
+        let watermark = self.watermarks.begin_import(key, known, stopped_by).ok_or(
+            "its last signatures are unknown, and the signing record lacks the chain's clock: upgrade Mainstay's \
+             operator, and let it watch a beacon node or give the Network a reference",
+        )?;
+        let missing = watermark.above(of_client);
+        if missing == Watermark::default() {
+            return Ok(None);
+        }
+        let root = self.watermarks.genesis_validators_root();
+        let root = root.or(histories.first().map(|history| &*history.genesis_validators_root));
+        let root = root.ok_or("the chain's genesis validators root is unknown: give the Network a reference")?;
+        info!(key, vote = ?missing.vote, slot = missing.slot, "importing the key with a watermark");
+        Ok(Some(Interchange::of_key(root, key, missing).to_json()))
+    }
+
     /// Deletes the guarded keys among `listed`, which the client may have found in its own folders. An error if there was one.
-    async fn delete_unpermitted(&self, listed: &BTreeSet<String>, although: &str) -> Result<(), String> {
+    async fn delete_unpermitted(&mut self, listed: &BTreeSet<String>, although: &str) -> Result<(), String> {
         let found = listed & &self.guarded;
         if found.is_empty() {
             return Ok(());

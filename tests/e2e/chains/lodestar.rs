@@ -3,11 +3,18 @@
 mod handover;
 mod key_sets;
 mod pod;
+mod surround;
 
 use std::{path::Path, time::Duration};
 
 use mainstay_core::signal::Signal;
-use mainstay_test_support::wait::PATIENCE;
+use mainstay_net::{Client, address::Reach};
+use mainstay_signing::{LaunchedSigner, watermark::BeaconClock};
+use mainstay_telemetry::key_activity::read_beacon_spec;
+use mainstay_test_support::{
+    signing_records::{LONG_HOLD, Records},
+    wait::PATIENCE,
+};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -28,6 +35,11 @@ fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
     all.extend(["nice", "-n", "-10", node.to_str().unwrap(), script.to_str().unwrap()]);
     all.extend(args.split(' ').chain(["--network", "dev", "--dataDir", "data", "--params.SECONDS_PER_SLOT", "2"]));
     Process::start(Path::new("env"), &all, dir)
+}
+
+/// Whether an entry of an exported history is a signature, and no imported watermark.
+fn is_signed(entry: &&Value) -> bool {
+    entry["signing_root"].as_str().is_some_and(|root| !root.trim_start_matches(['0', 'x']).is_empty())
 }
 
 /// A chain of eight validators, unless its arguments say otherwise.
@@ -54,9 +66,25 @@ impl Beacon {
         request.send().await.ok()?.json::<Value>().await.ok()?.get("data").cloned()
     }
 
-    fn validator_client(&self, node: &Path, more: &str, dir: &Path) -> Process {
-        lodestar(node, &format!("validator --beaconNodes http://127.0.0.1:{} {more}", self.port), dir)
+    /// A signing record that gets the clock of this chain, and has no active signer yet.
+    async fn records(&self) -> Records {
+        let url = format!("http://127.0.0.1:{}", self.port);
+        let client = Client::new(Reach::Anywhere, &[]).unwrap();
+        let root = self.get("v1/beacon/genesis").await.unwrap()["genesis_validators_root"].take();
+        let spec = read_beacon_spec(&client, &url, root.as_str().unwrap()).await.unwrap();
+        let records = Records::adopted_for(LaunchedSigner::Key, LONG_HOLD);
+        records.set_beacon_clock(Some(BeaconClock {
+            genesis_validators_root: spec.genesis_validators_root,
+            genesis_time: spec.genesis_time,
+            slot_millis: spec.slot_millis,
+            slots_per_epoch: spec.slots_per_epoch,
+        }));
+        records
     }
+}
+
+fn validator_client(beacon_port: u16, node: &Path, more: &str, dir: &Path) -> Process {
+    lodestar(node, &format!("validator --beaconNodes http://127.0.0.1:{beacon_port} {more}"), dir)
 }
 
 #[ignore = "needs Lodestar"]
@@ -68,7 +96,7 @@ async fn beacon_api_and_metrics_agree() {
     let args = format!("--genesisTime {genesis} --metrics --metrics.address 127.0.0.1 --metrics.port {metrics}");
     let beacon = Beacon::start(&args).await;
     // In a process of their own: those of `dev` would open the same metrics port again.
-    let _validators = beacon.validator_client(&program("node"), "--interopIndexes 0..7", beacon.dir.path());
+    let _validators = validator_client(beacon.port, &program("node"), "--interopIndexes 0..7", beacon.dir.path());
     let root = &beacon.get("v1/beacon/genesis").await.unwrap()["genesis_validators_root"];
     let network = json!({"family": "EthereumConsensus", "chainId": root, "blockTime": "2s"});
     let policy = json!({"role": "FullNode", "telemetry": [

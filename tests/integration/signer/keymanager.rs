@@ -15,7 +15,7 @@ use mainstay_signer::{
         supervisor::{KeymanagerError, Supervisor},
     },
 };
-use mainstay_signing::{Boot, Event, Height, LaunchedSigner};
+use mainstay_signing::{Boot, Height, LaunchedSigner};
 use mainstay_test_support::{
     signing_records::{LONG_HOLD, Records},
     wait::{eventually_blocking, until},
@@ -43,8 +43,10 @@ async fn keymanager_answers_are_parsed_as_specified() {
     assert_eq!(manager.take_out(&key()).await.unwrap(), Deleted::NotFound);
     assert_eq!(manager.import(&store, None).await.unwrap(), Imported::Imported);
     assert!(manager.list_keys().await.unwrap().contains(&key()), "digits may be of either case");
-    assert_eq!(manager.import(&store, Some("{}")).await.unwrap(), Imported::Duplicate);
-    assert_eq!(locked(&pod.client).imported_with[&key()].as_deref(), Some("{}"));
+    let votes = json!([{"source_epoch": "1", "target_epoch": "2"}]);
+    let history = json!({"data": [{"signed_blocks": [], "signed_attestations": votes}]}).to_string();
+    assert_eq!(manager.import(&store, Some(&history)).await.unwrap(), Imported::Duplicate);
+    assert_eq!(locked(&pod.client).votes[&key()], [[1, 2]]);
     locked(&pod.client).history.insert(key(), vec![7]);
     let history = locked(&pod.client).interchange(&key());
     assert_eq!(manager.take_out(&key()).await.unwrap(), Deleted::Known(history.clone()));
@@ -128,16 +130,6 @@ async fn key_is_in_the_client_during_the_signing_term_only() {
     assert_eq!(fs::read_to_string(pod.export(&key())).unwrap(), locked(&pod.client).interchange(&key()));
 
     assert!(!pod.folder.path().join("keys").exists(), "one key needs no further state");
-
-    // The history is imported when the key is added again.
-    records.step(Event::Found { proof: None, share: mainstay_signing::Share::Small, waited: 0 });
-    records.offer_to("a", "u");
-    pod.run_signer_during(&records, async || {
-        pod.until("the key is added again", Client::has_key).await;
-        let client = locked(&pod.client);
-        assert_eq!(client.imported_with[&key()], Some(client.interchange(&key())));
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -176,13 +168,8 @@ async fn term_is_not_sealed_without_proof_of_removal() {
     let table: [(&str, Fault); 5] = [
         ("without a name", |pod| pod.options.client = None),
         ("of another name", |pod| pod.options.client = Some("no-such-program".into())),
-        ("no history", |pod| {
-            let odd = json!({"data": [{"status": "deleted"}], "slashing_protection": "{}"});
-            locked(&pod.client).instead.insert("delete", (200, odd));
-        }),
-        ("an error", |pod| {
-            locked(&pod.client).instead.insert("delete", (500, json!({"message": "no"})));
-        }),
+        ("no history", |_| {}),
+        ("an error", |_| {}),
         ("no token", |_| {}),
     ];
     let cases = table.map(async |(what, inject)| {
@@ -192,8 +179,14 @@ async fn term_is_not_sealed_without_proof_of_removal() {
         let ended = pod
             .run_signer_during(&records, async || {
                 pod.until("the key is added", Client::has_key).await;
-                if what == "no token" {
-                    fs::write(&pod.options.token, "another").unwrap();
+                let answer_with = |answer| drop(locked(&pod.client).instead.insert("delete", answer));
+                match what {
+                    "no history" => {
+                        answer_with((200, json!({"data": [{"status": "deleted"}], "slashing_protection": "{}"})))
+                    }
+                    "an error" => answer_with((500, json!({"message": "no"}))),
+                    "no token" => fs::write(&pod.options.token, "another").unwrap(),
+                    _ => {}
                 }
                 records.revoke();
                 until("the client is restarted", || !is_ended || pod.container.starts() >= 2).await;

@@ -101,10 +101,11 @@ impl Failover {
     }
 
     async fn reach(&self, stage: Stage) {
+        // Each import follows a deletion of its key.
         locked(&self.a.client).hangs_at = match stage {
             Stage::Import(count) => Some(("import", count)),
-            Stage::Deletion(count) => Some(("delete", count)),
-            Stage::Observation => Some(("delete", KEYS)),
+            Stage::Deletion(count) => Some(("delete", KEYS + count)),
+            Stage::Observation => Some(("delete", 2 * KEYS)),
             Stage::Pause | Stage::Signing => None,
         };
         if stage >= Stage::Signing {
@@ -137,8 +138,7 @@ impl Failover {
     async fn kill_client(&self, with_data: bool) {
         let starts = self.a.container.starts();
         if with_data {
-            let mut client = locked(&self.a.client);
-            (client.active, client.on_disk, client.history) = Default::default();
+            locked(&self.a.client).lose_data();
         }
         until("the client is restarted", || {
             let is_restarted = self.a.container.starts() > starts;
@@ -275,26 +275,6 @@ async fn one_key_that_returns_after_the_restart_seals_nothing() {
 }
 
 #[tokio::test]
-async fn every_key_returns_with_its_own_history() {
-    let keys = additional(3);
-    let (pod, records) = (ClientPod::with_keys("a", &keys), offered_to_a(&keys));
-    let term = pod.run_signer_during(&records, async || {
-        pod.until("every key is added", |client| client.active.len() == 3).await;
-        locked(&pod.client).history = [(key(), vec![5]), (numbered(1), vec![6]), (numbered(2), vec![7])].into();
-        records.revoke();
-        wait_for_the_signer_to_end().await;
-    });
-    assert!(term.await && fence(&records, None));
-    records.offer_with_keys("a", "a", keys);
-    pod.run_signer_during(&records, async || pod.until("they return", |client| client.active.len() == 3).await)
-        .await;
-    let client = locked(&pod.client);
-    for key in &client.active {
-        assert_eq!(client.imported_with[key], Some(client.interchange(key)));
-    }
-}
-
-#[tokio::test]
 async fn member_without_every_key_store_does_not_claim_the_term() {
     let (pod, records) = (ClientPod::with_keys("a", &additional(2)), offered_to_a(&additional(3)));
     pod.run_signer_during(&records, async || {
@@ -321,7 +301,7 @@ async fn key_store_outside_of_the_term_is_never_imported_and_is_deleted() {
     .await;
     let client = locked(&pod.client);
     assert_eq!(client.active, [key(), numbered(1), unrelated].into());
-    assert!(!client.imported_with.contains_key(&numbered(2)));
+    assert!(!client.votes.contains_key(&numbered(2)));
 }
 
 /// It may sign in another group by then.
@@ -347,7 +327,7 @@ async fn key_that_fails_to_import_is_shown_and_does_not_stop_the_others() {
     pod.run_signer_during(&records, async || {
         pod.until("the others are added", |client| client.active.len() == 3).await;
         until("the metric shows it", || pod.counts.locked_out.get() == 1).await;
-        assert!(!locked(&pod.client).imported_with.contains_key(&numbered(1)));
+        assert!(!locked(&pod.client).votes.contains_key(&numbered(1)));
         fs::remove_file(&broken).unwrap();
         pod.until("it is added", |client| client.active.len() == 4).await;
     })

@@ -15,6 +15,7 @@ mod key_wiping;
 mod keymanager;
 mod keymanager_key_sets;
 mod keymanager_tls;
+mod keymanager_watermarks;
 mod launcher;
 mod measurements;
 mod metrics;

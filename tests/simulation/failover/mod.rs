@@ -13,6 +13,7 @@ mod sites;
 mod state;
 mod system;
 mod transitions;
+mod watermarks;
 
 use std::time::Instant;
 

@@ -46,6 +46,7 @@ pub struct Watched {
     /// Which pod outside of the group has it.
     pub(super) key_in_pod: Option<String>,
     pub(super) key_check: Option<key_check::Progress>,
+    pub(super) beacon_clock: super::beacon_clock::ClockSearch,
     pub(super) double_signed: Option<NewCondition>,
     /// How many blocks a validator may miss, as a node reported it, and when that was asked.
     pub(super) misses: Option<u64>,

@@ -4,6 +4,7 @@
 
 mod alerts;
 mod apply;
+mod beacon_clock;
 mod former_signers;
 mod key_check;
 mod key_use;

@@ -105,6 +105,10 @@ pub async fn observe(
         Some(record) => read_phase(of, group, memory, &reads, record).await?,
         None => PhaseFacts::default(),
     };
+    let beacon_clock = match reads.record() {
+        Some(record) => memory.beacon_clock.find(&of.ctx, group, record).await,
+        None => None,
+    };
     let Reads { invalid, identity, orders, requests, pods, mut members, member_pods, next_keys, .. } = reads;
     if invalid.is_none() {
         memory.key.exclude_unfit(&mut members);
@@ -123,6 +127,7 @@ pub async fn observe(
         next_hand_over: handover::of(&group.spec).unwrap_or(HandOver::Gate),
         next_keys,
         hands_over_memory: group.spec.handover.solana_identity.is_some(),
+        beacon_clock,
         automatic: phase.automatic,
         key_elsewhere: memory.key.elsewhere().map(str::to_owned),
         key_in_pod: memory.key_in_pod.clone(),

@@ -94,7 +94,8 @@ fn keys_move_to_the_group_with_their_history_and_on_to_the_standby() {
 
     let oldest_vote = |history: &str| {
         serde_json::from_str::<Value>(history).expect("JSON")["data"][0]["signed_attestations"][0]["target_epoch"]
-            .take()
+            .as_str()
+            .and_then(|epoch| epoch.parse::<u64>().ok())
     };
     let former = oldest_vote(
         get(&["-n", namespace, "configmap", "single-history"])["data"]["interchange.json"]
@@ -105,8 +106,8 @@ fn keys_move_to_the_group_with_their_history_and_on_to_the_standby() {
         fs::read_to_string(find_volume(&scenario, "mainstay-state-single-a-0").join("slashing-protection.json"))
             .expect("an export");
     assert!(
-        former.is_string() && oldest_vote(&exported) == former,
-        "the client of a has not got {former}: {exported}"
+        former.is_some() && oldest_vote(&exported) >= former,
+        "the client of a has no watermark at or above {former:?}: {exported}"
     );
     wait_until_attesting("b");
     assert_eq!(read(&beacon, "beacon/states/head/validators/0")["validator"]["slashed"], false);

@@ -2,19 +2,17 @@
 
 use std::fs;
 
-use mainstay_signing::LaunchedSigner;
-use mainstay_test_support::signing_records::Records;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::{
-    Beacon, lodestar,
+    Beacon, is_signed, lodestar,
     pod::{KEY, PUBLISHED, Pod, end_term},
 };
 use crate::chains::process::{program, wait_for};
 
 /// A chain on which all validators but 0 run, with the key store of that one in its folder.
-async fn chain() -> Beacon {
+pub(super) async fn chain() -> Beacon {
     let beacon = Beacon::start("--startValidators 1..7").await;
     let _dump = lodestar(&program("node"), "dev --dumpTestnetFiles keys --genesisValidators 1", beacon.dir.path());
     let password = beacon.dir.path().join(format!("keys/secrets/0x{KEY}"));
@@ -23,13 +21,18 @@ async fn chain() -> Beacon {
 }
 
 /// Source and target epochs of the attestations in the history that the signer has stored, oldest first.
-fn attestations(pod: &Pod<'_>) -> Vec<[u64; 2]> {
+fn attestations(pod: &Pod) -> Vec<[u64; 2]> {
     let history = fs::read(pod.dir.path().join("slashing-protection.json")).unwrap();
     let history: Value = serde_json::from_slice(&history).unwrap();
     let epochs =
         |one: &Value| ["source_epoch", "target_epoch"].map(|of| one[of].as_str().unwrap().parse().unwrap());
-    let mut all: Vec<_> =
-        history["data"][0]["signed_attestations"].as_array().unwrap().iter().map(epochs).collect();
+    let mut all: Vec<_> = history["data"][0]["signed_attestations"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(is_signed)
+        .map(epochs)
+        .collect();
     all.sort_unstable();
     all
 }
@@ -37,9 +40,11 @@ fn attestations(pod: &Pod<'_>) -> Vec<[u64; 2]> {
 #[ignore = "needs Lodestar"]
 #[tokio::test]
 async fn key_moves_from_a_running_and_from_a_frozen_client_without_a_slashable_vote() {
-    let (beacon, records) = (chain().await, Records::offered_to(LaunchedSigner::Key, "a"));
+    let beacon = chain().await;
+    let records = beacon.records().await;
+    records.offer_to("a", "a");
     let (a, b) = (Pod::new(&beacon, "a"), Pod::new(&beacon, "b"));
-    let attests = async |active: &Pod<'_>, standby: &Pod<'_>| {
+    let attests = async |active: &Pod, standby: &Pod| {
         let before = active.logged(PUBLISHED);
         wait_for("an attestation", async || {
             assert!(standby.keys().await.is_none_or(|keys| keys.is_empty()));
@@ -75,7 +80,9 @@ async fn key_moves_from_a_running_and_from_a_frozen_client_without_a_slashable_v
 #[ignore = "needs Lodestar"]
 #[tokio::test]
 async fn new_client_obeys_a_stored_history_larger_than_its_request_limit() {
-    let (beacon, records) = (chain().await, Records::offered_to(LaunchedSigner::Key, "a"));
+    let beacon = chain().await;
+    let records = beacon.records().await;
+    records.offer_to("a", "a");
     let pod = Pod::new(&beacon, "a");
     let root = &beacon.get("v1/beacon/genesis").await.unwrap()["genesis_validators_root"];
     // These signatures are ahead of the chain, so every duty conflicts with them.

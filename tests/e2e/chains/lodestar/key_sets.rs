@@ -10,9 +10,9 @@ use mainstay_signer::{
     keymanager::{api::Deleted, keystores::find_keystores},
     member::StartError,
 };
-use mainstay_signing::{Event, LaunchedSigner, Phase, Proof, Share};
+use mainstay_signing::{Event, Phase, Proof, Share};
 use mainstay_test_support::{
-    signing_records::{LONG_HOLD, Records},
+    signing_records::Records,
     wait::{PATIENCE, eventually},
 };
 use rustix::process::Signal;
@@ -20,7 +20,7 @@ use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
 use super::{
-    Beacon, EPOCH,
+    Beacon, EPOCH, is_signed,
     pod::{KEY, Pod},
 };
 use crate::chains::process::{Process, program, wait_for};
@@ -62,17 +62,17 @@ impl Group {
         Process::run(&program("node"), &args, program("lodestar").parent().unwrap());
         let keys =
             find_keystores(&[folder.join("keystores")], &[folder.join("secrets")]).unwrap().into_keys().collect();
-        Self { beacon, genesis, keys, records: Records::adopted_for(LaunchedSigner::Key, LONG_HOLD) }
+        Self { records: beacon.records().await, beacon, genesis, keys }
     }
 
-    fn pod(&self, member: &str) -> Pod<'_> {
+    fn pod(&self, member: &str) -> Pod {
         let (mut pod, folder) = (Pod::new(&self.beacon, member), self.beacon.dir.path().join("keys"));
         (pod.options.keystores, pod.options.passwords) =
             (vec![folder.join("keystores")], vec![folder.join("secrets")]);
         pod
     }
 
-    fn offer(&self, pod: &Pod<'_>) {
+    fn offer(&self, pod: &Pod) {
         let (member, additional) = (&pod.options.member.name, self.keys.iter().filter(|key| *key != KEY));
         self.records.offer_with_keys(member, member, additional.cloned().collect());
     }
@@ -84,7 +84,7 @@ impl Group {
     }
 
     /// Waits for a stage that follows the one before it in [`STAGES`].
-    async fn reach(&self, stage: Stage, pod: &Pod<'_>) {
+    async fn reach(&self, stage: Stage, pod: &Pod) {
         match stage {
             Stage::Pause => {
                 wait_for("a claim", async || self.records.record().claims == 1 && pod.keys().await.is_some())
@@ -125,7 +125,7 @@ impl Group {
     }
 
     /// Adds what the client has signed by its own slashing protection. It must have no key any more.
-    async fn collect(&self, pod: &Pod<'_>, signed: &mut Signatures) {
+    async fn collect(&self, pod: &Pod, signed: &mut Signatures) {
         wait_for("the key manager", async || pod.keys().await.is_some()).await;
         assert_eq!(pod.keys().await, Some(BTreeSet::new()));
         for key in &self.keys {
@@ -137,7 +137,7 @@ impl Group {
 }
 
 /// Looks often: a hundred imports or deletions take a second.
-async fn wait_for_keys_on_disk(pod: &Pod<'_>, wanted: impl Fn(usize) -> bool) {
+async fn wait_for_keys_on_disk(pod: &Pod, wanted: impl Fn(usize) -> bool) {
     let count = || fs::read_dir(pod.dir.path().join("data/keystores")).map_or(0, Iterator::count);
     let reached = async {
         while !wanted(count()) {
@@ -159,7 +159,7 @@ struct Signatures {
 impl Signatures {
     fn add(&mut self, key: &str, member: &str, history: &str) {
         let history: Value = serde_json::from_str(history).unwrap();
-        let all = |list: &str| history["data"][0][list].as_array().unwrap().iter();
+        let all = |list: &str| history["data"][0][list].as_array().unwrap().iter().filter(is_signed);
         let number = |entry: &Value, field: &str| entry[field].as_str().unwrap().parse::<u64>().unwrap();
         let vote = |entry| (number(entry, "target_epoch"), number(entry, "source_epoch"), member.to_owned());
         self.attestations.entry(key.into()).or_default().extend(all("signed_attestations").map(vote));
@@ -185,7 +185,7 @@ impl Signatures {
 }
 
 /// Runs the client of a pod during `test`.
-async fn with_client(pod: &Pod<'_>, test: impl AsyncFnOnce()) {
+async fn with_client(pod: &Pod, test: impl AsyncFnOnce()) {
     tokio::select! {
         () = test() => {}
         () = pod.run_client() => unreachable!(),
@@ -193,7 +193,7 @@ async fn with_client(pod: &Pod<'_>, test: impl AsyncFnOnce()) {
 }
 
 /// One term whose signer is killed. Its pod is then deleted, as the runbook says.
-async fn lose_signer(group: &Group, pod: &Pod<'_>, last: Stage, signed: &mut Signatures) {
+async fn lose_signer(group: &Group, pod: &Pod, last: Stage, signed: &mut Signatures) {
     group.offer(pod);
     with_client(pod, async || {
         let stages = async {
@@ -216,7 +216,7 @@ async fn lose_signer(group: &Group, pod: &Pod<'_>, last: Stage, signed: &mut Sig
 }
 
 /// Removes what a kill in the middle of a request has left: Lodestar does not start with half of the files of a key.
-fn remove_incomplete_keys(pod: &Pod<'_>) {
+fn remove_incomplete_keys(pod: &Pod) {
     let data = pod.dir.path().join("data");
     for folder in fs::read_dir(data.join("keystores")).into_iter().flatten().map(Result::unwrap) {
         let files = [folder.path().join("voting-keystore.json"), data.join("secrets").join(folder.file_name())];
@@ -227,7 +227,7 @@ fn remove_incomplete_keys(pod: &Pod<'_>) {
 }
 
 /// One term whose client is killed at each of these stages. It ends with a seal, and the client goes on running.
-async fn seal_despite_kills(group: &Group, pod: &Pod<'_>, kills: &[Stage]) {
+async fn seal_despite_kills(group: &Group, pod: &Pod, kills: &[Stage]) {
     group.offer(pod);
     let stages = async {
         for stage in STAGES {

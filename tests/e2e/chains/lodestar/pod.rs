@@ -19,7 +19,7 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::{Beacon, EPOCH};
+use super::{Beacon, EPOCH, validator_client};
 use crate::chains::process::{free_port, program, wait_for};
 
 /// The public key of validator 0 of every development chain.
@@ -27,8 +27,8 @@ pub const KEY: &str =
     "a99a76ed7796f7be22d5b7e85deeb7c5677e88e511e0b337618f8c4eb61349b4bf2d153f649f7b53359fe8b94a38e44c";
 
 /// A validator client and its signer.
-pub struct Pod<'a> {
-    beacon: &'a Beacon,
+pub struct Pod {
+    pub beacon_port: u16,
     port: u16,
     /// A name of its own for Node.js: the signer ends every process of that name.
     program: String,
@@ -36,9 +36,9 @@ pub struct Pod<'a> {
     pub dir: TempDir,
 }
 
-impl<'a> Pod<'a> {
+impl Pod {
     /// With the key store of [`KEY`] in the folder `keys` of the beacon node.
-    pub fn new(beacon: &'a Beacon, member: &str) -> Self {
+    pub fn new(beacon: &Beacon, member: &str) -> Self {
         let (port, dir) = (free_port(), tempfile::tempdir().unwrap());
         let name = format!("lodestar-{}-{port}", std::process::id());
         symlink(program("node"), dir.path().join(&name)).unwrap();
@@ -63,7 +63,7 @@ impl<'a> Pod<'a> {
             settle: 2_000,
             grace: 1_000,
         };
-        Self { beacon, port, program: name, options, dir }
+        Self { beacon_port: beacon.port, port, program: name, options, dir }
     }
 
     /// Runs both containers for ever, and restarts them as a kubelet does.
@@ -84,7 +84,7 @@ impl<'a> Pod<'a> {
         let args = format!("--keymanager --keymanager.port {} --force", self.port);
         let runs = || !processes(&self.program).unwrap().is_empty();
         loop {
-            let _client = self.beacon.validator_client(&node, &args, self.dir.path());
+            let _client = validator_client(self.beacon_port, &node, &args, self.dir.path());
             sleep(Duration::from_secs(2)).await;
             while runs() {
                 sleep(Duration::from_millis(300)).await;

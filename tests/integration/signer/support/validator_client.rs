@@ -44,8 +44,12 @@ pub struct Client {
     pub undeletable: BTreeSet<String>,
     /// Signed slots of each key. Kept after its deletion, as specified.
     pub history: BTreeMap<String, Vec<u64>>,
-    /// The history in the last import of each key.
-    pub imported_with: BTreeMap<String, Option<String>>,
+    /// Source and target of each key's attestations, signed or imported.
+    pub votes: BTreeMap<String, Vec<[u64; 2]>>,
+    /// The slots that each key was imported with.
+    pub imported_slots: BTreeMap<String, Vec<u64>>,
+    /// The keys that were imported with a target that it had. Prysm 7.1.6 does not sign with them after its next start.
+    pub blacklisted: BTreeSet<String>,
     /// Status and body to answer with instead, by request.
     pub instead: BTreeMap<&'static str, (u16, Value)>,
     /// How long a deletion takes.
@@ -79,12 +83,35 @@ impl Client {
         keys
     }
 
+    fn has_history(&self, key: &str) -> bool {
+        self.history.contains_key(key) || self.votes.contains_key(key)
+    }
+
+    fn import_history(&mut self, key: &str, history: &str) {
+        let entry = serde_json::from_str::<Value>(history).unwrap()["data"][0].take();
+        let number = |of: &Value| of.as_str().unwrap().parse::<u64>().unwrap();
+        let slots = entry["signed_blocks"].as_array().unwrap().iter().map(|block| number(&block["slot"]));
+        self.imported_slots.entry(key.into()).or_default().extend(slots);
+        for vote in entry["signed_attestations"].as_array().unwrap() {
+            let [source, target] = ["source_epoch", "target_epoch"].map(|field| number(&vote[field]));
+            let votes = self.votes.entry(key.into()).or_default();
+            self.blacklisted.extend(votes.iter().any(|known| known[1] == target).then(|| key.to_owned()));
+            votes.push([source, target]);
+        }
+    }
+
+    /// It restarts without its keys and its slashing protection.
+    pub fn lose_data(&mut self) {
+        (self.active, self.on_disk, self.history, self.votes, self.imported_slots) = Default::default();
+    }
+
     pub fn interchange(&self, key: &str) -> String {
-        let entry = |slots: &Vec<u64>| {
-            let blocks: Vec<_> = slots.iter().map(|slot| json!({"slot": slot.to_string()})).collect();
-            json!({"pubkey": format!("0x{key}"), "signed_blocks": blocks, "signed_attestations": []})
-        };
-        let data: Vec<_> = self.history.get(key).map(entry).into_iter().collect();
+        let slots = self.imported_slots.get(key).into_iter().chain(self.history.get(key)).flatten();
+        let blocks: Vec<_> = slots.map(|slot| json!({"slot": slot.to_string()})).collect();
+        let vote = |[source, target]: &[u64; 2]| json!({"source_epoch": source.to_string(), "target_epoch": target.to_string()});
+        let votes: Vec<_> = self.votes.get(key).into_iter().flatten().map(vote).collect();
+        let entry = json!({"pubkey": format!("0x{key}"), "signed_blocks": blocks, "signed_attestations": votes});
+        let data = Vec::from_iter(self.has_history(key).then_some(entry));
         let root = format!("0x{}", "0".repeat(64));
         json!({"metadata": {"interchange_format_version": "5", "genesis_validators_root": root}, "data": data})
             .to_string()
@@ -148,7 +175,7 @@ async fn import(State(client): State<Shared>, headers: HeaderMap, Json(body): Js
     let store: Value = serde_json::from_str(body["keystores"][0].as_str().unwrap()).unwrap();
     let key = store["pubkey"].as_str().unwrap().to_owned();
     answer(&client, "import", &headers, |client| {
-        client.imported_with.insert(key.clone(), body["slashing_protection"].as_str().map(Into::into));
+        body["slashing_protection"].as_str().into_iter().for_each(|history| client.import_history(&key, history));
         let status = if body["passwords"] != json!([PASSWORD]) {
             json!({"status": "error", "message": "it does not unlock"})
         } else if client.active.insert(key.clone()) {
@@ -172,7 +199,7 @@ async fn delete(State(client): State<Shared>, headers: HeaderMap, Json(body): Js
             "error"
         } else {
             client.on_disk.remove(key);
-            match (client.active.remove(key), client.history.contains_key(key)) {
+            match (client.active.remove(key), client.has_history(key)) {
                 (true, _) => "deleted",
                 (false, true) => "not_active",
                 (false, false) => "not_found",
