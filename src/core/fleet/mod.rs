@@ -65,6 +65,7 @@ mod priority;
 mod probes;
 mod queries;
 mod quorums;
+mod refusals;
 mod releases;
 mod repair_facts;
 mod replica_records;

@@ -410,6 +410,7 @@ fn target_facts(
         possible_key: asks_for_keys.then(|| policy.explain_possible_key(&target.pod)).flatten(),
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
+        refusal_to_sign: super::refusals::find_refusal(policy, target),
         bad_release: None,
         restart_obstacle: None,
         quorum: fleet.find_quorum(entry, target, now),

@@ -87,6 +87,7 @@ pub fn facts() -> Given {
             possible_key: None,
             ephemeral_data: None,
             logged_fault: None,
+            refusal_to_sign: None,
             bad_release: None,
             by_hand: false,
             stopped: None,

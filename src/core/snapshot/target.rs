@@ -76,6 +76,9 @@ pub struct TargetFacts {
     /// What its log shows, if a restart cannot repair that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,
+    /// What shows that its slashing protection refuses to sign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusal_to_sign: Option<String>,
     /// Why the restart of this sequencer would do harm, or nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart_obstacle: Option<String>,

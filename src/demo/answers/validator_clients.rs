@@ -8,23 +8,29 @@ pub(super) const fn slot_of_duty(epoch: u64) -> u64 {
     epoch * SLOTS_PER_EPOCH + (epoch % 2) * (SLOTS_PER_EPOCH - 1)
 }
 
-fn count_attestations(node: &Node) -> usize {
-    let (first, last) = (node.symptoms.started_at + 1, node.symptoms.last_duty.unwrap_or(node.head));
+/// Those of this process, up to a slot.
+fn count_duties(node: &Node, last: u64) -> usize {
+    let first = node.symptoms.started_at + 1;
     let epochs = first / SLOTS_PER_EPOCH..=last / SLOTS_PER_EPOCH;
     epochs.filter(|epoch| (first..=last).contains(&slot_of_duty(*epoch))).count()
 }
 
 pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
     let keys = u64::from(!node.symptoms.lacks_key);
+    let attestations = count_duties(node, node.symptoms.last_duty.unwrap_or(node.head));
     let (counter, gauges) = match client {
         ValidatorClient::Lighthouse => {
             let beacon_nodes = node.peers().min(1);
             let duties = keys * beacon_nodes;
-            let gauges = format!(
+            let mut gauges = format!(
                 "vc_beacon_attester_count{{task=\"current_epoch\"}} {duties}\n\
                  vc_beacon_nodes_available_count {beacon_nodes}\n\
                  vc_beacon_nodes_synced_count {beacon_nodes}\n"
             );
+            let refusals = count_duties(node, node.head).saturating_sub(attestations);
+            if node.symptoms.refuses_to_sign && refusals > 0 {
+                gauges = format!("{gauges}vc_signed_attestations_total{{status=\"slashable\"}} {refusals}\n");
+            }
             (r#"vc_signed_attestations_total{status="success"}"#, gauges)
         }
         ValidatorClient::Prysm => (
@@ -36,7 +42,7 @@ pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
             format!("validator_local_validator_counts{{status=\"active_ongoing\"}} {keys}.0\n"),
         ),
     };
-    match count_attestations(node) {
+    match attestations {
         0 => gauges,
         count => format!("{gauges}{counter} {count}\n"),
     }

@@ -275,6 +275,11 @@ impl<'a> Node<'a> {
             .unwrap_or(0)
     }
 
+    /// Such a process does not end by SIGTERM.
+    pub fn is_hung(&self, now: u64) -> bool {
+        self.request_faults(now).contains(&(RequestFault::Hang, 100))
+    }
+
     pub fn list_logged_lines(&self) -> impl Iterator<Item = &str> {
         self.faults.iter().filter_map(|active| match (&active.event.log, &active.event.fault) {
             (None, Fault::CrashLoop(crash)) => Some(crash.message.as_str()),
@@ -448,6 +453,7 @@ impl<'a> Node<'a> {
                         | Fault::WrongState {}
                         | Fault::LosesKey {}
                         | Fault::MissesDuties {}
+                        | Fault::RefusesToSign {}
                         | Fault::Backlog {}
                         | Fault::LosesL1 {}
                         | Fault::Unready {}
@@ -500,8 +506,9 @@ impl<'a> Node<'a> {
     /// When the metrics of a validator client first show that it misses attestations: two epochs after its fault or its start.
     /// Likewise for the counters of any client, the feed of an oracle, and a stall between irregular blocks. Else 0.
     pub fn misses_show_at(&self) -> u64 {
-        let misses =
-            self.faults.iter().find(|of| matches!(of.event.fault, Fault::MissesDuties {} | Fault::Stalled { .. }));
+        let misses = self.faults.iter().find(|of| {
+            matches!(of.event.fault, Fault::MissesDuties {} | Fault::RefusesToSign {} | Fault::Stalled { .. })
+        });
         let (Some(fault), Some(process)) = (misses, &self.process) else {
             return misses.map_or(0, |_| self.feed_is_late_at);
         };

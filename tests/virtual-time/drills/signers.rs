@@ -93,3 +93,23 @@ fn silent_member_is_protected_while_it_is_unknown_whether_the_others_sign() {
         events: [{fault: {slow: {latency: 4s}}, endedBy: [restart]}, {at: 10s, fault: operatorDown, lasts: 20s}]");
     assert_eq!(report.restarts, 0, "{report:#?}");
 }
+
+#[test]
+fn client_whose_slashing_protection_refuses_is_paged_and_not_restarted() {
+    let fleet = "network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [Key], for: 50m";
+    for (client, more) in [
+        ("lighthouse", "}"),
+        ("lighthouse", "}, {fault: operatorDown, at: 25m, lasts: 5s}"),
+        ("prysm", r#", log: 'level=error msg="Failed attestation slashing protection check"'}"#),
+        ("teku", ", log: 'ERROR - Refusing to sign attestation:  source epoch (195) is unsafe'}"),
+    ] {
+        let report = super::run(&format!(
+            "{fleet}, workloads: [{{name: client, role: Validator, client: {client}}}],
+             events: [{{fault: refusesToSign, at: 14m{more}]"
+        ));
+        assert!(report.restarts == 0 && report.is_expected, "{report:#?}");
+        // A new process of Mainstay needs two epochs to see that a client does not attest.
+        assert!(!report.failed || more.contains("operatorDown"), "{report:#?}");
+        assert!(report.pages[0].text.contains("slashing protection refuses to sign"), "{report:#?}");
+    }
+}

@@ -12,6 +12,9 @@ use crate::{
 
 /// A shorter breach (milliseconds) may be a pause between two blocks of a slow node.
 const BRIEF: u64 = 60_000;
+const REFUSAL_ADVICE: &str = "check that its beacon node follows the right fork, and that its keys run nowhere else. After \
+     a failover, it may refuse until the chain justifies an epoch again. Keep its slashing protection, and give its keys \
+     to no other client";
 const ORACLE_ADVICE: &str =
     "read the pod's log, and check the nodes and data sources that it reads, and its wallet";
 
@@ -84,6 +87,9 @@ pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
     if let Some(Unknown::WrongChain(chain)) = &case.symptoms.problem {
         let diagnosis = Diagnosis::new(Cause::Configuration, format!("it belongs to another chain: {chain}"));
         return Some(diagnosis.with_advice("correct the Network's chainId, or the policy's selector"));
+    }
+    if let Some(refusal) = &case.target.facts.refusal_to_sign {
+        return Some(Diagnosis::new(Cause::Key, refusal).with_advice(REFUSAL_ADVICE));
     }
     if case.symptoms.disk_is_full {
         return Some(Diagnosis::new(Cause::DiskFull, "at least 99% of its disk is used"));

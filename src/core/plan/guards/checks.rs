@@ -119,6 +119,7 @@ pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
 /// enough, because its threshold was chosen for this.
 pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     let known = facts.target.bad_release.as_ref().or(facts.target.logged_fault.as_ref());
+    let known = known.or(facts.target.refusal_to_sign.as_ref());
     if let Some(known) = known.filter(|_| !facts.target.by_hand) {
         return Blocked::because(format!("{known}; a restart cannot repair this"));
     }

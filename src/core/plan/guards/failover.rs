@@ -20,6 +20,9 @@ pub(crate) fn moved(facts: &Facts<'_>) -> Option<Blocked> {
 /// A problem of the key or the chain affects every member; a full disk, a wrong clock and a process that exits affect only
 /// one.
 pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
+    if let Some(refusal) = facts.target.refusal_to_sign.as_ref().filter(|_| !facts.target.by_hand) {
+        return Blocked::because(format!("{refusal}; another signer would be in the same danger"));
+    }
     let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
     let found = firing.find(|finding| finding.signal.is_some_and(is_everybodys))?;
     Blocked::because(format!("{}; another signer would have the same problem", found.evidence))

@@ -231,3 +231,10 @@ fn a_recorded_failover_can_be_replayed() {
     let record: Record = serde_json::from_str(&proposal.record).unwrap();
     assert_eq!(record.replay(), Replay::Same);
 }
+
+#[test]
+fn client_that_refuses_to_sign_is_neither_restarted_nor_failed_over() {
+    let refusal = Some("its slashing protection refuses to sign".to_owned());
+    let given = facts().failover().found(ready()).with(|given| given.target.refusal_to_sign.clone_from(&refusal));
+    assert_eq!([Step::Restart, Step::Failover].map(|step| given.holding(step)), [[Guard::Cause]; 2]);
+}

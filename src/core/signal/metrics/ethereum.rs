@@ -2,7 +2,7 @@
 //! (`ethereum_*`, `nethermind_*`), Erigon (`stages/metrics.go`, `txpool`). Consensus: Lighthouse, Prysm, Teku, Nimbus and Lodestar, as
 //! of 2024.
 
-use super::{ATTESTATIONS, Combine, How, Metric, Signal, UNVERIFIED_KEYS, custom};
+use super::{ATTESTATIONS, Combine, How, Metric, PREVENTED_SIGNINGS, Signal, UNVERIFIED_KEYS};
 
 /// Execution clients. geth and Erigon export counters as gauges too, so the declared types mean nothing.
 pub(super) const EXECUTION: &[Metric] = &[
@@ -94,7 +94,8 @@ pub(super) const VALIDATOR: &[Metric] = &[
     Metric::new(Signal::Peers, "vc_beacon_nodes_available_count"),
     // Lodestar reports only whether it can use any: 0 ready, 1 syncing, 2 error.
     Metric::new(Signal::Peers, "vc_beacon_health").how(How::Is(0)),
-    // An increase means that two signers use one key, and that slashing protection prevented a double signature.
-    Metric::new(custom("custom/prevented_signings"), "eth2_slashingprotection_prevented_signings_total"),
-    Metric::new(custom("custom/prevented_signings"), "vc_slashing_protection_attestation_errors_total"),
+    // An increase means that two signers use one key, or that the beacon node follows another fork.
+    Metric::new(PREVENTED_SIGNINGS, "eth2_slashingprotection_prevented_signings_total"),
+    Metric::new(PREVENTED_SIGNINGS, "vc_slashing_protection_attestation_errors_total"),
+    Metric::new(PREVENTED_SIGNINGS, "vc_signed_attestations_total").with(&[("status", "slashable")]),
 ];

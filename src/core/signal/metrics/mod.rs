@@ -30,6 +30,8 @@ pub const SYNC_PROGRESS: Signal = custom("custom/sync_progress");
 
 /// The attestations of an Ethereum validator client since its start.
 pub const ATTESTATIONS: Signal = custom("custom/attestations");
+/// The signatures that slashing protection has refused since the start of its process.
+pub const PREVENTED_SIGNINGS: Signal = custom("custom/prevented_signings");
 /// The packets or messages that a relayer has delivered since its start.
 pub const DELIVERIES: Signal = custom("custom/deliveries");
 

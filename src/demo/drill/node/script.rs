@@ -38,6 +38,7 @@ impl Node<'_> {
                 }
                 Fault::WrongState {} => (syncs, symptoms.forked_at) = (false, Some(*height)),
                 Fault::MissesDuties {} => symptoms.last_duty = Some(*height),
+                Fault::RefusesToSign {} => (symptoms.last_duty, symptoms.refuses_to_sign) = (Some(*height), true),
                 Fault::LosesKey {} => (symptoms.last_duty, symptoms.lacks_key) = (Some(*height), true),
                 Fault::Backlog {} => symptoms.backlog_since = Some(*height),
                 Fault::LosesL1 {} => symptoms.lost_l1_at = Some(*height),
