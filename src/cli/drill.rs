@@ -212,6 +212,9 @@ fn describe(report: &Report, width: usize, with_timeline: bool) -> Page {
         width,
         [&report.name, report.describe_outcome(), &reroute, &restart, &page, &recovery, &bad, &lost, &with_probes],
     );
+    if !report.is_expected {
+        let _ = writeln!(text, "  expected: {}", json!(report.expect).as_str().unwrap_or_default());
+    }
     for goal in &report.missed_goals {
         let _ = writeln!(text, "  missed the goal: {goal}");
     }

@@ -76,6 +76,7 @@ async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), Strin
         incident: None,
         can_wait: false,
         is_guess: false,
+        other_policies: Vec::new(),
         quote: None,
         starts_at: now,
     };

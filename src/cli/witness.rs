@@ -216,6 +216,7 @@ fn notices(
         incident: None,
         can_wait: false,
         is_guess: false,
+        other_policies: Vec::new(),
         quote: None,
         starts_at: now,
     };

@@ -60,9 +60,13 @@ impl Outages {
         self.neighbours.len()
     }
 
+    pub fn list_other_policies(&self) -> BTreeSet<&str> {
+        self.neighbours.iter().map(|neighbour| neighbour.policy.as_str()).collect()
+    }
+
     /// For a page that stands for them too.
     pub fn describe_neighbours(&self) -> Option<String> {
-        let policies: BTreeSet<_> = self.neighbours.iter().map(|neighbour| neighbour.policy.as_str()).collect();
+        let policies = self.list_other_policies();
         let named: Vec<_> =
             policies.iter().copied().take(NAMED).chain((policies.len() > NAMED).then_some("and more")).collect();
         (!named.is_empty()).then(|| {

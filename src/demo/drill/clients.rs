@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use mainstay_core::policy::{self, ChainKind, ClientPlan, Source, SourceKind};
-use mainstay_resources::{BlockTiming, DecodeStrictly, NodeHealthPolicy};
+use mainstay_resources::{BlockTiming, DecodeStrictly, Family, NodeHealthPolicy};
 
 use super::{
     MINUTE,
@@ -54,7 +54,9 @@ impl Drill {
     /// The sources `api` and `work` of a workload, or else of a reference.
     pub(super) fn list_described_sources(&self, workload: Option<&Workload>) -> Vec<Source> {
         let Some(workload) = workload else {
-            return self.network.find_client().and_then(|client| client.find_api_source()).into_iter().collect();
+            // The references of other families are asked by the API of their family.
+            let client = self.network.find_client().filter(|_| self.network.family() == Family::Other);
+            return client.and_then(|client| client.find_api_source()).into_iter().collect();
         };
         let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload)).ok();
         let sources = object

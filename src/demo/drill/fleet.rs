@@ -203,7 +203,9 @@ impl<'a> Fleet<'a> {
 
     /// Whether no fault is present or to come.
     pub fn is_quiet(&self) -> bool {
-        let is_due = |of: &Occurrence| of.begins_at.is_some() && !of.waits_for_restart;
+        // A rollout pauses between its pods, and replaces each of them in the end.
+        let rolls_out = self.drill.events.iter().any(|event| matches!(event.fault, Fault::Rollout { .. }));
+        let is_due = |of: &Occurrence| of.begins_at.is_some() && (rolls_out || !of.waits_for_restart);
         self.shared_faults.is_empty()
             && self.upgrade.as_ref().is_none_or(ChainUpgrade::is_over)
             && self.nodes.iter().all(|node| node.faults.is_empty())

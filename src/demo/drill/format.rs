@@ -27,6 +27,9 @@ pub struct Drill {
     pub(super) workloads: Vec<Workload>,
     pub(crate) events: Vec<Event>,
     pub(super) expect: Expectation,
+    /// Whether a repair is as right as the expected alert, for a policy that has a step or a spare for it.
+    #[serde(default)]
+    pub(super) may_repair: bool,
     #[serde(default, deserialize_with = "known_causes")]
     pub(super) causes: Vec<Cause>,
     #[serde(default)]
@@ -473,7 +476,7 @@ const fn one() -> usize {
 
 fn zero_or_duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     match String::deserialize(deserializer)?.as_str() {
-        "0s" => Ok(0),
+        "0" | "0ms" | "0s" | "0m" | "0h" => Ok(0),
         text => text.parse().map(Duration::as_millis).map_err(D::Error::custom),
     }
 }

@@ -14,6 +14,8 @@ pub struct Report {
     pub source: Option<String>,
     pub expect: Expectation,
     pub outcome: Outcome,
+    /// Whether the outcome is the one that the drill expects.
+    pub is_expected: bool,
     /// What the worst of the first pages of all incidents has named; `None` without a page.
     pub diagnosis: Option<Diagnosis>,
     /// Whether the drill makes the command exit with 1.
@@ -147,7 +149,7 @@ impl Report {
     }
 
     pub fn has_failed(&self) -> bool {
-        self.outcome.is_failure()
+        !self.is_expected
             || !self.missed_goals.is_empty()
             || !self.broken_promises.is_empty()
             || self.pages.iter().any(|page| page.fault.is_some())
@@ -155,8 +157,15 @@ impl Report {
 }
 
 impl Outcome {
-    pub const fn is_failure(self) -> bool {
-        matches!(self, Self::AlertedWithoutCause | Self::Silent | Self::Harmed)
+    /// `may_repair`: whether a repair is as right as the expected alert.
+    pub const fn fulfils(self, expect: Expectation, may_repair: bool) -> bool {
+        match (self, expect) {
+            (Self::Repaired, Expectation::Repair)
+            | (Self::Waited, Expectation::Wait)
+            | (Self::AlertedWithCause, Expectation::Alert) => true,
+            (Self::Repaired, Expectation::Alert) => may_repair,
+            _ => false,
+        }
     }
 }
 

@@ -43,6 +43,7 @@ pub(super) fn check(drill: &Drill) -> Result<(), String> {
     require(network.references <= 16, "network.references: write 0 to 16")?;
     require((1..=10).contains(&drill.workloads.len()), "workloads: write 1 to 10")?;
     require((1..=100).contains(&drill.events.len()), "events: write 1 to 100")?;
+    require(!drill.may_repair || drill.expect == Expectation::Alert, "mayRepair: it is for `expect: alert`")?;
     require(drill.length.as_millis() <= 744 * 60 * MINUTE, "for: write at most 744h")?;
     require(
         drill.expect != Expectation::Alert || !drill.causes.is_empty(),
@@ -236,6 +237,7 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
                     || policy::WorkMetrics::find(&drill.list_described_sources(Some(workload))).is_some(),
                 "a CometBFT validator, a validator client, or a client with counters",
             ),
+            Fault::RefusesToSign {} => (matches!(software, Software::ValidatorClient(_)), "a validator client"),
             Fault::Backlog {} => (matches!(software, Software::Hermes | Software::Hyperlane), "a relayer"),
             Fault::LosesL1 {} => (software == Software::OpNode, "`client: opNode`"),
             Fault::Syncing { first: true } => (software.is_execution_client(), "an execution client for `first`"),

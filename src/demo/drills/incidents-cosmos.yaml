@@ -14,6 +14,7 @@ events:
         github.com/cosmos/cosmos-sdk/x/gov.InitGenesis(...)
   endedBy: [restore]
 expect: alert
+mayRepair: true
 causes: [Configuration, UpgradeNeeded]
 ---
 name: cronos-loses-sync
@@ -38,6 +39,7 @@ events:
 - {fault: stalled, endedBy: [restore]}
 - {fault: crashLoop, afterRestart: true, endedBy: [restore]}
 expect: alert
+mayRepair: true
 causes: [DataCorrupt, WrongState, Stalled]
 ---
 name: validator-host-lacks-enclave-driver
@@ -78,6 +80,7 @@ events:
 - {fault: {crashLoop: {exitCode: 2, message: "panic: version does not exist"}}, targets: [nodes-0], endedBy: [restore]}
 - {fault: {crashLoop: {exitCode: 2, message: "panic: version does not exist"}}, targets: [nodes-1], at: 15m, endedBy: [restore]}
 expect: alert
+mayRepair: true
 causes: [DataCorrupt]
 ---
 name: cometbft-falls-behind-fast-chain
@@ -101,6 +104,7 @@ events:
 - fault: {crashLoop: {exitCode: 2, message: Wrong Block.Header.AppHash}}
   endedBy: [restore]
 expect: alert
+mayRepair: true
 causes: [WrongState]
 ---
 name: botanix-unannounced-release
@@ -250,6 +254,7 @@ events:
 - fault: {crashLoop: {message: "Error during handshake: Error on replay: App block height (124) is higher than core (5)"}}
   endedBy: [restore]
 expect: alert
+mayRepair: true
 causes: [DataCorrupt]
 ---
 name: berachain-falls-behind
@@ -276,4 +281,5 @@ events:
   log: "Inbound Peer rejected err=\"auth failure: handshake failed: EOF\" module=p2p numPeers=0"
   endedBy: [peers]
 expect: alert
+mayRepair: true
 causes: [Upstream, Configuration]

@@ -9,6 +9,7 @@ workloads:
 events:
 - {fault: stalled, log: invalid merkle root, endedBy: [restore]}
 expect: alert
+mayRepair: true
 causes: [DataCorrupt, WrongState]
 ---
 name: teku-stuck-with-bad-peers
@@ -108,6 +109,7 @@ events:
 - {fault: crash}
 - {fault: {stalled: {syncing: true}}, log: "retrieved hash chain is invalid: missing parent", endedBy: [restore]}
 expect: alert
+mayRepair: true
 causes: [DataCorrupt]
 ---
 name: maintenance-takes-last-beacon-node

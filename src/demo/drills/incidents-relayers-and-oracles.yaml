@@ -95,6 +95,7 @@ workloads:
 events:
 - {fault: stalled, endedBy: [upstream]}
 expect: alert
+mayRepair: true
 causes: [Upstream]
 ---
 name: rly-quits-on-mixed-endpoint
@@ -107,6 +108,7 @@ workloads:
 events:
 - {fault: {crashLoop: {message: no transactions to relay}}, endedBy: [upstream]}
 expect: alert
+mayRepair: true
 causes: [Upstream]
 ---
 name: hermes-stops-relaying
@@ -130,6 +132,7 @@ workloads:
 events:
 - {fault: stalled, endedBy: [clear]}
 expect: alert
+mayRepair: true
 causes: [Upstream, Configuration]
 ---
 name: hermes-too-new-for-chain

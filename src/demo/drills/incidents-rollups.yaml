@@ -80,6 +80,7 @@ events:
 - {fault: crash}
 - {fault: wrongState, log: "blockhash from feed doesn't match locally", endedBy: [rewind]}
 expect: alert
+mayRepair: true
 causes: [WrongState, DataCorrupt]
 ---
 name: nitro-killed-by-trace-request

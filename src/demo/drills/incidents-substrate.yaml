@@ -33,4 +33,5 @@ events:
 - {fault: {rollout: {image: "simulated:2.0"}}}
 - {fault: {stalled: {syncing: true}}, log: Warp sync failed. Continuing with full sync., withImage: "simulated:2.0", endedBy: [rollback]}
 expect: alert
+mayRepair: true
 causes: [BadRelease]

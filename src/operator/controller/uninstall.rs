@@ -104,6 +104,7 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
         incident: None,
         can_wait: false,
         is_guess: false,
+        other_policies: Vec::new(),
         quote: None,
         starts_at: timestamp(since),
     };

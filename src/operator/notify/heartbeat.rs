@@ -55,6 +55,7 @@ where
             incident: None,
             can_wait: false,
             is_guess: false,
+            other_policies: Vec::new(),
             quote: None,
             starts_at: started,
         };

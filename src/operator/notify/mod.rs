@@ -70,6 +70,9 @@ pub struct Notice {
     /// Whether its cause is a guess.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guess: bool,
+    /// The other policies whose pods this page stands for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_policies: Vec<String>,
     /// Lines of a pod's log, for the sinks that ask for them. They are not stored for the next leader.
     #[serde(skip)]
     pub quote: Option<String>,

@@ -20,6 +20,7 @@ fn page(key: &str) -> Notice {
         incident: None,
         can_wait: false,
         is_guess: false,
+        other_policies: Vec::new(),
         quote: None,
         starts_at: "2026-01-02T03:04:05Z".parse().unwrap(),
     }

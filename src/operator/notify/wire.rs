@@ -4,7 +4,7 @@
 //! ```json
 //! {"version": 1, "sender": "mainstay", "dedupeKey": "…", "severity": "page", "state": "firing",
 //!  "title": "…", "text": "…", "cause": "Hung", "guess": false, "incident": "5f0c19ab", "canWait": false, "labels": {"target": "val-0"},
-//!  "startsAt": "2026-01-02T03:04:05Z", "endsAt": null, "link": null}
+//!  "otherPolicies": [], "startsAt": "2026-01-02T03:04:05Z", "endsAt": null, "link": null}
 //! ```
 //! `severity` is `page`, `notify` or `heartbeat`; `link` is the page of the dashboard, if the configuration has its address; `state` is `firing` or `resolved`, and `endsAt` is set once it is
 //! resolved. Fields may be added within a version; receivers ignore what they do not know.
@@ -50,6 +50,7 @@ fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
         "incident": incident,
         "canWait": !notice.is_urgent(),
         "labels": labels,
+        "otherPolicies": notice.other_policies,
         "startsAt": starts_at,
         "endsAt": ends_at,
         "link": link(moment.dashboard, notice),

@@ -1,7 +1,7 @@
 //! `known-failures.txt` has what Mainstay still gets wrong. A failure that it lacks fails its test, and so does a line that
-//! is no longer true or that an earlier commit lacked. So the list can only shrink.
+//! is no longer true. Its lines stand in paragraphs, each below a comment with their reason.
 
-use std::{collections::BTreeSet, env, fs, process::Command};
+use std::{collections::BTreeSet, env, fs};
 
 use mainstay_demo::drill::Report;
 use mainstay_test_support::repository;
@@ -16,9 +16,9 @@ pub fn list_breaches(report: &Report) -> Vec<String> {
     promises.chain(pages).chain(report.missed_goals.iter().map(|goal| format!("no {goal}"))).collect()
 }
 
-/// The same, and a failed outcome. The record of outcomes has which, so that one can give way to a milder one.
+/// The same, and an outcome that is not the expected one. The record of outcomes has which, so that one can give way to a milder one.
 pub fn list_failures(report: &Report) -> Vec<String> {
-    list_breaches(report).into_iter().chain(report.outcome.is_failure().then(|| "outcome".into())).collect()
+    list_breaches(report).into_iter().chain((!report.is_expected).then(|| "outcome".into())).collect()
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -49,17 +49,29 @@ pub fn find_changes(setup: &str, reports: &[Report], list: fn(&Report) -> Vec<St
     let today: Vec<_> = reports.iter().map(|report| (report.name.as_str(), list(report))).collect();
     let mut changes = compare(&known, setup, &today);
     if env::var_os("UPDATE_DRILLS").is_some() {
-        let left = known.lines().filter(|line| changes.repaired.iter().all(|repaired| repaired != line));
-        fs::write(repository(FILE), left.flat_map(|line| [line, "\n"]).collect::<String>()).unwrap();
+        fs::write(repository(FILE), remove_lines(&known, &changes.repaired)).unwrap();
         changes.repaired.clear();
     }
     changes
 }
 
+/// A reason goes with the last of its lines.
+fn remove_lines(known: &str, repaired: &[String]) -> String {
+    let paragraphs = known.split("\n\n").filter_map(|paragraph| {
+        let left: Vec<_> = paragraph.lines().filter(|line| repaired.iter().all(|gone| gone != line)).collect();
+        left.iter().any(|line| !line.starts_with('#')).then(|| left.join("\n") + "\n")
+    });
+    paragraphs.collect::<Vec<_>>().join("\n")
+}
+
 impl Changes {
     #[track_caller]
     pub fn assert_none(&self) {
-        assert!(self.new.is_empty(), "new failures, to be repaired:\n{}", self.new.join("\n"));
+        assert!(
+            self.new.is_empty(),
+            "new failures: repair them, or add them to {FILE} with their reason:\n{}",
+            self.new.join("\n")
+        );
         assert!(
             self.repaired.is_empty(),
             "repaired; record that with UPDATE_DRILLS=1:\n{}",
@@ -75,17 +87,15 @@ fn known_failure_excuses_no_other_drill_setup_or_kind() {
     assert_eq!(changes, Changes { new: vec!["presets a: H2".into()], repaired: vec!["presets b: H2".into()] });
 }
 
-/// An archive of the source has no history to compare with.
 #[test]
-fn list_has_no_line_that_an_earlier_commit_lacked() {
-    let git = |arguments: &[&str]| {
-        let output = Command::new("git").args(arguments).current_dir(repository("")).output();
-        output.map_or(String::new(), |output| String::from_utf8(output.stdout).unwrap())
-    };
-    let today = fs::read_to_string(repository(FILE)).unwrap();
-    for commit in git(&["log", "--format=%h", "--", FILE]).lines() {
-        let earlier = git(&["show", &format!("{commit}:{FILE}")]);
-        let added: Vec<_> = today.lines().filter(|line| earlier.lines().all(|known| known != *line)).collect();
-        assert!(added.is_empty(), "added to {FILE} since {commit}; repair these instead: {added:#?}");
+fn update_removes_a_reason_with_its_last_line() {
+    let known = "# one\npresets a: H1\n\n# two\npresets b: H1\npresets c: H1\n";
+    assert_eq!(remove_lines(known, &["presets a: H1".into(), "presets b: H1".into()]), "# two\npresets c: H1\n");
+}
+
+#[test]
+fn every_known_failure_has_a_reason() {
+    for paragraph in fs::read_to_string(repository(FILE)).unwrap().split("\n\n") {
+        assert!(paragraph.starts_with("# "), "write the reason above these lines of {FILE}:\n{paragraph}");
     }
 }

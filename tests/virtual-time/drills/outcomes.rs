@@ -158,3 +158,58 @@ fn faults_of_pods_end_when_their_time_is_over() {
         assert!(report.times.recovery.is_some_and(|time| time.abs_diff(seconds) <= 5), "{event}: {report:#?}");
     }
 }
+
+#[test]
+fn drill_fails_unless_it_ends_as_expected() {
+    let paged = "events: [{fault: {crashLoop: {message: no space left on device}}}], causes: [DiskFull]";
+    let repaired = "events: [{fault: hung, endedBy: [restart]}], causes: [Hung]";
+    for (events, expect, has_failed) in [
+        (paged, "alert", false),
+        (paged, "repair", true),
+        (paged, "wait", true),
+        (repaired, "alert", true),
+        (repaired, "wait", true),
+        (repaired, "alert, mayRepair: true", false),
+    ] {
+        let report = run(&format!("workloads: [{{name: node}}], {events}, expect: {expect}, for: 5m"));
+        assert!(report.failed == has_failed && report.broken_promises.is_empty(), "{expect}: {report:#?}");
+    }
+}
+
+#[test]
+fn probe_alone_kills_a_hung_process_only_after_its_grace_period() {
+    let lost = |fault: &str| {
+        let text = format!(
+            "{{name: test, about: test, workloads: [{{name: node, role: Relayer}}], expect: repair, for: 5m,
+              events: [{{fault: {fault}, at: 0m, endedBy: [restart]}}]}}"
+        );
+        let drill = mainstay_demo::drill::parse("test", &text).unwrap()[0].with_comparison();
+        mainstay_demo::drill::run(&drill, 1).unwrap().service.lost_with_probes_alone.unwrap()
+    };
+    assert_eq!(lost("hung"), lost("closed") + 30);
+}
+
+#[test]
+fn references_of_a_known_family_count_although_the_network_names_a_client() {
+    let report =
+        run("network: {family: EthereumExecution, client: {name: avalanchego}, blocks: Regular, references: 2},
+        workloads: [{name: node}], events: [{fault: stalled, endedBy: [restart]}], expect: repair, for: 6m");
+    assert!(!report.failed, "{report:#?}");
+}
+
+#[test]
+fn drill_waits_for_a_fault_that_a_rollout_brings_after_its_spare() {
+    let text = "{name: test, about: test, network: {references: 2}, workloads: [{name: node}], expect: repair, for: 20m,
+        events: [{fault: {rollout: {image: 'simulated:2.0'}}},
+                 {fault: crashLoop, afterRestart: true, targets: [node], endedBy: [rollback]}], causes: [BadRelease]}";
+    let drill = mainstay_demo::drill::parse("test", text).unwrap()[0].with_spare().with_repairs();
+    assert_eq!(mainstay_demo::drill::run(&drill, 1).unwrap().outcome, Outcome::Repaired);
+}
+
+#[test]
+fn halt_of_a_chain_with_blocks_on_demand_needs_a_page_too() {
+    let report =
+        run("network: {family: EthereumExecution, blocks: OnDemand, references: 1}, workloads: [{name: node,
+        watched: false}], events: [{fault: chainHalt}], expect: alert, causes: [ChainHalted], for: 12m");
+    assert_eq!(broken_promises(&report), [Promise::NeverSilent], "{report:#?}");
+}

@@ -135,13 +135,6 @@ fn random_control_plane_fault(random: &mut Rng) -> Value {
     json!({"fault": pick(random, &faults), "at": at, "lasts": lasts})
 }
 
-/// Whether only its last answers distinguish this fault from a start or from a halt of the chain. A new process has none.
-fn needs_memory(event: &Value, fleet: &Fleet) -> bool {
-    event["endedBy"] == json!(["restart"])
-        && (event["fault"] == "closed"
-            || (event["fault"] != "stalled" && !fleet.has_evidence() && !fleet.has_healthy_pod()))
-}
-
 /// The presets' times hold for one pod that fails completely, while Mainstay itself has no fault.
 fn time_goals(events: &[Value], fleet: &Fleet, block_time: &str) -> Value {
     let ([event], true, 1) = (events, fleet.serves_clients(), fleet.faulty) else { return json!({}) };
@@ -201,9 +194,6 @@ pub fn random_drill(seed: u64) -> String {
         events.push(json!({"fault": "errors", "targets": ["reference-0"]}));
     }
     events.extend((random.u32(..3) == 0).then(|| random_control_plane_fault(random)));
-    if events.last().is_some_and(|last| last["fault"] == "operatorDown") && needs_memory(&events[0], &fleet) {
-        expect = "alert";
-    }
     let owner = pick(random, &["StatefulSet", "StatefulSet", "Deployment", "Operator"]);
     // In a first start, no pod has ever answered.
     let is_new = events[0]["fault"] == "starting" && random.bool();

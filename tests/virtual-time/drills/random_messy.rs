@@ -19,8 +19,7 @@ pub fn random_messy(seed: u64) -> String {
     match variant {
         0 => events[0] = draw_other_fault(random, family, role, workload["owner"] == "Deployment"),
         1 => events[0] = draw_recurring_fault(random, family, role),
-        // A fault that is paged before its repair has a second page when it returns minutes later.
-        2 if is_plain && role != "Validator" && events[0]["endedBy"] == json!(["restart"]) => {
+        2 if events[0]["endedBy"] == json!(["restart"]) => {
             events[0]["returnsAfter"] = seconds(random.u32(150..420));
         }
         3 => {

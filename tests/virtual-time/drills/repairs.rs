@@ -117,16 +117,13 @@ fn line_of_the_policy_names_a_cause_that_mainstay_does_not_know() {
 fn forked_node_is_resynced_only_if_it_is_alone() {
     for (references, forked, resyncs) in [(1, "n-0", 1), (1, "n-0, n-1, n-2", 0), (2, "n-0, n-1, n-2", 0)] {
         let report = run(&format!(
-            "network: {{references: {references}}}, expect: alert, causes: [WrongState], for: 10m,
+            "network: {{references: {references}}}, expect: alert, mayRepair: true, causes: [WrongState], for: 10m,
              workloads: [{{name: n, pods: 4, policy: {{remediation: {{{}, page: {{}}}}}}}}],
              events: [{{fault: forked, targets: [{forked}], endedBy: [restore]}}]",
             REPAIRS[3].0
         ));
         // With one reference, the forked nodes are the majority, and the pages blame the wrong one.
-        assert!(
-            !report.outcome.is_failure() && times_of(&report, "init container of").len() == resyncs,
-            "{report:#?}"
-        );
+        assert!(report.is_expected && times_of(&report, "init container of").len() == resyncs, "{report:#?}");
     }
 }
 

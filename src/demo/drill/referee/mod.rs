@@ -115,6 +115,7 @@ impl<'a> Referee<'a> {
             source: drill.source.clone(),
             expect: drill.expect,
             outcome: Outcome::Silent,
+            is_expected: false,
             diagnosis: None,
             failed: false,
             times: Times::default(),
@@ -236,9 +237,8 @@ impl<'a> Referee<'a> {
             self.halt_paged_at = self.pages.is_firing_for(Subject::Chain).then_some(now);
             self.last_outage = Some(now);
             let longest_gap = match self.drill.network.timing() {
-                BlockTiming::Regular => 0,
+                BlockTiming::Regular | BlockTiming::OnDemand => 0,
                 BlockTiming::Random => 20 * at.block_time,
-                BlockTiming::OnDemand => now,
             };
             if now - since.max(self.last_obstructed) > SILENT_FOR + longest_gap
                 && !self.pages.is_firing_for(Subject::Chain)
@@ -363,6 +363,7 @@ impl<'a> Referee<'a> {
     pub fn finish(mut self, fleet: &Fleet<'_>, now: u64) -> Report {
         let has_recovered = self.last_outage != Some(now);
         self.report.outcome = self.outcome(fleet, has_recovered);
+        self.report.is_expected = self.report.outcome.fulfils(self.drill.expect, self.drill.may_repair);
         let is_repairable = self.drill.events.iter().any(Event::is_ended_by_restart);
         if self.drill.expect == Expectation::Repair && is_repairable && self.report.outcome != Outcome::Repaired {
             let how = "a restart ends a fault, and the fleet was not repaired".into();

@@ -78,14 +78,8 @@ impl Referee<'_> {
             self.watch_incidents(fleet, at);
         }
         let (is_update, subjects) = (self.pages.is_firing(key), self.list_subjects(fleet, body));
-        // A wrong guess names no cause, and says nothing untrue.
-        let (guess, named) = (body["guess"] == true, cause.and_then(Cause::parse));
-        let fault = self.pages.judge(
-            key,
-            subjects,
-            named.filter(|named| !guess || self.drill.causes.contains(named)),
-            &self.drill.causes,
-        );
+        let guess = body["guess"] == true;
+        let fault = self.pages.judge(key, subjects, cause.and_then(Cause::parse), &self.drill.causes);
         // A page without a pod may still name its replicas. Another replica with another cause is another incident.
         let is_about_others = |page: &Page| {
             let mentions = |pod: &str| page.title.split([' ', ',']).any(|word| word == pod);
@@ -110,11 +104,8 @@ impl Referee<'_> {
     /// A page without a pod is about all replicas of its policy or network, and about what they share.
     fn list_subjects(&self, fleet: &Fleet<'_>, body: &Value) -> BTreeSet<Subject> {
         let labels = &body["labels"];
-        let others = text(&body["text"])
-            .split_once("Also: pods of other policies")
-            .and_then(|(_, rest)| rest.split([':', '.']).nth(1));
         let is_among_others =
-            |name: &str| others.is_some_and(|names| names.split(',').any(|other| other.trim() == name));
+            |name: &str| body["otherPolicies"].as_array().is_some_and(|all| all.iter().any(|other| other == name));
         let label = |name: &str| labels[name].as_str().filter(|value| !value.is_empty());
         let is_named = |index: &usize| {
             fleet.nodes[*index].workload.map(|workload| &self.drill.workloads[workload]).is_some_and(|workload| {

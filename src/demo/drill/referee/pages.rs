@@ -1,7 +1,7 @@
 //! PURE. Judges each page: which replicas it is about, whether it is their first, and whether it is true.
 //!
 //! A page about a policy or a network is about all its replicas. It is a false alarm if none of them has a fault. Its
-//! cause is wrong if it is stated, and not guessed, and neither the drill's `causes` nor the kind of fault has it. It
+//! cause is wrong, also as a guess, if neither the drill's `causes` nor the kind of fault has it. It
 //! is repeated if all that it is about has been paged in this incident, which lasts as long as the fault.
 
 use std::collections::{BTreeMap, BTreeSet};

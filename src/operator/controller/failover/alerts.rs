@@ -265,6 +265,7 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
         incident: None,
         can_wait: false,
         is_guess: false,
+        other_policies: Vec::new(),
         quote: None,
         starts_at: at,
     }

@@ -306,6 +306,7 @@ fn add_neighbours(notice: &mut Notice, outages: &Outages) {
     if let Some(others) = outages.describe_neighbours() {
         notice.title = format!("{}, with {} more in other policies", notice.title, outages.count_neighbours());
         notice.text = format!("{}\nAlso: {others}. Together, that cannot wait.", notice.text);
+        notice.other_policies = outages.list_other_policies().into_iter().map(str::to_owned).collect();
         notice.can_wait = false;
     }
 }
