@@ -9,7 +9,7 @@ use prometheus_client::{
     registry::Registry,
 };
 
-use super::{answer::Outcome, frame::Broken, messages::kind};
+use super::{answer::Outcome, frame::Broken, messages::kind, privval::Unknown};
 
 /// The outcome of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -37,11 +37,18 @@ pub struct RefusalLabel {
     pub reason: &'static str,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct UnknownLabel {
+    /// One of [`Unknown::name`].
+    pub request: &'static str,
+}
+
 /// The metrics, explained in [`Self::registry`]. Clones share their values.
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
     pub connections: Counter,
     pub requests: Family<OutcomeLabel, Counter>,
+    pub unknown_requests: Family<UnknownLabel, Counter>,
     pub broken: Family<BrokenLabel, Counter>,
     pub signatures: Family<StepLabel, Counter>,
     pub refusals: Family<RefusalLabel, Counter>,
@@ -73,6 +80,11 @@ impl Counts {
         let mut all = Registry::with_prefix("mainstay_gate");
         all.register("connections", "Connections to the node", self.connections.clone());
         all.register("requests", "Requests of the node, by outcome", self.requests.clone());
+        all.register(
+            "unknown_requests",
+            "Refused requests of a type that the signer does not know",
+            self.unknown_requests.clone(),
+        );
         all.register("broken_connections", "Connections closed after an error, by reason", self.broken.clone());
         all.register("signatures", "Signatures sent to the node, by step", self.signatures.clone());
         all.register("refusals", "Refused requests for a signature, by reason", self.refusals.clone());
@@ -132,6 +144,11 @@ impl Counts {
 
     pub(super) fn answered(&self, outcome: Outcome) {
         self.requests.get_or_create(&OutcomeLabel { outcome: outcome.name() }).inc();
+    }
+
+    /// Returns how many of its kind there have been.
+    pub(super) fn count_unknown(&self, request: Unknown) -> u64 {
+        self.unknown_requests.get_or_create(&UnknownLabel { request: request.name() }).inc() + 1
     }
 
     pub(super) fn gave_up(&self, broken: &Broken) {

@@ -10,10 +10,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::{
-    answer::Signer,
+    answer::{Outcome, Signer},
     counts::Counts,
     double_sign_guard::DoubleSignGuard,
     frame::{self, Broken},
+    privval::{Malformed, Unknown},
 };
 
 /// The pause between two attempts. A starting node waits three seconds for its signer and then exits
@@ -51,12 +52,19 @@ pub async fn dial<A: DoubleSignGuard>(
     stop: &CancellationToken,
 ) {
     let (mut said, mut refusals) = (None, Refusals::default());
+    // A node may repeat an unknown request without end, and each one costs the connection.
+    let mut is_quiet = false;
     while !stop.is_cancelled() {
         match UnixStream::connect(socket).await {
             Ok(stream) => {
                 said = None;
-                info!(socket = %socket.display(), "connected to the node");
-                match converse(stream, signer, double_sign_guard, counts, stop).await {
+                if !is_quiet {
+                    info!(socket = %socket.display(), "connected to the node");
+                }
+                let ended = converse(stream, signer, double_sign_guard, counts, stop).await;
+                is_quiet = matches!(ended, Err(Broken::Malformed(Malformed::UnknownRequest(_))));
+                match ended {
+                    Err(_) if is_quiet => {}
                     Ok(()) => info!("the connection to the node ended"),
                     Err(broken) => warn!(%broken, "closed the connection to the node"),
                 }
@@ -98,12 +106,26 @@ where
                 break;
             }
             answer.clear();
-            counts.answered(signer.answer(&message, double_sign_guard, &mut answer)?);
+            let outcome = signer.answer(&message, double_sign_guard, &mut answer);
+            if matches!(outcome, Ok(Outcome::Unfit) | Err(_))
+                && let Some(request) = Unknown::find(&message)
+            {
+                report_unknown(request, counts);
+            }
+            counts.answered(outcome?);
             frame::write(&mut stream, &answer).await?;
         }
         Ok(())
     };
     exchange.await.inspect_err(|broken| counts.gave_up(broken))
+}
+
+/// Logs the first of each kind, the second, the fourth, and so on.
+fn report_unknown(request: Unknown, counts: &Counts) {
+    let count = counts.count_unknown(request);
+    if count.is_power_of_two() {
+        warn!(%request, count, "refused a request of an unknown type, so the validator may miss its proposals: see docs/failover/runbooks.md#unknownrequest");
+    }
 }
 
 fn unreachable(socket: &Path, error: &io::Error) {

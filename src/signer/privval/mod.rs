@@ -12,5 +12,5 @@ pub mod wire;
 
 pub use message::{BlockId, PartSetHeader, Proposal, Timestamp, Vote};
 pub use reply::Reply;
-pub use request::{Place, Request, Step};
+pub use request::{Place, Request, Step, Unknown};
 pub use wire::Malformed;

@@ -23,8 +23,41 @@ pub enum Request<'a> {
         proposal: Proposal<'a>,
     },
     Ping,
-    /// A request of `CometBFT` 1.x to sign arbitrary bytes.
+    /// A request of `CometBFT` 1.x or Celestia to sign arbitrary bytes.
     Bytes,
+}
+
+/// A request that this signer refuses in every signing term. The node may go on voting, so nothing else would show it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unknown {
+    #[error("request 9, to sign arbitrary bytes")]
+    Bytes,
+    #[error("a vote or proposal of an unknown type")]
+    SignedType,
+    #[error("request {0}")]
+    Request(u64),
+}
+
+impl Unknown {
+    pub fn find(message: &[u8]) -> Option<Self> {
+        let place = match Request::read(message) {
+            Ok(Request::Bytes) => return Some(Self::Bytes),
+            Err(Malformed::UnknownRequest(number)) => return Some(Self::Request(number)),
+            Ok(Request::Vote { vote, .. }) => vote.place(),
+            Ok(Request::Proposal { proposal, .. }) => proposal.place(),
+            Ok(Request::Ping | Request::PubKey { .. }) | Err(_) => return None,
+        };
+        (place == Err(Unfit::Kind)).then_some(Self::SignedType)
+    }
+
+    /// Its name in metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Bytes => "bytes",
+            Self::SignedType => "signed_type",
+            Self::Request(_) => "other",
+        }
+    }
 }
 
 /// A step of a round, in the order in which a validator goes through them.
@@ -87,8 +120,9 @@ impl<'a> Request<'a> {
                     field.bytes()?;
                     Self::Bytes
                 }
-                // An answer, or a request of a later version.
-                _ => return Err(Malformed::NotARequest),
+                // The answers to these.
+                2 | 4 | 6 | 8 | 10 => return Err(Malformed::NotARequest),
+                number => return Err(Malformed::UnknownRequest(number)),
             };
             once(&mut only, field, request)?;
         }

@@ -25,9 +25,11 @@ pub enum Malformed {
     Text(u64),
     #[error("field {0} is missing")]
     Missing(u64),
-    /// Not a request, or one that this signer does not know.
-    #[error("unknown request")]
+    #[error("the message is no request")]
     NotARequest,
+    /// Of a fork, or of a later version.
+    #[error("unknown request {0}")]
+    UnknownRequest(u64),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,6 +11,9 @@ use crate::signer::support::{
     signer_process::SignerPod,
 };
 
+/// Request 9, without content.
+const SIGN_BYTES: [u8; 3] = [2, 0x4a, 0];
+
 /// The values in the text of the metrics, by name and labels.
 fn numbers(page: &str) -> BTreeMap<String, i64> {
     let lines = page.lines().filter_map(|line| line.strip_prefix("mainstay_gate_")?.rsplit_once(' '));
@@ -65,6 +68,7 @@ fn metrics_count_signatures_refusals_and_reserved_heights() {
     });
     assert!((1..=10).contains(&left), "{left}");
 
+    assert!(node.ask(&SIGN_BYTES).is_some());
     node.0.write_all(&[0xff; 8]).unwrap();
     assert_eq!(node.answer(), None, "an invalid message ends the connection");
     let mut again = pod.accept();
@@ -75,12 +79,38 @@ fn metrics_count_signatures_refusals_and_reserved_heights() {
     assert_eq!((page["broken_connections_total{reason=\"too_long\"}"], page["connections_total"]), (1, 2));
 }
 
+#[test]
+fn unknown_requests_are_all_counted_and_seldom_logged() {
+    let (server, pod) = (Server::start(100), SignerPod::with_metrics());
+    let _signer = pod.start(&server);
+    let mut node = pod.accept();
+    // An invalid vote is of a known type.
+    assert!(node.ask(&prevote(0, 1).frame()).is_some());
+    assert!(!pod.metrics().contains("unknown_requests"));
+    for _ in 0..100 {
+        assert!(node.ask(&SIGN_BYTES).is_some());
+    }
+    assert!(node.ask(&SignRequest { kind: 3, ..prevote(101, 1) }.frame()).is_some());
+    // Request 11 has no known answer, so it ends the connection.
+    for _ in 0..5 {
+        assert_eq!(node.ask(&[2, 0x5a, 0]), None);
+        node = pod.accept();
+    }
+    let page = numbers(&pod.metrics());
+    let counts = ["bytes", "signed_type", "other"]
+        .map(|kind| page[&format!("unknown_requests_total{{request=\"{kind}\"}}")]);
+    assert_eq!(counts, [100, 1, 5]);
+    let log = pod.log();
+    let lines = ["request 9", "vote or proposal of an unknown type", "request 11", "connected to the node"];
+    assert_eq!(lines.map(|words| log.matches(words).count()), [7, 1, 3, 1], "{log}");
+}
+
 /// Checks that the documentation has every metric.
 fn assert_documented(page: &str) {
     let documentation = include_str!("../../../docs/failover/signer.md");
     let names: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("# TYPE mainstay_gate_")).collect();
-    // All 14 have a value by now; metrics without one are omitted.
-    assert_eq!(names.len(), 14, "{page}");
+    // All 15 have a value by now; metrics without one are omitted.
+    assert_eq!(names.len(), 15, "{page}");
     for name in names {
         let (name, kind) = name.split_once(' ').unwrap();
         let name = if kind == "counter" { format!("{name}_total") } else { name.to_owned() };
