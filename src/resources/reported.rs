@@ -362,6 +362,7 @@ words! {
         Unlatched,
         DuplicateKey,
         KeyMissing,
+        UnknownRequest,
         NotRestarted,
         NoStandby,
         ArbiterUnreachable,

@@ -10,6 +10,8 @@ const SOON: u64 = 300;
 pub const RETRY: u64 = 2_000;
 /// While nothing has to be done.
 pub const TICK: u64 = 5_000;
+/// In a command, until the operator has asked the nodes for the height.
+pub const HEAD_PLACEHOLDER: &str = "--head HEIGHT";
 
 /// What a group is doing or waiting for. The names stand in conditions and alerts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -268,7 +270,7 @@ pub fn without_record(before: Option<&str>) -> Status {
 
 fn adopt_again(namespace: &str, group: &str, record: &Record, flags: &str) -> String {
     let term = record.term.epoch.0;
-    format!("`mainstay adopt {group} -n {namespace} --term {term} --head HEIGHT{flags} --assert \"…\"`")
+    format!("`mainstay adopt {group} -n {namespace} --term {term} {HEAD_PLACEHOLDER}{flags} --assert \"…\"`")
 }
 
 /// Why the key is disabled, and how to go on.
@@ -284,7 +286,7 @@ pub fn disabled(namespace: &str, group: &str, record: &Record, why: Shut) -> Str
     };
     format!(
         "the key has signed {when}, so no member has begun to sign: another validator may still run with it. Stop that one \
-         for good, only then read the chain's latest height (or slot), and run {adopt}"
+         for good, and wait until it is gone. Only then take the height from a new status, and run {adopt}"
     )
 }
 

@@ -36,10 +36,14 @@ pub fn find_signer(group: &FailoverGroup) -> Option<(&str, Signing)> {
     Some((status.holder.as_deref()?, signing))
 }
 
-/// What a group waits for before its first signing term.
+/// What a group waits for before its first signing term, or before it can be adopted again.
 pub fn find_next_step(group: &FailoverGroup) -> Option<&str> {
-    let ready =
-        ConditionType::Ready.find(&group.status.as_ref().filter(|status| status.holder.is_none())?.conditions)?;
+    use ConditionReason::{Foreign, KeyUnchecked, Punished};
+    let status = group.status.as_ref()?;
+    let ready = ConditionType::Ready.find(&status.conditions).filter(|ready| {
+        status.holder.is_none()
+            || matches!(ConditionReason::parse(&ready.reason), Some(Foreign | Punished | KeyUnchecked))
+    })?;
     Some(ready.message.trim_start_matches("No member signs. ")).filter(|step| !step.is_empty())
 }
 
@@ -93,6 +97,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn disabled_key_has_a_next_step_also_after_its_first_term() {
+        for (reason, expected) in [("Foreign", Some("adopt")), ("Punished", Some("adopt")), ("Passed", None)] {
+            let condition = json!({"type": "Ready", "status": "False", "reason": reason, "message": "No member signs. adopt",
+                "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            let group = json!({"metadata": {}, "spec": {"network": "n", "identity": "i", "members": [], "handover": {"gate": {}}},
+                "status": {"holder": "b", "members": [], "conditions": [condition]}});
+            assert_eq!(find_next_step(&serde_json::from_value(group).unwrap()), expected);
+        }
+    }
 
     #[test]
     fn member_is_said_to_sign_only_if_its_condition_shows_that() {

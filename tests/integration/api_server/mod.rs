@@ -30,6 +30,7 @@ mod shards;
 mod tenants;
 mod uninstall;
 mod unknown_record_fields;
+mod unknown_requests;
 mod unreadable_objects;
 mod unreadable_signing_objects;
 mod upgrade;

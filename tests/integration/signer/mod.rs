@@ -32,7 +32,11 @@ mod vote_history;
 
 use std::sync::LazyLock;
 
-use mainstay_signer::{Counts, DoubleSignGuard, Key, Signer, converse, frame::Broken};
+use mainstay_signer::{Counts, DoubleSignGuard, Key, Signer, converse, dial, frame::Broken};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::UnixListener,
+};
 use tokio_util::sync::CancellationToken;
 
 const CHAIN: &str = "mainstay-1";
@@ -58,6 +62,22 @@ fn exchange_messages(
     let stop = CancellationToken::new();
     let ended = runtime.block_on(converse(stream, privval_signer(), double_sign_guard, &counts, &stop));
     (answers, ended, counts)
+}
+
+/// As a node, sends one request over the socket of a signer with these metrics, and waits for what that does with it.
+pub async fn send_over_socket(request: &[u8], counts: &Counts) {
+    let (folder, stop) = (tempfile::tempdir().unwrap(), CancellationToken::new());
+    let socket = folder.path().join("privval.sock");
+    let listener = UnixListener::bind(&socket).unwrap();
+    let node = async {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        stream.write_all(request).await.unwrap();
+        stream.shutdown().await.unwrap();
+        stream.read_to_end(&mut Vec::new()).await.unwrap();
+        stop.cancel();
+    };
+    let mut guard = support::guards::AlwaysSign;
+    tokio::join!(dial(&socket, privval_signer(), &mut guard, counts, &stop), node);
 }
 
 /// The messages in `frames`, without their lengths.

@@ -5,7 +5,7 @@ use mainstay_resources::FailoverGroup;
 use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
 use mainstay_signing::{
     Phase, Record,
-    status::{State, Status, disabled, needed},
+    status::{HEAD_PLACEHOLDER, State, Status, disabled, needed},
     who_signs::after,
 };
 
@@ -175,6 +175,7 @@ fn firing(
              names them and says why: check their key stores and passwords"
         ),
     });
+    let unknown_request = memory.unknown_requests.pod.as_deref().map(describe_unknown_request);
     let not_restarted = memory.not_restarted.clone().map(|text| FailoverAlert {
         kind: FailoverAlertKind::NotRestarted,
         title: "its former signer was not restarted",
@@ -219,10 +220,23 @@ fn firing(
         matter(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
         key,
         missing_key,
+        unknown_request,
         not_restarted,
         no_standby,
     ];
     Some(matters.into_iter().flatten().map(|matter| notice(group, epoch, &matter, at)).collect())
+}
+
+fn describe_unknown_request(pod: &str) -> FailoverAlert {
+    FailoverAlert {
+        kind: FailoverAlertKind::UnknownRequest,
+        title: "its signer refuses requests that it does not know",
+        text: format!(
+            "the node in {pod} has asked for a signature that the remote signer cannot make, so the validator may vote and \
+             yet never propose a block. A failover does not help. The log of the signer names the request: see \
+             docs/failover/runbooks.md#unknownrequest"
+        ),
+    }
 }
 
 /// Why each standby cannot take over, if none can.
@@ -247,6 +261,11 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
     } else {
         &term
     };
+    let height = if matter.text.contains(HEAD_PLACEHOLDER) {
+        format!(". `mainstay status -n {namespace}` shows this command with the current height")
+    } else {
+        String::new()
+    };
     Notice {
         dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, matter.kind.name()),
         // A member signs meanwhile.
@@ -259,7 +278,7 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
             Severity::Page
         },
         title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
-        text: format!("{}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
+        text: format!("{}{height}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
         labels,
         cause: None,
         incident: None,

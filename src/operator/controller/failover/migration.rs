@@ -5,16 +5,7 @@ use std::collections::BTreeSet;
 use kube::ResourceExt;
 use mainstay_resources::{FailoverGroup, REPLACES};
 
-use super::{
-    key_use,
-    memory::Watched,
-    names::own_name,
-    observe::{self, Observation},
-    state::Controller,
-};
-
-/// The former validator may have voted for blocks that no node has reported yet.
-const BLOCKS_IN_FLIGHT: u64 = 3;
+use super::{adoption_head, key_use, memory::Watched, names::own_name, observe::Observation, state::Controller};
 
 pub struct NextStep {
     pub text: String,
@@ -50,16 +41,10 @@ pub async fn follow(
         ));
         return Some(NextStep { text, has_stopped: false });
     }
-    let polled = ctx
-        .fleet()
-        .network(&group.spec.network, ctx.clock.mono())
-        .and_then(|network| network.head)
-        .map(|head| head.height);
-    let head = observe::read_head(ctx, &seen.pods).await.map(|head| head.0).max(polled);
-    let head = head.map_or_else(|| "HEIGHT".into(), |head| head.saturating_add(BLOCKS_IN_FLIGHT).to_string());
+    let head = adoption_head::write_flag(ctx, group, seen).await;
     let export = group.spec.handover.keymanager.as_ref().map(|_| format!("carry the slashing protection over, once: `kubectl -n {namespace} create job {owner}-history --from=cronjob/{owner}-history`. Then, "));
     let text = format!(
-        "Next: {}if nothing can start the former validator again: `mainstay adopt {name} -n {namespace} --head {head} --assert '{workload} has stopped for good'`",
+        "Next: {}if nothing can start the former validator again: `mainstay adopt {name} -n {namespace} {head} --assert '{workload} has stopped for good'`",
         export.unwrap_or_default()
     );
     Some(NextStep { text, has_stopped: true })

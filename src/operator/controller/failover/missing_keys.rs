@@ -25,9 +25,10 @@ impl MissingKeys {
             return;
         }
         self.asked = Some(now);
-        let Some((_, pod)) = seen.pods.iter().find(|(_, pod)| seen.is_active(pod)) else { return };
-        if let Some(answer) = SignerMetrics::read(ctx, pod).await.and_then(|metrics| metrics.needs_a_person()) {
-            self.note(&pod.name, answer);
+        if let Some((pod, metrics)) = SignerMetrics::read_active(ctx, seen).await
+            && let Some(answer) = metrics.needs_a_person()
+        {
+            self.note(pod, answer);
         }
     }
 

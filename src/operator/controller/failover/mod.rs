@@ -2,6 +2,7 @@
 //! shown. Operator processes share no state but the record: if two act at once, each writes it with the version that it
 //! read.
 
+mod adoption_head;
 mod alerts;
 mod apply;
 mod beacon_clock;
@@ -20,6 +21,7 @@ mod sites;
 mod state;
 mod status;
 mod triggers;
+mod unknown_requests;
 
 use std::sync::Arc;
 
@@ -99,8 +101,9 @@ impl Controller {
         }
         let since = memory.unnoticed.as_ref().map_or_else(|| ctx.clock.mono(), |(since, _)| *since);
         memory.unnoticed = unnoticed.map(|text| (since, text));
-        if group.spec.handover.gate.is_some() && is_held {
-            observe::allowed_misses(&self, seen.as_ref(), &mut memory).await;
+        if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.gate.is_some() && is_held) {
+            observe::allowed_misses(&self, Some(seen), &mut memory).await;
+            memory.unknown_requests.ask(ctx, seen).await;
         }
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.keymanager.is_some() && is_held) {
             memory.missing_keys.ask(ctx, seen).await;
@@ -110,6 +113,10 @@ impl Controller {
             record.and(seen.as_ref()).and_then(|seen| former_signers::find_not_restarted(ctx, seen));
         alerts::update(&self, &key, &group, record, &status, &mut memory);
         self.remember(&key, memory.clone());
+        // After the alerts: a page is read later, and an old height would disable the key again.
+        if let (Ok(status), Some(seen)) = (&mut status, &seen) {
+            adoption_head::fill_in(ctx, &group, seen, &mut status.message).await;
+        }
         status::show(&self, &group, seen.as_ref(), &memory, &status).await;
         let (pause, problem) = match status {
             Ok(Status { state, message }) => (state.pause(), state.is_invalid().then_some(message)),

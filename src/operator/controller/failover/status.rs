@@ -47,7 +47,7 @@ pub async fn show(
     let known = group.status.clone().unwrap_or_default();
     let now = of.ctx.now();
     let mut reported = of_group(group, record, status, &memory.key, memory.signatures.are_on_chain);
-    reported.push(of_key(group, record, &memory.key));
+    reported.push(of_key(group, record, status, &memory.key));
     if status.is_ok() {
         reported.push(wide_window(seen.and_then(|seen| window(seen.identity.as_ref())), memory.misses));
     }
@@ -174,12 +174,22 @@ fn signing(record: &Record, state: State, is_on_chain: Option<bool>) -> (Option<
     }
 }
 
-fn of_key(group: &FailoverGroup, record: Option<&Record>, key: &KeyUse) -> NewCondition {
+fn of_key(
+    group: &FailoverGroup,
+    record: Option<&Record>,
+    status: &Result<Status, Failed>,
+    key: &KeyUse,
+) -> NewCondition {
     let (namespace, name) = own_name(group);
     let (holds, reason, message) = match (key, record.filter(|record| record.shut == Some(Shut::Foreign))) {
         (KeyUse::Wrong { reason, why, .. }, _) => (Some(true), *reason, why.clone()),
         (_, Some(record)) => {
-            (Some(true), ConditionReason::Foreign, disabled(&namespace, &name, record, Shut::Foreign))
+            let message = match status {
+                // That one has the current height.
+                Ok(Status { state: State::Disabled(_), message }) => message.clone(),
+                _ => disabled(&namespace, &name, record, Shut::Foreign),
+            };
+            (Some(true), ConditionReason::Foreign, message)
         }
         (KeyUse::Unknown, None) => (None, ConditionReason::NotTold, String::new()),
         (KeyUse::InGroup, None) => (Some(false), ConditionReason::OnlyHere, String::new()),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::Router;
-use mainstay_test_support::wait::until;
+use mainstay_test_support::wait::{eventually, until};
 use serde_json::json;
 
 use super::{OLD_POD, Paging, adopt, cometbft, watch_old_validator};
@@ -79,6 +79,30 @@ async fn one_signature_right_above_the_declared_head_disables_the_key() {
 #[tokio::test]
 async fn one_signature_at_the_floor_disables_the_key() {
     assert_disabled_after_a_restart(21).await;
+}
+
+#[tokio::test]
+async fn command_in_the_status_repairs_an_adoption_beside_the_old_validator() {
+    let group = SigningGroup::start().await;
+    *group.chain.twin_signs.lock().unwrap() = 1..u64::MAX;
+    until("some blocks", || group.chain.head() > 3).await;
+    let paging = Paging::start(&group).await;
+    adopt(&group, group.chain.head(), &[]).await;
+    let page = paging.wait_for_page("has signed since the head").await;
+    assert!(page.contains("`mainstay status -n validator` shows this command with the current height"), "{page}");
+
+    let last = group.chain.head() + 60;
+    group.chain.twin_signs.lock().unwrap().end = last + 1;
+    let read_heads = async || {
+        let status = group.get(GROUP).await["status"].to_string();
+        let heads =
+            status.split("--term 1 --head ").skip(1).map(|rest| rest.split(' ').next()?.parse::<u64>().ok());
+        let heads: Option<Vec<_>> = heads.collect();
+        heads.and_then(|heads| heads.into_iter().min()).filter(|head| *head > last).ok_or(status)
+    };
+    let head = eventually("a height above the last signature", read_heads).await;
+    adopt(&group, head, &["--term", "1"]).await;
+    group.wait_until_signing("a", 3).await;
 }
 
 #[tokio::test]
