@@ -2,12 +2,10 @@
 
 use std::{collections::BTreeSet, process::ExitCode};
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kube::Client;
-use mainstay_core::{
-    client::items,
-    encoding::{base64, to_hex},
-};
-use mainstay_discovery::protect::{Choices, Keys, Sites, Software, Validator, protect};
+use mainstay_core::client::items;
+use mainstay_discovery::protect::{Choices, Keys, Sites, Software, Statement, Validator, protect};
 use serde_json::{Value, json};
 
 use super::{
@@ -54,6 +52,9 @@ pub struct Args {
     /// Your confirmation that a Secret of the pod has no validator key, and gives access to none; repeatable
     #[arg(long, value_name = "NAME")]
     other_secret: Vec<String>,
+    /// Your confirmation of what no manifest shows; a refusal says which one it needs, and what that means; repeatable
+    #[arg(long, value_name = "STATEMENT", value_delimiter = ',', value_parser = accept_statements())]
+    confirm: Vec<Statement>,
     /// A file with all public keys, or - for stdin: for Ethereum, and for a node that cannot be asked
     #[arg(long, value_name = "FILE")]
     public_keys: Option<String>,
@@ -90,6 +91,11 @@ fn parse_workload(text: &str) -> Result<(&'static str, String), &'static str> {
     Ok((kind, parse_namespace(name)?))
 }
 
+fn accept_statements() -> impl TypedValueParser<Value = Statement> {
+    PossibleValuesParser::new(Statement::ALL.map(Statement::name))
+        .try_map(|name| Statement::ALL.into_iter().find(|known| known.name() == name).ok_or("no such statement"))
+}
+
 /// Exit code 1: something is in the way.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     block_on(async {
@@ -108,6 +114,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
             network: args.network.clone(),
             key_secret: args.key_secret.clone(),
             other_secrets: args.other_secret.clone(),
+            confirmed: args.confirm.clone(),
         };
         let say = |title: &str, points: &[String]| {
             let lines: Vec<_> =
@@ -163,9 +170,8 @@ async fn read_objects(args: &Args) -> Result<(Vec<Value>, String, Option<Client>
 
 async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client>) -> Result<Keys, CliError> {
     if let Some(file) = &args.public_keys {
-        let public = parse_keys(&terminal::read(file)?, validator.software)
-            .map_err(|why| format!("--public-keys {file}: {why}"))?;
-        return Ok(Keys { public, chain_id: None });
+        let keys = Keys::parse(&terminal::read(file)?, validator.software);
+        return Ok(keys.map_err(|why| format!("--public-keys {file}: {why}"))?);
     }
     if validator.software == Software::Lodestar {
         return Err("name all its keys with --public-keys FILE: `jq -r .pubkey keystore*.json` prints them"
@@ -177,30 +183,6 @@ async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client
     Ok(keys.map_err(|why| {
         format!("the key of {} is unknown: {why}; try --direct, or name it with --public-keys", validator.name)
     })?)
-}
-
-/// In any list or JSON, as hexadecimal digits or in base64.
-fn parse_keys(text: &str, software: Software) -> Result<Vec<String>, String> {
-    let (digits, most) = if software == Software::CometBft { (64, 1) } else { (96, 1_000) };
-    let mut keys = BTreeSet::new();
-    for word in text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"+/=".contains(letter)) {
-        let mut bytes = [0; 32];
-        let word = if base64(word, &mut bytes) { to_hex(&bytes) } else { word.into() }.to_ascii_lowercase();
-        let word = word.trim_start_matches("0x");
-        // Hashes and signatures are much shorter or longer. A key that was skipped would never sign again.
-        if word.len() == digits && word.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            keys.insert(word.to_owned());
-        } else if word.len().abs_diff(digits) < 16 {
-            return Err(format!("key {} does not have {digits} hexadecimal digits", keys.len() + 1));
-        }
-    }
-    if !(1..=most).contains(&keys.len()) {
-        return Err(format!(
-            "it has {} keys of {digits} hexadecimal digits: write at least one, and at most {most}",
-            keys.len()
-        ));
-    }
-    Ok(keys.into_iter().collect())
 }
 
 async fn find_installed_image(client: &Client) -> Result<String, String> {

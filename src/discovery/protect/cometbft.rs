@@ -1,12 +1,12 @@
 //! A node of `CometBFT` as a member. With `priv_validator_laddr` it uses no key file, whichever it finds (0.38, `node/node.go`).
 
-use mainstay_core::client::{Setting, items, text};
+use mainstay_core::client::{Setting, Settings, items, text};
 use serde_json::{Value, json};
 
 use super::{Choices, Conversion, Validator, append, command::CommandLine, retain};
 
 pub(super) const KEY_FILE: &str = "priv_validator_key.json";
-const SUBCOMMANDS: [&str; 2] = ["start", "node"];
+pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
 /// Peers accept only one node with each.
 const NODE_KEY_FILE: &str = "node_key.json";
 const SOCKET: &str = "/mainstay/socket/privval.sock";
@@ -39,6 +39,19 @@ fn find_mounted_key<'a>(validator: &Validator<'a>, configured: &str) -> Option<(
     })
 }
 
+/// What is known to be in the folder of the key, and no node makes anew.
+fn find_other_file(validator: &Validator<'_>, settings: &Settings, mount: &Value, key: &str) -> Option<String> {
+    let is_made_anew = |path: &str| [KEY_FILE, NODE_KEY_FILE].iter().any(|file| path.ends_with(file));
+    let listed = items(&validator.find_volume(mount)["secret"]["items"]).iter().filter(|item| item["key"] != key);
+    let listed = listed.map(|item| text(&item["path"])).find(|path| !is_made_anew(path));
+    let named = settings.all.iter().find(|setting| {
+        validator.find_mount(&setting.value) == Some(mount)
+            && !is_made_anew(&setting.value)
+            && !["priv-validator-key-file", "node-key-file"].iter().any(|name| setting.name.ends_with(name))
+    });
+    named.map(|setting| format!("the file that {} names", setting.describe())).or(listed.map(Into::into))
+}
+
 pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Conversion, String> {
     let settings = validator.read_setup(validator.container()).settings;
     if let Some(setting) = settings.find_enabled(&["priv-validator-laddr"]) {
@@ -61,6 +74,7 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
         )
     })?;
     let mut line = CommandLine::read(validator, &SUBCOMMANDS)?;
+    let former_line = line.clone();
     line.set("--priv_validator_laddr", &format!("unix://{SOCKET}"));
     // A standby finds the signatures of the active signer, and would halt.
     line.set("--consensus.double_sign_check_height", "0");
@@ -87,6 +101,11 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
         vec![json!({"name": "mainstay-socket", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}})];
     for mount in node["volumeMounts"].as_array_mut().into_iter().flatten() {
         if has_key(validator.find_volume(mount)) && mount["subPath"].is_null() {
+            if let Some(file) = find_other_file(validator, &settings, mount, &entry) {
+                return Err(format!(
+                    "the node needs {file} from the Secret with the key, and only the signer may have that: give the key a Secret of its own"
+                ));
+            }
             *mount = json!({"name": "mainstay-socket", "mountPath": mount["mountPath"], "subPath": "unused-key"});
         }
     }
@@ -96,6 +115,7 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
     volumes.push(json!({"name": "mainstay-key", "secret": {"secretName": secret, "defaultMode": 0o440, "items": [{"key": entry, "path": KEY_FILE}]}}));
     Ok(Conversion {
         pod,
+        lines: [former_line, line],
         key_secrets,
         volumes,
         signer_arguments: vec![

@@ -60,11 +60,7 @@ impl CommandLine {
                 words,
             },
         };
-        let at = line
-            .words
-            .iter()
-            .position(|word| subcommands.contains(&word.as_str()))
-            .ok_or_else(|| refuse("its last command lacks that word"))?;
+        let at = line.words.iter().position(|word| subcommands.contains(&word.as_str()));
         let before = line.script.as_deref().unwrap_or_default();
         let is_wrapper = |word: &&String| {
             let is_defined =
@@ -76,11 +72,16 @@ impl CommandLine {
                 || word.rsplit('.').next() == Some("sh")
                 || !validator.read_called_files(container, word).is_empty()
         };
-        if let Some(wrapper) =
-            line.command.iter().filter(|_| line.script.is_none()).chain(&line.words[..at]).find(is_wrapper)
+        if let Some(wrapper) = line
+            .command
+            .iter()
+            .filter(|_| line.script.is_none())
+            .chain(&line.words[..at.unwrap_or(line.words.len())])
+            .find(is_wrapper)
         {
             return Err(refuse(&format!("{wrapper} is a script")));
         }
+        let at = at.ok_or_else(|| refuse("its last command lacks that word"))?;
         if may_start_a_node(before)
             || validator.read_called_files(container, before).into_iter().any(may_start_a_node)
         {
@@ -90,6 +91,19 @@ impl CommandLine {
             return Err(refuse("its arguments have --"));
         }
         Ok(line)
+    }
+
+    /// The name of the program that gets the subcommand, unless that is the image's own.
+    pub fn find_program(&self, subcommands: &[&str]) -> Option<&str> {
+        let all = self.command.iter().filter(|_| self.script.is_none()).chain(&self.words);
+        let words: Vec<_> = all.map(String::as_str).take_while(|word| !subcommands.contains(word)).collect();
+        let is_value = |at: usize| {
+            at > 0 && words[at - 1].len() > 2 && words[at - 1].starts_with("--") && !words[at - 1].contains('=')
+        };
+        // `run` is a subcommand of cosmovisor.
+        let at =
+            (0..words.len()).rfind(|at| !words[*at].starts_with('-') && words[*at] != "run" && !is_value(*at))?;
+        words[at].trim_matches(['"', '\'']).rsplit('/').next().filter(|name| !name.contains('$'))
     }
 
     /// Each as it is written, and as [`name_flag`] has it.
@@ -114,6 +128,7 @@ impl CommandLine {
 
     pub fn set(&mut self, flag: &str, value: &str) {
         self.take(flag);
+        self.take(&flag.replacen("--", "--no-", 1));
         self.words.push(format!("{flag}={value}"));
     }
 

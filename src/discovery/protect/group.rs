@@ -38,11 +38,15 @@ fn is_selected_by(object: &Value, labels: &Labels) -> bool {
     selector.is_object() && selects(&selector, labels)
 }
 
-fn find_policy<'a>(validator: &Validator<'a>) -> Option<&'a Value> {
+pub(super) fn find_policy<'a>(validator: &Validator<'a>) -> Option<&'a Value> {
     validator.list("NodeHealthPolicy").find(|policy| is_selected_by(policy, &validator.labels()))
 }
 
-fn find_network<'a>(validator: &Validator<'a>, keys: &Keys, named: Option<&str>) -> Result<&'a Value, String> {
+pub(super) fn find_network<'a>(
+    validator: &Validator<'a>,
+    keys: &Keys,
+    named: Option<&str>,
+) -> Result<&'a Value, String> {
     let family = if validator.software == Software::CometBft { "CometBFT" } else { "EthereumConsensus" };
     let (namespace, named) =
         (validator.namespace, named.or_else(|| find_policy(validator)?["spec"]["network"].as_str()));
@@ -295,11 +299,11 @@ impl<'a> Group<'a> {
         let mut notes: Vec<_> = services.collect();
         if self.validator.list("NetworkPolicy").next().is_some() {
             notes.push(format!(
-                "NetworkPolicies have to let pods with {label} reach their peers and the API server"
+                "NetworkPolicies have to let pods with {label} reach their peers and the API server, and let Mainstay reach their port gate"
             ));
         }
         if self.validator.software == Software::CometBft {
-            notes.push("members start with empty volumes: genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());
+            notes.push("genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());
             notes.push("each member makes its own node id: add it to private_peer_ids of your sentries".into());
         }
         notes

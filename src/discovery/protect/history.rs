@@ -18,9 +18,7 @@ pub(super) fn describe_export(
 ) -> Result<Vec<(&'static str, Value)>, String> {
     let (name, mut line) = (name(validator), lodestar::read_command(validator)?);
     let database = ["--validatorsDbDir", "--dataDir"].into_iter().find_map(|flag| line.clone().take(flag).pop());
-    let volume = database.and_then(|path| validator.find_mount(&path)).map(|mount| validator.find_volume(mount));
-    let is_claim = |volume: &Value| volume.is_null() || volume["persistentVolumeClaim"].is_object();
-    if !volume.is_some_and(is_claim) {
+    if !database.and_then(|path| validator.find_mount(&path)).is_some_and(|mount| validator.is_claim(mount)) {
         return Err(
             "its slashing protection may end with its pod: write a --dataDir on a PersistentVolumeClaim, without variables".into(),
         );
@@ -54,7 +52,7 @@ pub(super) fn describe_export(
     // They may fetch the parameters of the chain. Those that touch its data do not run again.
     retain(&mut pod, "initContainers", |init| {
         init["restartPolicy"].is_null()
-            && !items(&init["volumeMounts"]).iter().any(|mount| is_claim(validator.find_volume(mount)))
+            && !items(&init["volumeMounts"]).iter().any(|mount| validator.is_claim(mount))
     });
     append(&mut pod["initContainers"], [export]);
     (pod["containers"], pod["restartPolicy"]) = (json!([store]), json!("OnFailure"));

@@ -4,14 +4,16 @@ use mainstay_core::client::{items, list_config_maps, text};
 use serde_json::Value;
 
 use super::{
-    Choices, Conversion, Validator, cometbft, command::list_words, script::may_start_a_node,
-    validator::list_all_containers,
+    Choices, Conversion, Statement, Validator, cometbft, command::list_words, key_material,
+    script::may_start_a_node, validator::list_all_containers,
 };
 
 /// Fields by which a new claim gets data that exist.
 const CLONING_FIELDS: [&str; 4] = ["dataSource", "dataSourceRef", "volumeName", "selector"];
 /// In the annotations and labels by which a webhook adds secrets to a pod.
 const INJECTOR_WORDS: [&str; 6] = ["vault", "openbao", "conjur", "akeyless", "infisical", "1password"];
+/// In a key file of `CometBFT`, and in that file in base64 at each of the three offsets.
+const KEY_MARKS: [&str; 4] = ["PrivKeyEd25519", "UHJpdktleUVkMjU1", "ByaXZLZXlFZDI1NTE5", "Qcml2S2V5RWQyNTUx"];
 /// What service meshes add.
 const PROXIES: [&str; 5] = ["istio-proxy", "istio-init", "istio-validation", "linkerd-proxy", "linkerd-init"];
 
@@ -31,6 +33,15 @@ pub(super) fn list_obstacles(
     obstacles.extend(
         list_all_containers(validator.pod()).filter_map(|container| check_container(validator, container)),
     );
+    for container in list_all_containers(conversion.map_or(validator.pod(), |conversion| &conversion.pod)) {
+        let (name, places) = (text(&container["name"]), key_material::list_places(validator, container));
+        if !places.is_empty() {
+            obstacles.extend(choices.ask_for(Statement::NotTheValidatorKey, &format!(
+                "container {name} has {}: a mnemonic or a private key may yield the validator's key, even if it is called that of a keyring, and every member would then have that outside of its signer. Remove it from the pod. If the validator's key cannot be derived from it",
+                places.join(" and ")
+            )));
+        }
+    }
     if let Some(conversion) = conversion {
         for container in list_all_containers(&conversion.pod) {
             let name = text(&container["name"]);
@@ -38,7 +49,7 @@ pub(super) fn list_obstacles(
                 if conversion.key_secrets.iter().any(|known| known == secret) {
                     obstacles.push(format!("container {name} needs Secret {secret}, which has the key: only the signer may have that. Give the key a Secret of its own, and mount it directly into the node"));
                 } else if !choices.other_secrets.iter().any(|known| known == secret) {
-                    obstacles.push(format!("container {name} has Secret {secret}, which is not read: if it has no validator key and gives access to none, say so with --other-secret {secret}"));
+                    obstacles.push(format!("container {name} has Secret {secret}, which is not read: if it has no validator key, no mnemonic or backup that yields one, and gives access to none, say so with --other-secret {secret}"));
                 }
             }
         }
@@ -109,7 +120,8 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
     let mut scripts = validator.read_called_files(container, &inline);
     scripts.push(&inline);
     let has_key = |content: &str| {
-        content.contains("PrivKeyEd25519") || (content.contains("kdf") && content.contains("cipher"))
+        KEY_MARKS.iter().any(|mark| content.contains(mark))
+            || (content.contains("kdf") && content.contains("cipher"))
     };
     for map in mounted.into_iter().chain(with_variables) {
         let Some(object) = validator.get("ConfigMap", map) else {

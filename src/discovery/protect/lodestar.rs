@@ -9,11 +9,28 @@ use super::{Conversion, Validator, append, command::CommandLine, history, retain
 /// The beginnings of flags that give it keys in other ways, or may.
 const OTHER_KEY_FLAGS: [&str; 5] =
     ["interopindexes", "frommnemonic", "externalsigner", "remotekeysdir", "rcconfig"];
+/// Those of key stores and of their passwords, with their former names.
+const KEY_FLAGS: [[&[&str]; 2]; 2] = [
+    [&["--importKeystores", "--keystore"], &["--importKeystoresPassword", "--passphraseFile"]],
+    [&["--keystoresDir"], &["--secretsDir"]],
+];
+/// They would keep the token from the signer.
+const TOKEN_FLAGS: [&str; 6] = [
+    "--keymanager.auth",
+    "--no-keymanager.auth",
+    "--keymanager.authEnabled",
+    "--no-keymanager.authEnabled",
+    "--keymanager.tokenFile",
+    "--tokenFile",
+];
 const DATABASE: &str = "/mainstay/client";
 const KEYMANAGER_PORT: &str = "5062";
 
 pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, String> {
     let (line, container) = (CommandLine::read(validator, &["validator"])?, validator.container());
+    if validator.read_setup(container).settings.find_enabled(&["distributed"]).is_some() {
+        return Err("with --distributed it has shares of keys, and failover has not been checked with those: its cluster signs without it, so keep it under a Validator policy".into());
+    }
     let flag = line
         .list_flags()
         .find(|(_, name)| OTHER_KEY_FLAGS.iter().any(|known| name.starts_with(known)))
@@ -36,8 +53,9 @@ pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, Str
 
 pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
     let mut line = read_command(validator)?;
-    let pairs = [["--importKeystores", "--importKeystoresPassword"], ["--keystoresDir", "--secretsDir"]]
-        .map(|flags| flags.map(|flag| line.take(flag)));
+    let former_line = line.clone();
+    let pairs =
+        KEY_FLAGS.map(|pair| pair.map(|flags| flags.iter().flat_map(|flag| line.take(flag)).collect::<Vec<_>>()));
     let (mut signer_arguments, mut signer_mounts, mut volumes) =
         (Vec::new(), Vec::<Value>::new(), Vec::<Value>::new());
     for [keystores, passwords] in &pairs {
@@ -58,12 +76,13 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
         }
     }
     if volumes.is_empty() {
-        return Err("its keys are in no Secret: mount one, and name it with --importKeystores and --importKeystoresPassword".into());
+        return Err("no flag names its key stores, so they are in its data folder or come through its Keymanager API: mount them from a Secret, and name them with --importKeystores and --importKeystoresPassword".into());
     }
     let key_secrets = volumes.iter().map(|volume| text(&volume["secret"]["secretName"]).to_owned()).collect();
     let metrics_port = line.take("--metrics.port").pop().and_then(|port| port.parse::<u16>().ok()).unwrap_or(5064);
-    line.take("--keymanager.authEnabled");
-    line.take("--keymanager.tokenFile");
+    for flag in TOKEN_FLAGS {
+        line.take(flag);
+    }
     for (flag, value) in [
         ("--dataDir", "/mainstay/imported"),
         ("--validatorsDbDir", &format!("{DATABASE}/db")),
@@ -93,15 +112,7 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
             text(&mount["mountPath"])
         ));
     }
-    // The key manager now listens only on loopback.
-    for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
-        if let Some(probe) =
-            node.get_mut(probe).filter(|probe| probe["tcpSocket"].is_object() || probe["httpGet"].is_object())
-        {
-            super::member::remove_fields(probe, &["httpGet"]);
-            probe["tcpSocket"] = json!({"port": metrics_port});
-        }
-    }
+    redirect_probes(node, metrics_port);
     retain(node, "volumeMounts", |mount| !signer_mounts.contains(mount));
     append(
         &mut node["volumeMounts"],
@@ -130,6 +141,7 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
     let source = json!({"name": "rpc", "scrape": {"port": metrics_port, "reads": "EthereumValidator"}});
     Ok(Conversion {
         pod,
+        lines: [former_line, line],
         key_secrets,
         signer_arguments,
         signer_mounts,
@@ -137,4 +149,16 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
         claims: vec!["mainstay-client"],
         source,
     })
+}
+
+/// The key manager now listens only on loopback.
+fn redirect_probes(node: &mut Value, port: u16) {
+    for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+        if let Some(probe) =
+            node.get_mut(probe).filter(|probe| probe["tcpSocket"].is_object() || probe["httpGet"].is_object())
+        {
+            super::member::remove_fields(probe, &["httpGet"]);
+            probe["tcpSocket"] = json!({"port": port});
+        }
+    }
 }

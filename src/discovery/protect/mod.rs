@@ -1,13 +1,18 @@
 //! From the workload of one validator to a failover group. A copy of a validator's pod is dangerous, so there is no result
-//! unless no copy can sign outside its signer.
+//! unless no copy can sign outside its signer. What a copy would lose is kept, or refused, or named in a note.
 
 mod cometbft;
 mod command;
+mod differences;
 mod group;
 mod history;
+mod key_material;
 mod key_sources;
 mod lodestar;
 mod member;
+mod proposer_settings;
+mod protocol;
+mod public_keys;
 mod script;
 mod sites;
 mod validator;
@@ -29,6 +34,35 @@ pub struct Choices {
     pub key_secret: Option<String>,
     /// Those that have no key, and give access to none.
     pub other_secrets: Vec<String>,
+    pub confirmed: Vec<Statement>,
+}
+
+/// What no manifest shows, and a user may know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Statement {
+    StockCometBft,
+    NoStoredProposerSettings,
+    NotTheValidatorKey,
+}
+
+impl Statement {
+    pub const ALL: [Self; 3] = [Self::StockCometBft, Self::NoStoredProposerSettings, Self::NotTheValidatorKey];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::StockCometBft => "stock-cometbft",
+            Self::NoStoredProposerSettings => "no-stored-proposer-settings",
+            Self::NotTheValidatorKey => "not-the-validator-key",
+        }
+    }
+}
+
+impl Choices {
+    /// The obstacle, unless the statement was made. `question` ends with its condition.
+    fn ask_for(&self, statement: Statement, question: &str) -> Option<String> {
+        (!self.confirmed.contains(&statement))
+            .then(|| format!("{question}, say so with --confirm {}", statement.name()))
+    }
 }
 
 #[derive(Debug)]
@@ -42,6 +76,8 @@ pub struct Protection {
 /// The pod of the validator, changed so that it signs only through a signer, and what that signer needs.
 struct Conversion {
     pod: Value,
+    /// The command line of the node, before and after.
+    lines: [command::CommandLine; 2],
     /// The Secrets that only the signer may have.
     key_secrets: Vec<String>,
     signer_arguments: Vec<String>,
@@ -63,7 +99,11 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
         Software::CometBft => cometbft::convert(validator, choices),
         Software::Lodestar => lodestar::convert(validator),
     };
-    let mut obstacles = key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices);
+    let mut obstacles = Vec::from_iter(match validator.software {
+        Software::CometBft => protocol::find_obstacle(validator, keys, choices),
+        Software::Lodestar => proposer_settings::find_obstacle(validator, choices),
+    });
+    obstacles.extend(key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices));
     let conversion = conversion.map_err(|why| obstacles.push(why));
     let group = group::Group::plan(validator, keys, choices).map_err(|why| obstacles.push(why));
     let (Ok(mut conversion), Ok(group), []) = (conversion, group, &obstacles[..]) else { return Err(obstacles) };
@@ -77,9 +117,22 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     for name in &group.members {
         objects.extend(member::describe(&group, name, &conversion, &choices.image).map_err(|why| vec![why])?);
     }
+    let mut notes = vec![keys.write_note()];
+    if validator.software == Software::Lodestar {
+        notes.extend(proposer_settings::write_note(validator));
+    }
+    let find = |kind: &str| objects.iter().map(|(_, object)| object).find(|object| object["kind"] == kind);
+    if let Some(set) = find("StatefulSet") {
+        notes.extend(differences::list_notes(validator, &conversion, &set["spec"]["template"]));
+    }
+    let policies = group::find_policy(validator).zip(find("NodeHealthPolicy"));
+    notes.extend(policies.and_then(|(former, policy)| differences::compare_policies(former, &policy["spec"])));
+    notes.extend(group.list_notes());
     Ok(match &choices.sites {
-        Some(sites) => Protection { objects: sites.select(&group, objects), notes: sites.list_notes(&group) },
-        None => Protection { objects, notes: group.list_notes() },
+        Some(sites) => {
+            Protection { objects: sites.select(&group, objects), notes: sites.list_notes(&group, notes) }
+        }
+        None => Protection { objects, notes },
     })
 }
 

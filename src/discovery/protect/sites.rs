@@ -68,7 +68,8 @@ impl Sites {
         objects
     }
 
-    pub(super) fn list_notes(&self, group: &Group<'_>) -> Vec<String> {
+    /// `notes`: those about the members.
+    pub(super) fn list_notes(&self, group: &Group<'_>, mut notes: Vec<String>) -> Vec<String> {
         let (namespace, name) = (group.validator.namespace, group.validator.name);
         if self.part == ARBITER {
             let copy = |(site, member): (&String, &String)| {
@@ -79,7 +80,6 @@ impl Sites {
             };
             return self.names.iter().zip(&group.members).map(copy).collect();
         }
-        let mut notes = group.list_notes();
         if !self.has_former_validator() {
             notes.push(format!("site {} also needs the Network, and the validator's ConfigMaps and Secrets, but never its workload", self.part));
         }

@@ -6,7 +6,7 @@ use mainstay_core::{
 };
 use serde_json::{Value, json};
 
-use super::command::list_words;
+use super::{command::list_words, script::split_commands};
 use crate::{
     Pod, Ports, Question,
     selector::{Labels, read_labels, selects},
@@ -24,6 +24,10 @@ pub struct Keys {
     pub public: Vec<String>,
     /// If the node has reported it.
     pub chain_id: Option<String>,
+    /// That of `CometBFT`, likewise.
+    pub version: Option<String>,
+    /// The lines of their file with a key in a comment.
+    pub commented_lines: Vec<usize>,
 }
 
 #[derive(Debug)]
@@ -58,7 +62,7 @@ impl<'a> Validator<'a> {
         }
         let containers = items(&validator.pod()["containers"]).iter().enumerate();
         let nodes: Vec<_> =
-            containers.filter_map(|(index, container)| Some((index, recognise(container)?))).collect();
+            containers.filter_map(|(index, container)| Some((index, recognise(&validator, container)?))).collect();
         match nodes[..] {
             [(node, software)] => Ok(Self { software, node, ..validator }),
             [] => Err(format!(
@@ -97,6 +101,8 @@ impl<'a> Validator<'a> {
         Ok(Keys {
             public: vec![to_hex(&key).to_ascii_lowercase()],
             chain_id: status["node_info"]["network"].as_str().map(Into::into),
+            version: status["node_info"]["version"].as_str().map(Into::into),
+            commented_lines: Vec::new(),
         })
     }
 
@@ -162,6 +168,11 @@ impl<'a> Validator<'a> {
         items(&self.pod()["volumes"]).iter().find(|volume| volume["name"] == mount["name"]).unwrap_or(&Value::Null)
     }
 
+    pub(super) fn is_claim(&self, mount: &Value) -> bool {
+        let volume = self.find_volume(mount);
+        volume.is_null() || volume["persistentVolumeClaim"].is_object()
+    }
+
     /// The innermost mount of the node that has this path.
     pub(super) fn find_mount(&self, path: &str) -> Option<&'a Value> {
         let mounts = items(&self.container()["volumeMounts"]).iter();
@@ -219,8 +230,12 @@ fn has_shape_of_a_pod(pod: &Value) -> bool {
         })
 }
 
-fn recognise(container: &Value) -> Option<Software> {
-    let words = list_words(container).join(" ");
+fn recognise<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<Software> {
+    let mut words = list_words(container).join(" ");
+    let called = validator.read_called_files(container, &words).into_iter().flat_map(split_commands);
+    for command in called.map(|command| command.words.join(" ")).filter(|command| command.contains("lodestar")) {
+        words = format!("{words} {command}");
+    }
     let mentions = |name: &str| words.contains(name) || text(&container["image"]).contains(name);
     if mentions("lodestar") {
         return words.split_whitespace().any(|word| word == "validator").then_some(Software::Lodestar);

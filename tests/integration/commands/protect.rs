@@ -222,3 +222,166 @@ async fn each_site_gets_its_own_member_and_only_the_arbiter_the_identity() {
         assert!(refused.stdout.is_empty() && refused.stderr.contains("In the way"), "{flags}");
     }
 }
+
+/// The example's node as another program, in an image whose name says nothing.
+fn run_program(line: &str) -> Vec<Value> {
+    let words: Vec<_> = line.split(' ').collect();
+    change_example(&[
+        (NODE, "image", json!("example.org/node:1")),
+        (NODE, "command", Value::Null),
+        (NODE, "args", json!(words)),
+    ])
+}
+
+#[tokio::test]
+async fn fork_that_the_signer_cannot_serve_is_refused_whatever_shows_it() {
+    let on_chain = |id: &str| {
+        let mut objects = run_program("start");
+        objects[0]["spec"]["chainId"] = json!(id);
+        objects
+    };
+    let mut under_cosmovisor = run_program("cosmovisor run start");
+    under_cosmovisor[3].pointer_mut(NODE).unwrap()["env"] = json!([{"name": "DAEMON_NAME", "value": "seid"}]);
+    for (objects, reason) in [
+        (run_program("/bin/celestia-appd start"), "program celestia-appd it runs Celestia"),
+        (change_example(&[(NODE, "image", json!("ghcr.io/celestiaorg/celestia-app:v6"))]), "never propose"),
+        (on_chain("mocha-4"), "chain id mocha-4"),
+        (run_program("start --chain-id pacific-1"), "would not start"),
+        (under_cosmovisor, "runs Sei"),
+        (on_chain("greenfield_1017-1"), "runs Greenfield"),
+        (run_program("heimdalld start"), "secp256k1"),
+    ] {
+        assert_eq!(protect(&objects, "--confirm stock-cometbft").await.assert_complains(1, reason).stdout, "");
+    }
+}
+
+#[tokio::test]
+async fn node_that_was_not_checked_needs_a_statement() {
+    for (objects, reason) in [
+        (run_program("mychaind --home /home/node start"), "the program mychaind"),
+        (run_program("start"), "the program of image node"),
+        (run_program("gaiad start --proxy-app=x"), "the flag --proxy-app"),
+        (change_example(&[(NODE, "image", json!("cometbft/cometbft:v1.0.1"))]), "version v1.0.1"),
+    ] {
+        protect(&objects, "").await.assert_complains(1, reason).assert_complains(1, "--confirm stock-cometbft");
+        protect(&objects, "--confirm stock-cometbft").await.assert_prints(0, "FailoverGroup");
+    }
+    let mut by_image = run_program("start");
+    by_image[3].pointer_mut(NODE).unwrap()["image"] = json!("ghcr.io/cosmos/gaia:v25.1.0");
+    for objects in [by_image, run_program("tini -- /usr/bin/osmosisd start")] {
+        protect(&objects, "").await.assert_prints(0, "FailoverGroup");
+    }
+}
+
+#[tokio::test]
+async fn what_may_yield_the_key_needs_more_than_other_secret() {
+    let secret = |name: &str, key: &str| json!([{"name": name, "valueFrom": {"secretKeyRef": {"name": "keyring", "key": key}}}]);
+    let phrase = format!("{}about", "abandon ".repeat(11));
+    for (field, value, place) in [
+        ("env", secret("KEYRING_MNEMONIC", "a"), "the variable KEYRING_MNEMONIC"),
+        ("env", secret("WORDS", "seedPhrase"), "the variable WORDS"),
+        ("env", secret("PRIV_VALIDATOR_KEY", "a"), "the variable PRIV_VALIDATOR_KEY"),
+        ("env", json!([{"name": "WORDS", "value": phrase}]), "the variable WORDS"),
+        ("command", json!(["sh", "-c", "gaiad init val --recover </run/words"]), "recovers a key"),
+        ("volumeMounts", json!([{"name": "chain", "mountPath": "/mnemonic"}]), "the volume chain"),
+    ] {
+        let objects = change_example(&[(INIT, field, value)]);
+        let refused = protect(&objects, "--other-secret keyring").await;
+        assert!(!refused.assert_complains(1, place).stderr.contains("abandon"));
+        protect(&objects, "--other-secret keyring --confirm not-the-validator-key")
+            .await
+            .assert_prints(0, "FailoverGroup");
+    }
+    let harmless = json!([{"name": "MNEMONIC", "value": ""}, {"name": "VALIDATOR_KEY_NAME", "value": "val"}]);
+    protect(&change_example(&[(INIT, "env", harmless)]), "").await.assert_prints(0, "FailoverGroup");
+    // `{"type":"tendermint/PrivKeyEd25519"}`
+    let encoded = json!([{"name": "A", "value": "eyJ0eXBlIjoidGVuZGVybWludC9Qcml2S2V5RWQyNTUxOSJ9"}]);
+    protect(&change_example(&[(INIT, "env", encoded)]), "").await.assert_complains(1, "handles a key file");
+}
+
+#[tokio::test]
+async fn second_key_in_the_folder_of_the_key_is_not_dropped() {
+    let mut objects = run_program("gaiad start --bls-key-file=/keys/bls.json");
+    objects[3].pointer_mut(NODE).unwrap()["volumeMounts"][1] = json!({"name": "key", "mountPath": "/keys"});
+    protect(&objects, "--key-secret val-key").await.assert_complains(1, "the flag bls-key-file");
+}
+
+#[tokio::test]
+async fn each_difference_of_a_member_is_named() {
+    let mut objects = run_program("gaiad start --consensus.double_sign_check_height 10 --token hunter2");
+    let pod = objects[3].pointer_mut(POD).unwrap();
+    (pod["serviceAccountName"], pod["hostname"]) = (json!("snapshots"), json!("val"));
+    pod["containers"][0]["env"] = json!([{"name": "GAIAD_CONSENSUS_DOUBLE_SIGN_CHECK_HEIGHT", "value": "10"}, {"name": "KEPT", "value": "1"}]);
+    pod["containers"].as_array_mut().unwrap().push(json!({"name": "feeder", "image": "price-feeder"}));
+    let printed = protect(&objects, "").await;
+    for note in [
+        "the group has 1 key,",
+        "--consensus.double_sign_check_height=0 in place of its own value",
+        "loses the variables GAIAD_CONSENSUS_DOUBLE_SIGN_CHECK_HEIGHT",
+        "loses the files at /home/node/config/priv_validator_key.json",
+        "hostname",
+        "loses the labels app",
+        "granted to the account snapshots",
+        "an empty claim at /home/node",
+        "every member runs container feeder",
+        "differs from policy val in mode",
+    ] {
+        assert!(printed.code == Some(0) && printed.stderr.contains(note), "{note}: {}", printed.stderr);
+    }
+    assert!(!printed.stderr.contains("hunter2") && !printed.stderr.contains("KEPT"), "{}", printed.stderr);
+}
+
+fn run_lodestar(flags: &str) -> Vec<Value> {
+    let line = format!("validator --dataDir /data --keystore /keys --passphraseFile=/keys/password {flags}");
+    let client = json!([{"name": "client", "image": "lodestar", "args": line.split_whitespace().collect::<Vec<_>>(),
+        "volumeMounts": [{"name": "home", "mountPath": "/data"}, {"name": "key", "mountPath": "/keys"}, {"name": "chain", "mountPath": "/settings"}]}]);
+    let mut objects = change_example(&[(POD, "containers", client), (POD, "initContainers", json!([]))]);
+    objects[0]["spec"]["family"] = json!("EthereumConsensus");
+    objects
+}
+
+#[tokio::test]
+async fn fee_recipients_of_lodestar_are_kept_or_asked_for() {
+    const CONFIRM: &str = "--confirm no-stored-proposer-settings";
+    for (flags, statement, code, said) in [
+        ("--keymanager", "", 1, "all fees to the zero address"),
+        ("--keymanager=true --suggestedFeeRecipient=0x1", "", 1, CONFIRM),
+        ("--proposerDir /data/proposers", "", 1, "on claim home"),
+        ("--proposer-settings-file=/data/fees.yaml", CONFIRM, 1, "on claim home"),
+        ("--proposerSettingsFile=fees.yaml", "", 1, "relative"),
+        ("--keymanager --suggestedFeeRecipient=0x1", CONFIRM, 0, "all fees to --suggestedFeeRecipient"),
+        ("--keymanager=false", "", 0, "proposerConfigs"),
+        ("--distributed", "", 1, "shares of keys"),
+    ] {
+        let output = protect_keys(&run_lodestar(flags), &"a".repeat(96), statement).await;
+        assert!(output.code == Some(code) && output.stderr.contains(said), "{flags}: {}", output.stderr);
+    }
+    let mut objects = run_lodestar("--keymanager");
+    objects[2]["data"]["unused.sh"] = json!("echo --proposerSettingsFile=/settings/fees.yaml");
+    protect_keys(&objects, &"a".repeat(96), "").await.assert_complains(1, CONFIRM);
+    let objects = run_lodestar("--keymanager --keymanager.auth=false --proposerSettingsFile=/settings/fees.yaml");
+    let printed = protect_keys(&objects, &"a".repeat(96), "").await;
+    let client = find(&printed, "StatefulSet").pointer(NODE).unwrap().to_string();
+    assert!(
+        client.contains("=/settings/fees.yaml") && !client.contains("auth") && !client.contains("/keys"),
+        "{client}"
+    );
+    assert!(printed.stderr.contains("loses the flags --keymanager.auth"), "{}", printed.stderr);
+}
+
+#[tokio::test]
+async fn keys_are_counted_and_a_comment_is_named() {
+    let [first, second, third] = ["a", "b", "c"].map(|digit| digit.repeat(96));
+    let printed = protect_keys(&run_lodestar(""), &format!("{first}\n# moved: {second}\n{third}"), "").await;
+    assert_eq!(find(&printed, "SigningIdentity")["spec"]["additionalKeys"], json!([third]));
+    assert!(printed.stderr.contains("has 2 keys") && printed.stderr.contains("in line 2"), "{}", printed.stderr);
+    protect_keys(&run_lodestar(""), &format!("{first}\n0xbbbb...bbbb"), "").await.assert_complains(2, "line 2");
+}
+
+#[tokio::test]
+async fn lodestar_in_a_script_file_is_refused_for_that_script() {
+    let mut objects = run_lodestar("");
+    objects[2]["data"]["run.sh"] = json!("exec node /usr/app/bin/lodestar validator");
+    objects[3].pointer_mut(NODE).unwrap()["args"] = json!(["sh", "-c", "/settings/run.sh"]);
+    protect_keys(&objects, &"a".repeat(96), "").await.assert_complains(1, "/settings/run.sh is a script");
+}
