@@ -1,5 +1,5 @@
 name: Web3Signer
-readFrom: Consensys/web3signer 00b1acd
+readFrom: Consensys/web3signer 26.4.2
 kind: Web3Signer
 programs: [web3signer]
 port: 9000
