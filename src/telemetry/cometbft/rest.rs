@@ -11,6 +11,7 @@ use mainstay_core::{
     governance::Slashing,
     signal::{Mono, Signal, Unknown, Value, text::excerpt},
 };
+use mainstay_net::Failure;
 use mainstay_resources::Family;
 use serde::Deserialize;
 
@@ -34,6 +35,9 @@ const AGE_EVERY: u64 = 120_000;
 /// (milliseconds). It can become known only by getting voting power.
 const STRANGER_EVERY: u64 = 3_600_000;
 const FAILED_EVERY: u64 = 300_000;
+/// The interval for asking an API that has never answered and lets requests time out, as behind a `NetworkPolicy`
+/// (milliseconds). Each such request delays a poll.
+const SILENT_EVERY: u64 = 120_000;
 
 const SLASHING: Question =
     Question::evidence(&[Signal::MissedBlocks, Signal::MissedRatio, Signal::Jailed, Signal::Tombstoned])
@@ -60,6 +64,8 @@ pub(crate) struct EndpointFacts {
     /// The chain's parameters, and when they were read.
     params: Option<(Params, Mono)>,
     verified_at: Option<Mono>,
+    /// When it last let the request for its chain time out.
+    timed_out_at: Option<Mono>,
     /// When its newest block was asked for, and the Unix time of that block if it was old.
     dated_at: Option<Mono>,
     old_since: Option<i64>,
@@ -194,8 +200,16 @@ impl Rest {
         position: usize,
         now: Mono,
     ) -> Result<(), AskError> {
-        if is_due(lock(&self.facts[position]).verified_at, PARAMS_EVERY, now) {
-            self.chain.check(&[&excerpt(chain(session).await?.as_bytes())])?;
+        let EndpointFacts { verified_at, timed_out_at, .. } = *lock(&self.facts[position]);
+        if verified_at.is_none() && !is_due(timed_out_at, SILENT_EVERY, now) {
+            return Err(AskError::Unusable(Unknown::NoAnswer));
+        }
+        if is_due(verified_at, PARAMS_EVERY, now) {
+            let answer = chain(session).await;
+            if matches!(answer, Err(AskError::Failed(Failure::Silent { .. }))) {
+                lock(&self.facts[position]).timed_out_at = Some(now);
+            }
+            self.chain.check(&[&excerpt(answer?.as_bytes())])?;
             lock(&self.facts[position]).verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.

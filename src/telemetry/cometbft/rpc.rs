@@ -247,16 +247,17 @@ impl Node for CometBft {
         let key = Key { address, public: key, signs };
         // A validator that is jailed or tombstoned loses its voting power.
         let (is_first, has_changed) = (self.key.is_none(), self.key.as_ref() != Some(&key));
-        let key = self.key.insert(key);
-        if let Some(rest) = &mut self.rest {
-            rest.poll(key, has_changed, report).await;
-        }
         if report.asks_or(has_changed && !is_first, if signing { &SIGNER } else { &ROUND }) {
             self.consensus(session, signing, report).await;
         }
         if !signing && self.peer_heads.is_due(head, clock.mono()) {
             let peers_head = self.reported(session, "/dump_consensus_state", decode::peers_head).await;
             report.reported.peers_head = self.peer_heads.note(peers_head.ok().flatten(), clock.mono());
+        }
+        // Last, so that a silent REST API leaves the RPC its time.
+        let key = self.key.insert(key);
+        if let Some(rest) = &mut self.rest {
+            rest.poll(key, has_changed, report).await;
         }
         Ok(())
     }

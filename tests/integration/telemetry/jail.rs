@@ -1,5 +1,7 @@
 //! Whether a Cosmos SDK validator is jailed: `x/slashing` has the end of the sentence, `x/staking` the current state.
 
+use std::time::Duration;
+
 use mainstay_core::{
     policy::SourceKind,
     signal::{Signal, Unknown, Value},
@@ -98,4 +100,24 @@ async fn syncing_node_has_no_signing_state() {
     .await;
     let poll = crate::telemetry::node(server.address, PATIENCE).poll(&clock(), &[]).await;
     assert_eq!(value_of(&poll, Signal::Signing), &Err(Unknown::NotYet));
+}
+
+#[tokio::test]
+async fn silent_rest_api_leaves_the_rpc_its_time_and_is_not_asked_in_every_poll() {
+    let server = Server::start(|path| match path {
+        rest if rest.starts_with("/cosmos/") => Reaction::Hang,
+        other => crate::telemetry::fake_node::healthy(other),
+    })
+    .await;
+    let (kind, clock) = (SourceKind::CometBft { port: PORT, rest: Some(PORT) }, clock());
+    let mut source = recorded_answers::source(&kind, server.address, Duration::from_secs(3), Some("cosmoshub-2"));
+    for _ in 0..3 {
+        let poll = source.poll(&clock, &[]).await;
+        assert_eq!(poll.whole(Signal::Reachable), Some(1));
+        assert_eq!(value_of(&poll, Signal::Jailed), &Err(Unknown::NoAnswer));
+    }
+    let requests = server.requests.lock().unwrap();
+    let find = |path| requests.iter().position(|request| request.contains(path)).unwrap();
+    assert!(find("/consensus_state") < find("/cosmos/"));
+    assert_eq!(requests.iter().filter(|request| request.contains("/cosmos/")).count(), 1);
 }
