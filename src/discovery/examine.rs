@@ -19,7 +19,7 @@ use super::{
 };
 
 /// Pods that are asked until one answers: the first may start or hang.
-const MOST_TRIES: usize = 3;
+pub(crate) const MOST_TRIES: usize = 3;
 const PODS_AT_ONCE: usize = 4;
 
 #[derive(Debug)]
@@ -38,6 +38,8 @@ pub(crate) struct Component<'a> {
     pub endpoint: Option<Endpoint>,
     /// The metrics of a validator client in the pod of this beacon node.
     pub validator_client: Option<Endpoint>,
+    /// The port of its Cosmos REST API, if that has answered.
+    pub rest: Option<Fact<PortName>>,
     pub chains: Option<Fact<Vec<String>>>,
     pub answer: Option<Identity>,
     /// Why its port gave no answer.
@@ -83,7 +85,9 @@ pub async fn examine<'a>(workload: &'a Workload, ports: &impl Ports) -> Examined
                 results.push((candidate.0, is_metrics, answer));
             }
         }
-        components.extend(conclude(workload, container, &results));
+        for component in conclude(workload, container, &results) {
+            components.push(Component { rest: component.ask_rest(ports).await, ..component });
+        }
     }
     Examined::of(workload, components)
 }
@@ -152,6 +156,7 @@ fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[Por
             guess,
             endpoint: None,
             validator_client: None,
+            rest: None,
             silence: None,
         }
     };

@@ -46,7 +46,12 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
     };
     let is_described = component.write_sources_of_client(&mut policy);
     if let Some(endpoint) = component.endpoint.as_ref().filter(|_| !is_described) {
-        policy.push("telemetry", write(software, &main, endpoint), endpoint.port.guess.as_deref());
+        let (mut source, rest) =
+            (write(software, &main, endpoint), component.rest.clone().or_else(|| component.guess_rest()));
+        if let Some(rest) = &rest {
+            source["cometbft"]["rest"] = json!(rest.value);
+        }
+        policy.push("telemetry", source, endpoint.port.guess.clone().or_else(|| rest?.guess).as_deref());
     }
     if let Some(endpoint) = &component.validator_client {
         policy.push(

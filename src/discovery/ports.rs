@@ -11,6 +11,7 @@ use mainstay_resources::policy::Role;
 use super::{
     clients::Guess,
     container::{Container, Port},
+    rest::USUAL_REST_PORT,
 };
 
 /// Asked for in this order: a Substrate node may also have the API of Ethereum, and not the other way round.
@@ -79,7 +80,7 @@ impl Container {
         let open: Vec<_> = self.ports.iter().filter(|port| !self.is_private(port)).cloned().collect();
         // The REST API of Cosmos, and the gRPC of Prysm.
         let is_another_api = |port: &&Port| {
-            matches!((guess.software, port.1), (Software::CometBft, 1317) | (Software::Beacon, 4000))
+            matches!((guess.software, port.1), (Software::CometBft, USUAL_REST_PORT) | (Software::Beacon, 4000))
         };
         source.list_likely_ports(&open).into_iter().find(|port| !is_another_api(port)).cloned()
     }

@@ -8,6 +8,7 @@ mod command;
 mod completeness;
 mod described;
 mod guesses;
+mod rest;
 
 use mainstay_discovery::{Inventory, Proposal, examine_without_ports, propose};
 use mainstay_test_support::discovery::{read_fleet, read_objects, summarise};
